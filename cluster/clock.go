@@ -54,4 +54,4 @@ func (n *Node) Now() time.Time {
 
 // LastChangeAtOpen returns the time of the last change to the replicated state before the node was
 // opened. It returns the zero time if the state was empty.
-func (n *Node) StoredTime() time.Time { return n.storedTime }
+func (n *Node) LastChangeAtOpen() time.Time { return n.storedTime }

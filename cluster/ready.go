@@ -96,7 +96,7 @@ func (n *Node) Raise(ctx context.Context, others ...state.Versions) error {
 	if !needed {
 		return nil
 	}
-	if _, err := n.Propose(WaitForDisk(ctx), u); err != nil {
+	if _, err := n.Propose(WithoutDiskTimeout(ctx), u); err != nil {
 		return fmt.Errorf("migrate schema: %w", err)
 	}
 	n.log.Info("schema migrated", "commands", u.Commands, "schemas", u.Schemas, "program", u.Program)

@@ -20,14 +20,14 @@ const (
 
 var errDiskStalled = errors.New("disk is not responding")
 
-// waitForDiskKey is the context key that WithoutDiskTimeout sets.
-type waitForDiskKey struct{}
+// noDiskTimeoutKey is the context key that WithoutDiskTimeout sets.
+type noDiskTimeoutKey struct{}
 
 // WithoutDiskTimeout returns a context that lifts the time limit for slow disk writes. It affects
 // only proposals on a node that is the only voter. It is meant for work that cannot be skipped,
 // such as the first start.
-func WaitForDisk(ctx context.Context) context.Context {
-	return context.WithValue(ctx, waitForDiskKey{}, true)
+func WithoutDiskTimeout(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noDiskTimeoutKey{}, true)
 }
 
 // Isolated reports whether this node has no quorum and cannot reach a majority of the voters.
@@ -87,7 +87,7 @@ func (n *Node) awaitAbortReason(ctx context.Context) error {
 		// request.
 		previousWrites, onlyVoter := writes, n.isOnlyVoter()
 		writes = n.watchdog.finishedWrites.Load()
-		progressing := n.machine.Migrating() || onlyVoter && (writes != previousWrites || ctx.Value(waitForDiskKey{}) != nil)
+		progressing := n.machine.Migrating() || onlyVoter && (writes != previousWrites || ctx.Value(noDiskTimeoutKey{}) != nil)
 		switch {
 		case progressing && n.checkReserve() == nil:
 			lastProgress = time.Now()

@@ -76,7 +76,7 @@ func TestOnlyVoterWaitsForDisk(t *testing.T) {
 				writers.Wait()
 
 				applying.Store(&gate{func() { time.Sleep(proposeTimeout + time.Second) }})
-				if _, err := n.Propose(WaitForDisk(t.Context()), slow{}); err != nil {
+				if _, err := n.Propose(WithoutDiskTimeout(t.Context()), slow{}); err != nil {
 					t.Errorf("hung disk with WaitForDisk: %v", err)
 				}
 				if _, err := n.Propose(t.Context(), slow{}); !errors.Is(err, state.ErrUnknownOutcome) || !errors.Is(err, errDiskStalled) {

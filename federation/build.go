@@ -32,7 +32,7 @@ func (s *Service) buildIdentity(ctx context.Context) (err error) {
 		return err
 	}
 	// Other errors mean that there is no quorum, which must not keep the node from starting.
-	if err := s.recordDomain(ctx, opts.OnTrial); errors.Is(err, follows.ErrDomain) {
+	if err := s.recordDomain(ctx, opts.URLIsProvisional); errors.Is(err, follows.ErrDomain) {
 		s.suspendedReason = err.Error()
 		opts.Log.Error("federation is suspended", "error", err)
 	}
@@ -64,7 +64,7 @@ func (s *Service) recordDomain(ctx context.Context, isProvisional bool) error {
 // ConfirmDomain records the instance's domain once it is no longer provisional (see
 // Options.URLIsProvisional). If that fails, the domain is recorded at the next start.
 func (s *Service) ConfirmDomain(ctx context.Context) {
-	if !s.enabled() || !s.o.OnTrial || s.Suspended() {
+	if !s.enabled() || !s.o.URLIsProvisional || s.Suspended() {
 		return
 	}
 	if err := s.recordDomain(ctx, false); err != nil {
@@ -177,6 +177,6 @@ type activityHandler struct{ s *Service }
 
 // Take handles one incoming activity. It implements inbox.Taker.
 func (h activityHandler) Take(ctx context.Context, sender string, a *activitypub.Activity) error {
-	h.s.delivery.Contacted(ctx, activitypub.HostOf(sender))
+	h.s.delivery.RetryOnContact(ctx, activitypub.HostOf(sender))
 	return h.s.flows.Take(ctx, sender, a)
 }

@@ -10,7 +10,7 @@ import (
 
 // Downloads computes the download sizes of replays. Its Movies field is the source of MP4
 // downloads, which reads each replay's index either locally or from another node.
-type Downloads struct{ Movies *replica.Movies }
+type Downloads struct{ Movies *replica.MediaInfo }
 
 // Size returns the size in bytes of a replay's main download, or 0 if it is unknown. It implements
 // rest.Downloads.

@@ -73,10 +73,10 @@ type Options struct {
 	BaseURL string
 	// URLIsProvisional means that BaseURL may still be reverted. Other nodes adopt the recorded
 	// domain, so a provisional domain is not recorded until ConfirmDomain is called.
-	OnTrial bool
-	Version string
-	Roots   *x509.CertPool // nil for the system's roots
-	Private []netip.Prefix // private networks in which remote instances may be contacted
+	URLIsProvisional bool
+	Version          string
+	Roots            *x509.CertPool // nil for the system's roots
+	Private          []netip.Prefix // private networks in which remote instances may be contacted
 
 	State   State
 	Catalog *catalog.Catalog
@@ -102,7 +102,7 @@ type Options struct {
 	// IsMP3 reports whether a video's audio is MP3.
 	IsMP3 func(*catalog.Video) bool
 	// PodcastExclusions returns the IDs of the videos to leave out of a channel's podcast feed.
-	NotEpisodes func(ctx context.Context, channel int64) ([]int64, error)
+	PodcastExclusions func(ctx context.Context, channel int64) ([]int64, error)
 
 	// NewEdge creates the server for mirrored videos, which is mounted at EdgePrefix.
 	NewEdge    func(*fetch.Client, *mirrors.Mirrors) (Edge, error)
@@ -207,7 +207,7 @@ func (s *Service) Close() {
 }
 
 // RemoteViewers returns the viewer counts that remote instances have reported to this node.
-func (s *Service) RemoteViewers() []nodes.Told {
+func (s *Service) RemoteViewers() []nodes.RemoteViewerCount {
 	if !s.enabled() {
 		return nil
 	}

@@ -24,7 +24,7 @@ type Session interface {
 	// encoder.
 	Packet(Packet) error
 	// Close is called once, after all other calls.
-	Close(broadcast.Departure)
+	Close(broadcast.DisconnectReason)
 	// Done is closed if the server ends the session. The encoder is then disconnected.
 	Done() <-chan struct{}
 }

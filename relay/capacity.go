@@ -54,7 +54,7 @@ func (c Capacity) AdmitLive(query string, s *live.Stream) error { return c.Admit
 
 // AdmitCPUIntensive reserves CPU for a WHEP or WebTransport session. The caller must call the
 // returned function when the session ends.
-func (c Capacity) AdmitCostly(r Request) (release func(), ok bool) {
+func (c Capacity) AdmitCPUIntensive(r Request) (release func(), ok bool) {
 	if c.ReserveCPU == nil {
 		return func() {}, true
 	}

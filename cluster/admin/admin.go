@@ -49,7 +49,7 @@ func (s *Service) Status(ctx context.Context, withHash bool) (control.Status, er
 }
 
 // Revoke removes stolen nodes and replaces the secrets that they held. It implements control.Node.
-func (s *Service) Revoke(ctx context.Context, req control.Revoke) (control.Revoked, error) {
+func (s *Service) Revoke(ctx context.Context, req control.RevokeRequest) (control.RevokeResult, error) {
 	return s.Revoker.Revoke(ctx, req)
 }
 

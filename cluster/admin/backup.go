@@ -82,7 +82,7 @@ func thumbnails(ctx context.Context, videos videoLister, store thumbnailStore) i
 		filter := catalog.VideoFilter{
 			Viewer: catalog.Viewer{LoggedIn: true, Role: catalog.Admin}, Sort: "-createdAt", Count: 100,
 			States:    []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},
-			Privacies: []catalog.Privacy{catalog.Public, catalog.Unlisted, catalog.Private, catalog.Internal, catalog.Protected},
+			Privacies: []catalog.Privacy{catalog.Public, catalog.Unlisted, catalog.Private, catalog.Internal, catalog.PasswordProtected},
 		}
 		for {
 			page, _, err := videos.Videos(ctx, filter)

@@ -15,7 +15,7 @@ import (
 )
 
 // Join implements control.Node.
-func (s *Service) Join(ctx context.Context, req control.Join) error {
+func (s *Service) Join(ctx context.Context, req control.JoinRequest) error {
 	hasData, err := s.hasData(ctx)
 	if err != nil && !req.Discard {
 		return err
@@ -101,7 +101,7 @@ func (r JoinRoutes) postJoin(c *api.Call, _ *api.None, body *joinRequest) (api.N
 	if _, err := ca.ParseToken(body.Token); err != nil {
 		return api.None{}, api.Invalid("token", "must be a whole join token, starting with SHOAL1-")
 	}
-	req := control.Join{Token: body.Token}
+	req := control.JoinRequest{Token: body.Token}
 	address, err := parseAddress(body.Address)
 	if err != nil {
 		return api.None{}, err
@@ -114,7 +114,7 @@ func (r JoinRoutes) postJoin(c *api.Call, _ *api.None, body *joinRequest) (api.N
 
 func (r JoinRoutes) getNearby(c *api.Call, _, _ *api.None) (nearbyReply, error) {
 	reply := nearbyReply{Instances: []nearbyInstance{}}
-	for _, n := range r.Nearby(c.Context()) {
+	for _, n := range r.NearbyInstances(c.Context()) {
 		reply.Instances = append(reply.Instances, nearbyInstance(n))
 	}
 	return reply, nil
@@ -122,7 +122,7 @@ func (r JoinRoutes) getNearby(c *api.Call, _, _ *api.None) (nearbyReply, error) 
 
 func (r JoinRoutes) postPairing(c *api.Call, _, _ *api.None) (pairingReply, error) {
 	p, err := r.Pair(c.Context(), false)
-	return pairingReply{p.Code, p.Expires, api.NotNil(p.Addresses)}, joinError(err)
+	return pairingReply{p.Code, p.Expires, api.EmptyIfNil(p.Addresses)}, joinError(err)
 }
 
 func (r JoinRoutes) postNode(c *api.Call, _ *api.None, body *addRequest) (api.None, error) {
@@ -133,7 +133,7 @@ func (r JoinRoutes) postNode(c *api.Call, _ *api.None, body *addRequest) (api.No
 	if err != nil {
 		return api.None{}, err
 	}
-	return api.None{}, joinError(r.Add(c.Context(), control.Add{Code: body.Code, Address: address, Role: body.Role}))
+	return api.None{}, joinError(r.Add(c.Context(), control.AddRequest{Code: body.Code, Address: address, Role: body.Role}))
 }
 
 // parseAddress validates an optional node address and adds the default port. It returns "" if no
@@ -142,7 +142,7 @@ func parseAddress(text *string) (string, error) {
 	if text == nil || *text == "" {
 		return "", nil
 	}
-	address, err := agent.WithPort(*text)
+	address, err := agent.NormalizeAddress(*text)
 	if err != nil {
 		return "", api.Invalid("address", "must be a host name or IP address, with an optional UDP port")
 	}

@@ -57,9 +57,9 @@ type Revoker struct {
 type revocation struct {
 	Keep []string `json:"keep"` // IDs of the nodes that get new credentials
 	// Drop holds the IDs of the nodes to remove, in the order of Result.Removed.
-	Drop           []string        `json:"drop"`
-	KeepStreamKeys bool            `json:"keepStreamKeys"`
-	Result         control.Revoked `json:"result"`
+	Drop           []string             `json:"drop"`
+	KeepStreamKeys bool                 `json:"keepStreamKeys"`
+	Result         control.RevokeResult `json:"result"`
 
 	outcome   chan error // receives nil or agent.ErrMustRestart
 	stepsDone int        // owned by Run
@@ -86,10 +86,10 @@ func (r *Revoker) Load() error {
 }
 
 // Revoke removes stolen nodes and replaces the secrets that they held. It implements control.Node.
-func (r *Revoker) Revoke(ctx context.Context, req control.Revoke) (control.Revoked, error) {
+func (r *Revoker) Revoke(ctx context.Context, req control.RevokeRequest) (control.RevokeResult, error) {
 	job, err := r.plan(ctx, req)
 	if err != nil {
-		return control.Revoked{}, err
+		return control.RevokeResult{}, err
 	}
 	select {
 	case r.wake <- struct{}{}:
@@ -101,22 +101,22 @@ func (r *Revoker) Revoke(ctx context.Context, req control.Revoke) (control.Revok
 		result.Pending = err != nil
 	case <-time.After(revocationWait):
 	case <-ctx.Done():
-		return control.Revoked{}, ctx.Err()
+		return control.RevokeResult{}, ctx.Err()
 	}
 	return result, nil
 }
 
 // plan records a new revocation. If an earlier revocation is unfinished, the new revocation also
 // removes the nodes that the earlier one named.
-func (r *Revoker) plan(ctx context.Context, req control.Revoke) (*revocation, error) {
+func (r *Revoker) plan(ctx context.Context, req control.RevokeRequest) (*revocation, error) {
 	job := &revocation{KeepStreamKeys: req.KeepStreamKeys, outcome: make(chan error, 1)}
-	job.Result = control.Revoked{Pending: true, Kept: []string{}, Removed: []string{}, Checklist: r.checklist(ctx, req.KeepStreamKeys)}
+	job.Result = control.RevokeResult{Pending: true, Kept: []string{}, Removed: []string{}, Checklist: r.checklist(ctx, req.KeepStreamKeys)}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	stolen := slices.Clone(req.Nodes)
 	if r.last != nil && r.last.Result.Pending {
 		for i, id := range r.last.Drop {
-			if r.Agent.Knows(ctx, id) { // still a member
+			if r.Agent.MayBeMember(ctx, id) { // still a member
 				stolen = append(stolen, id)
 			} else {
 				job.Drop, job.Result.Removed = append(job.Drop, id), append(job.Result.Removed, r.last.Result.Removed[i])

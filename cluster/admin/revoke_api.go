@@ -38,7 +38,7 @@ func (r *Revoker) Operations() []api.Operation {
 
 // reply converts result to an API reply. If the revocation is still pending, the reply includes the
 // error of the last attempt. The caller must hold r.mu.
-func (r *Revoker) reply(result control.Revoked) revocationReply {
+func (r *Revoker) reply(result control.RevokeResult) revocationReply {
 	out := &revocationState{Pending: result.Pending, Removed: result.Removed, Kept: result.Kept}
 	if result.Pending {
 		out.Problem = r.lastError
@@ -60,7 +60,7 @@ func (r *Revoker) get(*api.Call, *api.None, *api.None) (revocationReply, error) 
 
 func (r *Revoker) post(c *api.Call, _ *api.None, body *revokeRequest) (revocationReply, error) {
 	isSet := func(body *bool) bool { return body != nil && *body }
-	result, err := r.Revoke(c.Context(), control.Revoke{Nodes: body.Nodes, Force: isSet(body.Force), KeepStreamKeys: isSet(body.KeepStreamKeys)})
+	result, err := r.Revoke(c.Context(), control.RevokeRequest{Nodes: body.Nodes, Force: isSet(body.Force), KeepStreamKeys: isSet(body.KeepStreamKeys)})
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.reply(result), asRefusal(err)

@@ -74,7 +74,7 @@ func addNode(t *testing.T, first *Agent, data string) (*Agent, func()) {
 	token, err := first.Token(t.Context(), control.TokenRequest{})
 	must(t, err)
 	a, stop := start(t, "second", data, loopback)
-	request := control.Join{Token: token.Token, Addresses: token.Addresses}
+	request := control.JoinRequest{Token: token.Token, Addresses: token.Addresses}
 	if err := a.Join(t.Context(), request, true); err == nil || !strings.Contains(err.Error(), "--discard") {
 		t.Fatalf("joining with data: got %v, want advice to use --discard", err)
 	}
@@ -98,7 +98,7 @@ func TestStandalone(t *testing.T) {
 	_, tokenErr := a.Token(ctx, control.TokenRequest{})
 	_, removeErr := a.Remove(ctx, "other")
 	for name, err := range map[string]error{
-		"Open": openErr, "Token": tokenErr, "Remove": removeErr, "Join": a.Join(ctx, control.Join{}, false),
+		"Open": openErr, "Token": tokenErr, "Remove": removeErr, "Join": a.Join(ctx, control.JoinRequest{}, false),
 		"Promote": a.Promote(ctx, "other"), "PromoteAlone": a.PromoteAlone(), "SetDraining": a.SetDraining(ctx, "other", true),
 	} {
 		if !errors.Is(err, ErrStandalone) {

@@ -41,7 +41,7 @@ var ErrHasData = &state.Refusal{
 // Join obtains credentials from another cluster and stores them. The node becomes a member at the
 // next Open, which moves its previous data aside. If hasData is true, Join returns ErrHasData
 // unless j.Discard is set.
-func (a *Agent) Join(ctx context.Context, j control.Join, hasData bool) error {
+func (a *Agent) Join(ctx context.Context, j control.JoinRequest, hasData bool) error {
 	if a.Standalone() {
 		return ErrStandalone
 	}

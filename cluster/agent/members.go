@@ -91,7 +91,7 @@ func (a *Agent) MediaNode(id string) (members.Node, bool) {
 
 // MayBeMember reports whether a node is a cluster member. Unlike IsMember, it reads the replicated
 // state instead of a cached list. It returns true if the read fails.
-func (a *Agent) Knows(ctx context.Context, id string) bool {
+func (a *Agent) MayBeMember(ctx context.Context, id string) bool {
 	all, err := a.Members(ctx)
 	return err != nil || slices.ContainsFunc(all, func(n members.Node) bool { return n.ID == id })
 }

@@ -11,7 +11,7 @@ import (
 
 // NearbyInstance is an instance that has announced itself on the local network. Announcements are
 // not authenticated.
-type Nearby struct {
+type NearbyInstance struct {
 	Name string
 	URL  string // HTTP URL of one of the instance's nodes
 }
@@ -21,7 +21,7 @@ type Nearby struct {
 func (a *Agent) AnnounceSite(site func() discover.Site) { a.site.Store(&site) }
 
 // NearbyInstances lists the other instances on the local networks.
-func (a *Agent) Nearby(ctx context.Context) (all []Nearby) {
+func (a *Agent) NearbyInstances(ctx context.Context) (all []NearbyInstance) {
 	seen := map[string]bool{}
 	for _, f := range a.findNearby(ctx) {
 		instance := f.Cluster
@@ -33,7 +33,7 @@ func (a *Agent) Nearby(ctx context.Context) (all []Nearby) {
 		}
 		seen[instance] = true
 		host, _, _ := net.SplitHostPort(f.Address)
-		all = append(all, Nearby{f.Site.Name, "http://" + net.JoinHostPort(host, strconv.Itoa(f.Site.HTTPPort))})
+		all = append(all, NearbyInstance{f.Site.Name, "http://" + net.JoinHostPort(host, strconv.Itoa(f.Site.HTTPPort))})
 	}
 	return all
 }

@@ -136,7 +136,7 @@ func prependAddress(address string, addresses []string) []string {
 
 // Add dials a node that has called AwaitPairing, and admits it to this node's cluster. Without an
 // address, it looks for the node on the local networks.
-func (a *Agent) Add(ctx context.Context, req control.Add) error {
+func (a *Agent) Add(ctx context.Context, req control.AddRequest) error {
 	if a.Standalone() {
 		return ErrStandalone
 	}
@@ -145,7 +145,7 @@ func (a *Agent) Add(ctx context.Context, req control.Add) error {
 		return err
 	}
 	if req.Address != "" {
-		address, err := WithPort(req.Address)
+		address, err := NormalizeAddress(req.Address)
 		if err != nil {
 			return err
 		}
@@ -195,7 +195,7 @@ func (a *Agent) addAt(ctx context.Context, address string, code join.Code, role 
 
 // NormalizeAddress validates a node's address as users type it, and adds the default port if it has
 // none.
-func WithPort(address string) (string, error) {
+func NormalizeAddress(address string) (string, error) {
 	address = strings.TrimSpace(address)
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {

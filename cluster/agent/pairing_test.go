@@ -46,13 +46,13 @@ func TestPairing(t *testing.T) {
 	venue, _ := start(t, "venue", t.TempDir(), loopback)
 	server, stop := start(t, "server", data, loopback)
 	address := server.Addr().String()
-	refused := func(when string, q control.Add, want error) {
+	refused := func(when string, q control.AddRequest, want error) {
 		t.Helper()
 		if err := Refusal(venue.Add(ctx, q)); !errors.Is(err, want) {
 			t.Fatalf("%s: got %v, want %v", when, err, want)
 		}
 	}
-	refused("before pairing", control.Add{Code: join.NewCode().String(), Address: address}, errNotWaiting)
+	refused("before pairing", control.AddRequest{Code: join.NewCode().String(), Address: address}, errNotWaiting)
 
 	var hasData atomic.Bool
 	joined := make(chan struct{})
@@ -74,16 +74,16 @@ func TestPairing(t *testing.T) {
 	if again := await(); again != code {
 		t.Errorf("a valid code %s was replaced by %s", code, again)
 	}
-	refused("with an expired code", control.Add{Code: expired, Address: address}, errNotWaiting)
+	refused("with an expired code", control.AddRequest{Code: expired, Address: address}, errNotWaiting)
 	if venue.Credentials().Cluster != "" {
 		t.Error("a token was created for a node without the code")
 	}
 	hasData.Store(true)
-	refused("with data created meanwhile", control.Add{Code: code, Address: address}, ErrHasData)
+	refused("with data created meanwhile", control.AddRequest{Code: code, Address: address}, ErrHasData)
 	hasData.Store(false)
 
 	public := forward(t, server.Addr())
-	must(t, venue.Add(ctx, control.Add{Code: code, Address: public, Role: "witness"}))
+	must(t, venue.Add(ctx, control.AddRequest{Code: code, Address: public, Role: "witness"}))
 	<-joined
 	stop()
 	if kept, _ := filepath.Glob(filepath.Join(data, joiningDir, "cluster", "joined.json")); len(kept) != 1 {
@@ -106,7 +106,7 @@ func TestWithPort(t *testing.T) {
 		" live.example.org ": "live.example.org:4433", "192.0.2.1:443": "192.0.2.1:443", "2001:db8::1": "[2001:db8::1]:4433",
 		"[2001:db8::1]": "[2001:db8::1]:4433", "https://live.example.org": "", "a b": "", "host:0": "", "host:65536": "", ":4433": "",
 	} {
-		if got, err := WithPort(text); got != want || (err == nil) != (want != "") {
+		if got, err := NormalizeAddress(text); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: got %q, %v; want %q", text, got, err, want)
 		}
 	}

@@ -205,7 +205,7 @@ func (a *Agent) switchToCurrentCA(ctx context.Context) error {
 	if err != nil || !ok {
 		return err
 	}
-	switched, err := a.creds.Switch(authority.Certificate)
+	switched, err := a.creds.SwitchAuthority(authority.Certificate)
 	if switched {
 		a.network.Reverify()
 		a.log.Info("cluster CA replaced")

@@ -145,7 +145,7 @@ func TestRivalRotations(t *testing.T) {
 	if prepare(t, first, a, b) == nil {
 		t.Error("a node accepted credentials from an overtaken rotation")
 	}
-	if err := first.Commit(t.Context()); !errors.Is(err, members.ErrRotated) {
+	if err := first.Commit(t.Context()); !errors.Is(err, members.ErrRotationConflict) {
 		t.Fatalf("committing an overtaken rotation: %v", err)
 	}
 	eventually(t, "the nodes have left the old CA", func() bool {
@@ -170,7 +170,7 @@ func TestOutdatedPlan(t *testing.T) {
 	} {
 		eventually(t, "the plan is refused", func() bool {
 			err := a.Rotate(t.Context(), plan.keep, plan.drop)
-			if err == nil || errors.Is(err, ErrMustRestart) || !a.Knows(t.Context(), voter.ID()) {
+			if err == nil || errors.Is(err, ErrMustRestart) || !a.MayBeMember(t.Context(), voter.ID()) {
 				t.Fatalf("keeping %v cut off the only voter: %v", plan.keep, err)
 			}
 			return strings.Contains(err.Error(), plan.want)

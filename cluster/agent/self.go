@@ -53,5 +53,5 @@ func (a *Agent) addresses() []string {
 	if len(a.opts.Advertise) > 0 {
 		return a.opts.Advertise
 	}
-	return prependAddress(a.Credentials().Address, listen.Reachable(a.Addr().IP, a.Addr().Port))
+	return prependAddress(a.Credentials().Address, listen.ReachableAddrs(a.Addr().IP, a.Addr().Port))
 }

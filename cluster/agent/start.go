@@ -69,7 +69,7 @@ func (a *Agent) enforceStateTimeout(ctx context.Context, cancel func()) {
 }
 
 // StartupStatus describes what AwaitState is currently waiting for, for display to the operator.
-func (a *Agent) StartActivity() string {
+func (a *Agent) StartupStatus() string {
 	switch s := a.node.Status(); {
 	case s.DiskFull:
 		return "waiting for free disk space"
@@ -99,7 +99,7 @@ func RetryCommit(ctx context.Context, step func(context.Context) error) error {
 
 // MigrateIfAlone runs the migrations that a single node skipped at its start. In a cluster the
 // leader runs them once every node has announced its versions.
-func (a *Agent) MigrateAlone(ctx context.Context) error {
+func (a *Agent) MigrateIfAlone(ctx context.Context) error {
 	if a.Several() {
 		return nil
 	}

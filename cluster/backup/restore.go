@@ -194,7 +194,7 @@ func (t Target) resetMembership(ctx context.Context, stage string, result Restor
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, node.Close()) }()
-	ctx = cluster.WaitForDisk(ctx)
+	ctx = cluster.WithoutDiskTimeout(ctx)
 	if err := node.Ready(ctx); err != nil {
 		return nil, err
 	}

@@ -13,7 +13,7 @@ func TestReportWireFormat(t *testing.T) {
 	r := report{Address: netip.MustParseAddr("192.0.2.1"), Holder: "old", Eligible: true, Activity: Activity{Healthy: true, Streams: 2}}
 	k := New(Options{Peers: func() []string { return []string{"old"} }, Open: rpctest.Peer(t, "floating-ip", text, "")})
 	k.send(t.Context(), r)
-	rpctest.Ask(t, k.Serve, text, "")
+	rpctest.CheckHandler(t, k.Serve, text, "")
 	if got := k.peerReports(r.Address)["old"]; got != r {
 		t.Errorf("received %+v", got)
 	}

@@ -141,7 +141,7 @@ func verifyContents(ctx context.Context, q state.Querier, path string, reg *stat
 
 // checkIntegrity runs SQLite's integrity_check.
 func checkIntegrity(ctx context.Context, q state.Querier, path string) error {
-	problems, err := state.List(ctx, q, "integrity report", state.Column[string], `PRAGMA integrity_check(3)`)
+	problems, err := state.List(ctx, q, "integrity report", state.ScanColumn[string], `PRAGMA integrity_check(3)`)
 	if err != nil {
 		return wrapDBError(path, "inspect database", err)
 	}

@@ -30,7 +30,7 @@ type Options struct {
 	Full func(error)
 	// SkipVerify makes Open skip its verification. It is meant for a new copy of a database that
 	// has already been verified.
-	Verified bool
+	SkipVerify bool
 }
 
 // Machine is a node's Raft state machine. It is safe for concurrent use.
@@ -90,7 +90,7 @@ func Open(path string, reg *state.Registry, o Options) (*Machine, error) {
 	if err := finishRestore(path); err != nil {
 		return nil, err
 	}
-	if !o.Verified {
+	if !o.SkipVerify {
 		if err := verifyFile(path, reg); err != nil {
 			return nil, err
 		}

@@ -130,7 +130,7 @@ func TestAnotherWish(t *testing.T) {
 func TestManyPlaces(t *testing.T) {
 	w := newThrottle()
 	now := time.Now()
-	at := func(s string) netip.Prefix { return listen.Network(netip.MustParseAddr(s), listen.MachineBits) }
+	at := func(s string) netip.Prefix { return listen.ClientPrefix(netip.MustParseAddr(s), listen.MachineBits) }
 	bad, good := at("192.0.2.1"), at("192.0.2.2")
 	for range maxFailures {
 		if !w.allow(bad, now) {

@@ -33,7 +33,7 @@ func TestInterruptedSwitch(t *testing.T) {
 	ok(err)
 	ok(s.setSuccessor(next, func() (members.Authority, error) { return members.Authority{Certificate: old.Authority}, nil }))
 	ok(os.CopyFS(before, os.DirFS(dir)))
-	if switched, err := s.Switch(next.Authority); !switched || err != nil {
+	if switched, err := s.SwitchAuthority(next.Authority); !switched || err != nil {
 		t.Fatalf("Switch returned %v, %v", switched, err)
 	}
 
@@ -56,10 +56,10 @@ func TestInterruptedSwitch(t *testing.T) {
 			t.Errorf("after %d files, the credentials are mixed", written)
 		}
 		committed := func() (members.Authority, error) { return members.Authority{Certificate: next.Authority}, nil }
-		if err := s.setSuccessor(next, committed); !errors.Is(err, members.ErrRotated) {
+		if err := s.setSuccessor(next, committed); !errors.Is(err, members.ErrRotationConflict) {
 			t.Errorf("after %d files, overwriting the only complete credentials: %v", written, err)
 		}
-		_, err = s.Switch(next.Authority)
+		_, err = s.SwitchAuthority(next.Authority)
 		ok(err)
 		s, err = Open(crashed)
 		ok(err)

@@ -165,7 +165,7 @@ var errTooManyFailures = &RefusedError{"Too many invalid tokens from this addres
 // admit reads and verifies a join request, adds the node to the members and returns its
 // credentials.
 func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
-	network := listen.Network(listen.HostOf(c.RemoteAddr()), listen.MachineBits)
+	network := listen.ClientPrefix(listen.HostOf(c.RemoteAddr()), listen.MachineBits)
 	if !s.failures.allow(network, time.Now()) {
 		return nil, errTooManyFailures
 	}

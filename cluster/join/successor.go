@@ -51,7 +51,7 @@ func (c *Credentials) adoptSuccessor(authority []byte) bool {
 // CA. If the node has stored credentials from that CA, SwitchAuthority starts using only those
 // credentials. It reports whether the node's CA changed. The change takes effect even if it cannot
 // be written to disk; another call retries the write.
-func (s *Store) Switch(authority []byte) (changed bool, err error) {
+func (s *Store) SwitchAuthority(authority []byte) (changed bool, err error) {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	c, _ := s.Have()
@@ -95,7 +95,7 @@ func (s *Store) setSuccessor(next successor, committed func() (members.Authority
 	c, _ := s.Have()
 	switching := c.next != nil && bytes.Equal(c.next.Authority, authority.Certificate)
 	if switching || !bytes.Equal(authority.Sealed, next.Replaces) {
-		return members.ErrRotated
+		return members.ErrRotationConflict
 	}
 	c.next = &next
 	// Check now that the credentials will be usable after the switch.

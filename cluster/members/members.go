@@ -165,7 +165,7 @@ func (m *Members) Tokens(ctx context.Context, now time.Time) (all []Token, err e
 // Key returns the SHA-256 of a token's secret, or ErrNoToken if the token does not exist.
 func (m *Members) Key(ctx context.Context, id string) (key []byte, err error) {
 	return state.Get(ctx, m.reader, func(q state.Querier) ([]byte, error) {
-		return state.One(ctx, q, "join token", ErrNoToken, state.Column[[]byte], `SELECT key FROM member_token WHERE id = ?`, id)
+		return state.One(ctx, q, "join token", ErrNoToken, state.ScanColumn[[]byte], `SELECT key FROM member_token WHERE id = ?`, id)
 	})
 }
 

@@ -9,7 +9,7 @@ import (
 
 // ErrRotationConflict means that the CA or the members have changed since a replacement of the CA
 // began.
-var ErrRotated = &state.Refusal{Code: "cluster", Text: "The cluster changed while its certificate authority was being replaced. Try again."}
+var ErrRotationConflict = &state.Refusal{Code: "cluster", Text: "The cluster changed while its certificate authority was being replaced. Try again."}
 
 // RegisterRotation adds the command of ReplaceAuthority to reg.
 func RegisterRotation(reg *state.Registry) { reg.AddSince(7, replaceAuthority{}) }
@@ -25,14 +25,14 @@ type replaceAuthority struct {
 func (replaceAuthority) Kind() string { return "members.authority.replace/1" }
 
 func (r replaceAuthority) Apply(tx *state.Tx) (any, error) {
-	ids, err := state.List(context.Background(), tx, "nodes", state.Column[string], `SELECT id FROM member ORDER BY id`)
+	ids, err := state.List(context.Background(), tx, "nodes", state.ScanColumn[string], `SELECT id FROM member ORDER BY id`)
 	if err != nil {
 		return nil, err
 	}
 	if slices.ContainsFunc(ids, func(id string) bool { return !slices.Contains(r.Members, id) }) {
-		return nil, ErrRotated
+		return nil, ErrRotationConflict
 	}
-	if err := tx.Change(ErrRotated, `UPDATE member_authority SET certificate = ?, sealed = ? WHERE sealed = ?`, r.Certificate, r.Sealed, r.Old); err != nil {
+	if err := tx.Change(ErrRotationConflict, `UPDATE member_authority SET certificate = ?, sealed = ? WHERE sealed = ?`, r.Certificate, r.Sealed, r.Old); err != nil {
 		return nil, err
 	}
 	_, err = tx.Exec(`DELETE FROM member_token`)

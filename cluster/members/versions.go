@@ -36,7 +36,7 @@ func versionGuard(tx *state.Tx, target state.Versions, proposerID string) error 
 }
 
 func scanNodeInfo(r state.Row) (info nodeInfo, err error) {
-	text, err := state.Column[[]byte](r)
+	text, err := state.ScanColumn[[]byte](r)
 	if err == nil {
 		err = json.Unmarshal(text, &info)
 	}

@@ -28,13 +28,13 @@ const (
 // returns the errors of state.Proposer. After an error, the claim may still have been committed,
 // but this node does not use its epoch.
 func (s *Store) Claim(ctx context.Context, live media.LiveID) (media.Epoch, media.Position, error) {
-	return s.Take(ctx, live, broadcast.Terms{})
+	return s.Take(ctx, live, broadcast.ClaimConditions{})
 }
 
 // Take claims a stream like Claim, but only if the given conditions hold. It first asks the other
 // nodes for the stream's position. On a single node there are no peers to ask, and Take waits for
 // as long as ctx allows. Take implements broadcast.Cluster.
-func (s *Store) Take(ctx context.Context, live media.LiveID, terms broadcast.Terms) (media.Epoch, media.Position, error) {
+func (s *Store) Take(ctx context.Context, live media.LiveID, terms broadcast.ClaimConditions) (media.Epoch, media.Position, error) {
 	nonce := uuid.NewString()
 	if s.Alone() && terms.Last == nil {
 		c := claimCommand{Live: live, Node: s.self, Nonce: nonce, Spare: reservationSize}
@@ -71,7 +71,7 @@ func (s *Store) Take(ctx context.Context, live media.LiveID, terms broadcast.Ter
 
 // prepareClaim builds a claim from what this node and its peers know about a stream. It also
 // returns the Omitted field of the peers' position, which is not part of the claim.
-func (s *Store) prepareClaim(ctx context.Context, live media.LiveID, terms broadcast.Terms) (claimCommand, media.Omitted, error) {
+func (s *Store) prepareClaim(ctx context.Context, live media.LiveID, terms broadcast.ClaimConditions) (claimCommand, media.Omitted, error) {
 	row, err := s.cachedClaim(ctx, live)
 	if err != nil {
 		return claimCommand{}, media.Omitted{}, err

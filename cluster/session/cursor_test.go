@@ -88,7 +88,7 @@ func TestAClaimWhoseOutcomeIsNotKnownIsMadeOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, time.Minute, "a", "b", "c")
 		w.doubts(1)
-		e, at, err := w.node("a").store.Take(t.Context(), live, broadcast.Terms{})
+		e, at, err := w.node("a").store.Take(t.Context(), live, broadcast.ClaimConditions{})
 		if err != nil || e != (media.Epoch{N: 1}) || at.Segment != firstSegment {
 			t.Errorf("%v at %d, %v", e, at.Segment, err)
 		}
@@ -104,7 +104,7 @@ func TestALateClaimIsAsGoodAsAnyOther(t *testing.T) {
 		w := newWorld(t, time.Minute, "a", "b", "c")
 		a := w.node("a").store
 		w.doubts(1000) // it is made, and nobody is told
-		if _, _, err := a.Take(t.Context(), live, broadcast.Terms{}); err == nil {
+		if _, _, err := a.Take(t.Context(), live, broadcast.ClaimConditions{}); err == nil {
 			t.Fatal("it was told")
 		}
 		w.doubts(0)
@@ -135,18 +135,18 @@ func TestTermsOfAClaim(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, time.Minute, "a", "b", "c")
 		a, b := w.node("a").store, w.node("b").store
-		first, _, err := a.Take(t.Context(), live, broadcast.Terms{})
+		first, _, err := a.Take(t.Context(), live, broadcast.ClaimConditions{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := b.Take(t.Context(), live, broadcast.Terms{Last: &media.Epoch{}}); !errors.Is(err, broadcast.ErrSuperseded) {
+		if _, _, err := b.Take(t.Context(), live, broadcast.ClaimConditions{Last: &media.Epoch{}}); !errors.Is(err, broadcast.ErrSuperseded) {
 			t.Errorf("after another claim: %v", err)
 		}
 		no := errors.New("no")
-		if _, _, err := b.Take(t.Context(), live, broadcast.Terms{May: func([]broadcast.Encoder) error { return no }}); !errors.Is(err, no) {
+		if _, _, err := b.Take(t.Context(), live, broadcast.ClaimConditions{May: func([]broadcast.Encoder) error { return no }}); !errors.Is(err, no) {
 			t.Errorf("refused: %v", err)
 		}
-		if e, _, err := b.Take(t.Context(), live, broadcast.Terms{Last: &first}); err != nil || e.N != first.N+1 {
+		if e, _, err := b.Take(t.Context(), live, broadcast.ClaimConditions{Last: &first}); err != nil || e.N != first.N+1 {
 			t.Errorf("%v, %v", e, err)
 		}
 	})

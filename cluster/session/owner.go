@@ -132,7 +132,7 @@ func (s *Store) chooseShadow(live media.LiveID, row *claimRow) string {
 }
 
 // Tend assigns a new shadow (standby node) to a stream that this node owns. It does so only if the
-// stream has no shadow, or if the shadow is draining or has been unreachable for shadowGrace. It
+// stream has no shadow, or if the shadow is draining or has been unreachable for 5 s. It
 // returns broadcast.ErrPeerAhead if another node has listed much higher sequence numbers.
 func (s *Store) Tend(ctx context.Context, live media.LiveID) error {
 	row, err := s.cachedClaim(ctx, live)

@@ -53,7 +53,7 @@ func faults(t *testing.T, seed uint64, steps int) {
 		case 4, 5:
 			if len(cameras) > 0 {
 				i := r.IntN(len(cameras))
-				cameras[i].leave([]broadcast.Departure{broadcast.Lost, broadcast.Goodbye}[r.IntN(2)])
+				cameras[i].leave([]broadcast.DisconnectReason{broadcast.Lost, broadcast.CleanStop}[r.IntN(2)])
 				cameras = append(cameras[:i], cameras[i+1:]...)
 			}
 		case 6, 7:

@@ -88,7 +88,7 @@ func TestAnEncoderMovesToAnotherNode(t *testing.T) {
 		if err := w.node("a").lives.End(t.Context(), w.live.LiveID()); !errors.Is(err, broadcast.RemoteNodeError{Node: "b"}) {
 			t.Errorf("ending it there: %v", err)
 		}
-		cam.leave(broadcast.Goodbye)
+		cam.leave(broadcast.CleanStop)
 		time.Sleep(time.Second)
 		if open, over, replays := w.ends("c"); open != 0 || over != 1 || replays != 1 {
 			t.Errorf("%d open, %d over, %d replays", open, over, replays)
@@ -120,7 +120,7 @@ func TestTheShadowGoesOnExactly(t *testing.T) {
 		if o := w.owner(shadow); o.Node != third || o.Shadow != shadow {
 			t.Errorf("owner: %+v; the shadow was %s", o, shadow)
 		}
-		cam.leave(broadcast.Goodbye)
+		cam.leave(broadcast.CleanStop)
 		time.Sleep(time.Second)
 		if open, over, replays := w.ends(third); open != 0 || over != 1 || replays != 1 {
 			t.Errorf("%d open, %d over, %d replays", open, over, replays)
@@ -166,7 +166,7 @@ func TestAnOwnerThatComesBackIsGivenItsBroadcast(t *testing.T) {
 		if s := w.status("b"); s.Node != "a" || s.State != broadcast.Running {
 			t.Errorf("%v at %s", s.State, s.Node)
 		}
-		cam.leave(broadcast.Goodbye)
+		cam.leave(broadcast.CleanStop)
 		time.Sleep(time.Second)
 		if open, over, _ := w.ends("b"); open != 0 || over != 1 {
 			t.Errorf("%d open, %d over", open, over)
@@ -190,7 +190,7 @@ func TestACleanStopLeavesNoJump(t *testing.T) {
 		if w.reached("b") != reached+1 {
 			t.Errorf("goes on with %d after %d", w.reached("b"), reached)
 		}
-		cam.leave(broadcast.Goodbye)
+		cam.leave(broadcast.CleanStop)
 		time.Sleep(time.Second)
 	})
 }
@@ -227,7 +227,7 @@ func TestALiveWithoutAMajorityIsSettledUnderItsEncoder(t *testing.T) {
 		if open, _, _ := w.ends("b"); open != 1 || w.status("b").Session != name {
 			t.Errorf("%d open, %s; want %s", open, w.status("b").Session, name)
 		}
-		cam.leave(broadcast.Goodbye)
+		cam.leave(broadcast.CleanStop)
 		time.Sleep(time.Second)
 		if open, over, replays := w.ends("b"); open != 0 || over != 1 || replays != 1 {
 			t.Errorf("%d open, %d over, %d replays", open, over, replays)
@@ -253,7 +253,7 @@ func TestWhoeverSettlesLastIsSentAway(t *testing.T) {
 		if open, over, _ := w.ends("e"); open != 1 || over != 0 {
 			t.Errorf("%d open, %d over", open, over)
 		}
-		kept.leave(broadcast.Goodbye)
+		kept.leave(broadcast.CleanStop)
 		time.Sleep(time.Second)
 		if open, over, replays := w.ends("c"); open != 0 || over != 1 || replays != 1 {
 			t.Errorf("%d open, %d over, %d replays", open, over, replays)
@@ -310,7 +310,7 @@ func TestAnEndThatCouldNotBeWritten(t *testing.T) {
 		if open, over, _ := w.ends("c"); open != 1 || over != 0 || !second.on() {
 			t.Errorf("%d open, %d over, encoder %v", open, over, second.on())
 		}
-		second.leave(broadcast.Goodbye)
+		second.leave(broadcast.CleanStop)
 		time.Sleep(time.Second)
 	})
 }
@@ -379,8 +379,8 @@ func TestTwoSidesAreOneBroadcast(t *testing.T) {
 				time.Sleep(30 * time.Second)
 				part, whole := w.status("a").Session, w.status("b").Session
 				if over {
-					lost.leave(broadcast.Goodbye)
-					kept.leave(broadcast.Goodbye)
+					lost.leave(broadcast.CleanStop)
+					kept.leave(broadcast.CleanStop)
 					time.Sleep(20 * time.Second)
 				}
 				w.split()
@@ -392,7 +392,7 @@ func TestTwoSidesAreOneBroadcast(t *testing.T) {
 					if !kept.on() {
 						t.Error("nobody feeds the live")
 					}
-					kept.leave(broadcast.Goodbye)
+					kept.leave(broadcast.CleanStop)
 					time.Sleep(10 * time.Second)
 				}
 				if open, over, replays := w.ends("a"); open != 0 || over != 1 || replays != 1 {
@@ -410,7 +410,7 @@ func TestTwoSidesAreOneBroadcast(t *testing.T) {
 
 // TestTheOnlyEncoderStays has the majority's encoder be gone when the cable is back.
 func TestTheOnlyEncoderStays(t *testing.T) {
-	for name, how := range map[string]broadcast.Departure{"by a goodbye": broadcast.Goodbye, "lost": broadcast.Lost} {
+	for name, how := range map[string]broadcast.DisconnectReason{"by a goodbye": broadcast.CleanStop, "lost": broadcast.Lost} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, time.Minute, "a", "b", "c")
@@ -431,10 +431,10 @@ func TestTheOnlyEncoderStays(t *testing.T) {
 					t.Errorf("it is in epoch %v", e)
 				}
 				want := 1 // it goes on with the one that waits for an encoder
-				if how == broadcast.Goodbye {
+				if how == broadcast.CleanStop {
 					want = 2
 				}
-				here.leave(broadcast.Goodbye)
+				here.leave(broadcast.CleanStop)
 				time.Sleep(10 * time.Second)
 				if open, over, replays := w.ends("b"); open != 0 || over != want || replays != want {
 					t.Errorf("%d open, %d over, %d replays; want %d", open, over, replays, want)

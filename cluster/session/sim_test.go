@@ -639,7 +639,7 @@ type camera struct {
 	node *node
 	s    *broadcast.Session
 	gone chan struct{} // closed when the session is over
-	cut  chan broadcast.Departure
+	cut  chan broadcast.DisconnectReason
 }
 
 // point begins to publish to a node.
@@ -651,7 +651,7 @@ func (w *world) point(id string) (*camera, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &camera{n, s, make(chan struct{}), make(chan broadcast.Departure, 1)}
+	c := &camera{n, s, make(chan struct{}), make(chan broadcast.DisconnectReason, 1)}
 	go c.run()
 	return c, nil
 }
@@ -682,7 +682,7 @@ func (c *camera) run() {
 }
 
 // leave ends it.
-func (c *camera) leave(d broadcast.Departure) {
+func (c *camera) leave(d broadcast.DisconnectReason) {
 	select {
 	case c.cut <- d:
 	case <-c.gone:

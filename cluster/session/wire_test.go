@@ -15,7 +15,7 @@ func TestCursorWireFormat(t *testing.T) {
 		reply   = `{"at":{"live":"","epoch":0,"segment":0,"listed":false,"discontinuities":0,"part_target":0,"audio_part_target":0},"hears":true}` + "\n"
 	)
 	s := &Store{self: "a", peers: oldPeers{open: rpctest.Peer(t, "cursor", request, reply)}}
-	rpctest.Ask(t, s.serve, request, reply)
+	rpctest.CheckHandler(t, s.serve, request, reply)
 	if a, err := s.queryNode(t.Context(), "old", query{Node: "a"}); err != nil || a != (response{Hears: true}) {
 		t.Errorf("got %+v, %v", a, err)
 	}

@@ -13,7 +13,7 @@ import (
 type Row interface{ Scan(dst ...any) error }
 
 // ScanColumn scans a row that has one column. It can be the scan function of List or One.
-func Column[T any](r Row) (v T, err error) {
+func ScanColumn[T any](r Row) (v T, err error) {
 	err = r.Scan(&v)
 	return v, err
 }
@@ -80,7 +80,7 @@ func One[T any](ctx context.Context, q Querier, description string, errMissing e
 
 // Value runs a query that always returns one value, such as a count.
 func Value[T any](ctx context.Context, q Querier, description, query string, args ...any) (T, error) {
-	v, err := Column[T](q.QueryRowContext(ctx, query, args...))
+	v, err := ScanColumn[T](q.QueryRowContext(ctx, query, args...))
 	if err != nil {
 		err = fmt.Errorf("read %s: %w", description, err)
 	}

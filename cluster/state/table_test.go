@@ -28,7 +28,7 @@ func TestTablesThatMayNotExist(t *testing.T) {
 		r.AddSchema(state.Schema{Package: "shelf", Steps: []string{`CREATE TABLE book (title TEXT PRIMARY KEY) STRICT, WITHOUT ROWID; INSERT INTO book VALUES ('Emma')`}})
 	})
 	first := func(q state.Querier) (string, error) {
-		return state.One(ctx, q, "book", errNoBook, state.Column[string], `SELECT title FROM book`)
+		return state.One(ctx, q, "book", errNoBook, state.ScanColumn[string], `SELECT title FROM book`)
 	}
 	if title, err := state.Get(ctx, state.TableReader(db, "later"), first); title != "" || err != nil {
 		t.Errorf("Get without the table: %q, %v", title, err)

@@ -91,7 +91,7 @@ func clusterJoin(ctx context.Context, c *invocation) error {
 	if len(c.args) == 0 {
 		return fmt.Errorf("%w: expected a token; create one with \"shoal cluster token\" on a cluster node", errUsage)
 	}
-	if err := c.node.Join(ctx, control.Join{Token: c.args[0], Addresses: c.args[1:], Discard: c.opts["discard"] == "true"}); err != nil {
+	if err := c.node.Join(ctx, control.JoinRequest{Token: c.args[0], Addresses: c.args[1:], Discard: c.opts["discard"] == "true"}); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintln(c.out, "The node has joined. It is restarting to download the cluster state.")
@@ -116,7 +116,7 @@ func clusterAdd(ctx context.Context, c *invocation) error {
 	if len(c.args) < 1 || len(c.args) > 2 {
 		return fmt.Errorf("%w: expected a code and at most one address; get the code with \"shoal cluster pair\" on the new node", errUsage)
 	}
-	if err := c.node.Add(ctx, control.Add{Code: c.args[0], Address: strings.Join(c.args[1:], ""), Role: c.opts["role"]}); err != nil {
+	if err := c.node.Add(ctx, control.AddRequest{Code: c.args[0], Address: strings.Join(c.args[1:], ""), Role: c.opts["role"]}); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintln(c.out, "The node was added. It is restarting to download the cluster state.")
@@ -237,7 +237,7 @@ func clusterRevoke(ctx context.Context, c *invocation) error {
 	if err != nil {
 		return err
 	}
-	req := control.Revoke{Force: c.opts["force"] == "true", KeepStreamKeys: c.opts["keep-stream-keys"] == "true"}
+	req := control.RevokeRequest{Force: c.opts["force"] == "true", KeepStreamKeys: c.opts["keep-stream-keys"] == "true"}
 	for _, name := range c.args {
 		m, err := findNode(s.Nodes, name)
 		if err != nil {

@@ -19,7 +19,7 @@ var doctorCommand = command{
 }
 
 func runDoctor(ctx context.Context, c *invocation) error {
-	cfg := netconfig.Saved(c.cfg)
+	cfg := netconfig.ConfirmedConfig(c.cfg)
 	if c.opts["capacity"] != "true" {
 		return doctor.Run(ctx, c.out, cfg)
 	}
@@ -27,5 +27,5 @@ func runDoctor(ctx context.Context, c *invocation) error {
 	if err != nil {
 		return err
 	}
-	return doctor.Capacity{Program: executable, MaxViewers: 800, Step: 10 * time.Second, HTTPS: cfg.HTTPS != ""}.Run(ctx, c.out)
+	return doctor.CapacityTest{Program: executable, MaxViewers: 800, Step: 10 * time.Second, HTTPS: cfg.HTTPS != ""}.Run(ctx, c.out)
 }

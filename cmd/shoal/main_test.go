@@ -32,7 +32,7 @@ func TestCommandsAndFlagsOnlyGrow(t *testing.T) {
 			lines = append(lines, c.name+" --"+f.name)
 		}
 	}
-	golden.Grows(t, "commands.golden", lines)
+	golden.AppendOnly(t, "commands.golden", lines)
 }
 
 func TestHelp(t *testing.T) {

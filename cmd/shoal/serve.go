@@ -43,7 +43,7 @@ func newNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node,
 // can reach, because the board itself has no browser.
 func displayAddress(addr net.Addr) string {
 	tcp := addr.(*net.TCPAddr)
-	if all := listen.Reachable(tcp.IP, tcp.Port); len(all) > 0 {
+	if all := listen.ReachableAddrs(tcp.IP, tcp.Port); len(all) > 0 {
 		return all[0]
 	}
 	return listen.Dialable(addr)
@@ -65,7 +65,7 @@ func serve(ctx context.Context, c *invocation) error {
 		// The node's admin pages can replace the damaged settings.
 		log.Error("ignoring damaged relay settings; starting as a node", "error", err)
 	} else if settings != nil {
-		return restartIfRequested(log, runRelay(ctx, c, app.RelayOptions{Settings: *settings, Stored: true, Log: log}, wd))
+		return restartIfRequested(log, runRelay(ctx, c, app.RelayOptions{Settings: *settings, UseDataDir: true, Log: log}, wd))
 	}
 	n, err := newNode(ctx, cfg, app.Options{Log: log, OnProgress: wd.Progress, OnRootCreated: func(http net.Addr, password string) {
 		// Keep the password out of the log, which is stored and may be read by others.

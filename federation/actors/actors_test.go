@@ -303,7 +303,7 @@ func TestObjectHost(t *testing.T) {
 	})
 	far.Handle("/long", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", activitypub.MediaActivity)
-		_, _ = w.Write(make([]byte, fetch.Limit+1))
+		_, _ = w.Write(make([]byte, fetch.DefaultLimit+1))
 	})
 	far.Handle("/deep", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", activitypub.MediaActivity)

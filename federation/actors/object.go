@@ -16,7 +16,7 @@ import (
 // fetched. If the response claims another URL on the same host, Object fetches that URL once. The
 // result is not otherwise validated (see activitypub.Rules) and is not cached.
 func (a *Actors) Object(ctx context.Context, id string) (activitypub.Object, error) {
-	o, _, err := a.fetchObject(ctx, id, fetch.Limit)
+	o, _, err := a.fetchObject(ctx, id, fetch.DefaultLimit)
 	return o, err
 }
 

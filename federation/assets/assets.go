@@ -61,7 +61,7 @@ var (
 	}}
 	// Only captions expire. A changed image gets a new URL, but captions may be edited in place.
 	captionClass = &fileClass{accept: "text/vtt", ttl: 10 * time.Minute, validate: func(body []byte) ([]byte, string) {
-		if text, err := captions.Clean(body); err == nil && len(text) <= maxFileSize {
+		if text, err := captions.ConvertLenient(body); err == nil && len(text) <= maxFileSize {
 			return text, "text/vtt"
 		}
 		return nil, ""
@@ -111,10 +111,10 @@ func New(c Client) *Assets {
 	return a
 }
 
-// acquire waits up to fetch.Timeout for a slot to fetch url. On success the caller must call
+// acquire waits up to fetch.DefaultTimeout for a slot to fetch url. On success the caller must call
 // release.
 func (a *Assets) acquire(url string) (release func(), ok bool) {
-	timeout := time.NewTimer(fetch.Timeout)
+	timeout := time.NewTimer(fetch.DefaultTimeout)
 	defer timeout.Stop()
 	_, rest, _ := strings.Cut(url, "://")
 	hostPort, _, _ := strings.Cut(rest, "/")
@@ -139,8 +139,8 @@ func (a *Assets) Picture(ctx context.Context, url string) (data []byte, contentT
 	return a.get(ctx, cacheKey{url, imageClass})
 }
 
-// Caption returns the captions at url, sanitized by captions.Clean, or ErrNone. The bytes are
-// shared and must not be modified.
+// Caption returns the captions at url, sanitized by captions.ConvertLenient, or ErrNone. The bytes
+// are shared and must not be modified.
 func (a *Assets) Caption(ctx context.Context, url string) ([]byte, error) {
 	text, _, err := a.get(ctx, cacheKey{url, captionClass})
 	return text, err

@@ -112,7 +112,7 @@ type slow struct{ *host }
 
 func (s slow) Do(ctx context.Context, r fetch.Request) (*fetch.Response, error) {
 	if strings.HasPrefix(r.URL, "https://slow.example/") {
-		time.Sleep(fetch.Timeout)
+		time.Sleep(fetch.DefaultTimeout)
 		return nil, errors.New("no answer in time")
 	}
 	return s.host.Do(ctx, r)
@@ -141,7 +141,7 @@ func TestSlowHost(t *testing.T) {
 			t.Errorf("another host's picture: %v after %v", err, time.Since(begin))
 		}
 		all.Wait()
-		if took := time.Since(begin); took > 2*fetch.Timeout {
+		if took := time.Since(begin); took > 2*fetch.DefaultTimeout {
 			t.Errorf("somebody has waited for %v", took)
 		}
 	})

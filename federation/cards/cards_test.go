@@ -66,7 +66,7 @@ func (s *stand) live(name string, privacy catalog.Privacy) catalog.Video {
 	s.Helper()
 	s.state.Advance(time.Minute)
 	n := catalog.NewLive{ChannelID: s.channel.ID, Name: name, Description: name + "\n\nmore", Privacy: privacy}
-	if privacy == catalog.Protected {
+	if privacy == catalog.PasswordProtected {
 		n.PasswordHashes = []string{"hash"}
 	}
 	v, err := s.catalog.CreateLive(s.Context(), n)
@@ -156,7 +156,7 @@ func TestVideo(t *testing.T) {
 func TestHidden(t *testing.T) {
 	t.Parallel()
 	s := newStand(t)
-	for _, p := range []catalog.Privacy{catalog.Private, catalog.Internal, catalog.Protected} {
+	for _, p := range []catalog.Privacy{catalog.Private, catalog.Internal, catalog.PasswordProtected} {
 		v := s.live("Secret", p)
 		if head := s.cards.Video(httptest.NewRequest(http.MethodGet, "/", nil), v.UUID); head != "" {
 			t.Errorf("privacy %d: %s", p, head)

@@ -347,7 +347,7 @@ func TestAnswers(t *testing.T) {
 		{"a bad request", status(http.StatusBadRequest, 0), 0, 0},
 		{"not found", status(http.StatusNotFound, 0), 0, 0},
 		{"an answer that is too large", fetch.ErrTooLarge, 0, 0},
-		{"no address", fetch.ErrAddress, 0, 0},
+		{"no address", fetch.ErrInvalidURL, 0, 0},
 		{"not allowed", status(http.StatusForbidden, 0), 30 * time.Second, 30 * time.Second},
 		{"a fault", status(http.StatusInternalServerError, 0), 30 * time.Second, 30 * time.Second},
 		{"busy", status(http.StatusServiceUnavailable, 0), 30 * time.Second, 30 * time.Second},

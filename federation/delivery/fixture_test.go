@@ -229,11 +229,11 @@ type others struct {
 
 // Do implements Client.
 func (o *others) Do(ctx context.Context, r fetch.Request) (*fetch.Response, error) {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(r.Timeout, fetch.Timeout))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(r.Timeout, fetch.DefaultTimeout))
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, r.Method, r.URL, nil)
 	if err != nil {
-		return nil, fetch.ErrAddress
+		return nil, fetch.ErrInvalidURL
 	}
 	if err := r.Sign(req); err != nil {
 		return nil, err

@@ -69,7 +69,7 @@ func (d *Delivery) retry(ctx context.Context, host string) (inBackoff bool, err 
 
 // RetryOnContact calls Retry for a host that has sent an authenticated request. Such a host is
 // probably reachable again. The retries are rate-limited, because the host's inbox may still fail.
-func (d *Delivery) Contacted(ctx context.Context, host string) {
+func (d *Delivery) RetryOnContact(ctx context.Context, host string) {
 	if at, ok := d.contacts.Get(host); ok && time.Since(at) < contactInterval {
 		return
 	}

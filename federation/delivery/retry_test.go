@@ -50,12 +50,12 @@ func TestRetryDeliversAtOnce(t *testing.T) {
 			o.status.Store(0)
 			index := o.Index()
 			for _, other := range []string{"a.exampl", "a.example.org", "b.example"} {
-				o.follower.Contacted(t.Context(), other)
+				o.follower.RetryOnContact(t.Context(), other)
 			}
 			if o.Index() != index {
 				t.Error("a request from a healthy host caused a write")
 			}
-			o.follower.Contacted(t.Context(), "a.example")
+			o.follower.RetryOnContact(t.Context(), "a.example")
 			time.Sleep(time.Second)
 			same(t, "a second after its request", o.at(outageInbox), "Announce v1 1")
 		})
@@ -68,7 +68,7 @@ func TestExtraAttemptsDoNotCount(t *testing.T) {
 		duringOutage(t, status, func(t *testing.T, o *outage) {
 			before, _ := o.follower.Health(t.Context())
 			for range 5 * 60 {
-				o.follower.Contacted(t.Context(), "a.example")
+				o.follower.RetryOnContact(t.Context(), "a.example")
 				time.Sleep(time.Second)
 			}
 			after, _ := o.follower.Health(t.Context())

@@ -227,7 +227,7 @@ func classify(err error) result {
 	switch {
 	case err == nil, errors.Is(err, fetch.ErrTooLarge): // ErrTooLarge implies a 2xx status
 		return result{responded: true}
-	case errors.Is(err, fetch.ErrAddress):
+	case errors.Is(err, fetch.ErrInvalidURL):
 		return result{error: failureReason(err)}
 	}
 	return result{outcome: outcomeUnreachable, error: failureReason(err)}
@@ -251,7 +251,7 @@ func failureReason(err error) string {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "nobody listens there"
 	}
-	for _, known := range []error{fetch.ErrForbidden, fetch.ErrRedirect, fetch.ErrAddress} {
+	for _, known := range []error{fetch.ErrForbidden, fetch.ErrRedirect, fetch.ErrInvalidURL} {
 		if errors.Is(err, known) {
 			return known.Error()
 		}

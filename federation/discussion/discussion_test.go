@@ -174,7 +174,7 @@ func TestOnTheirs(t *testing.T) {
 	s.hears("https://third.example/accounts/cat", s.comment(bea, "7", there, "Around its instance"))
 	same(t, "said", s.said(&s.afar), "bob<0: Nice boats; boats@far.example<1: Thank you; cat@third.example<2: Me too {3 0 0}")
 
-	for _, v := range []comments.Value{comments.Like, comments.Like, comments.Dislike, comments.None} {
+	for _, v := range []comments.RatingValue{comments.Like, comments.Like, comments.Dislike, comments.NoRating} {
 		if _, err := s.Rate(t.Context(), s.afar.UUID, comments.Author{Name: "bob"}, v); err != nil {
 			t.Error(err)
 		}

@@ -152,14 +152,14 @@ func (d *Discussion) Delete(ctx context.Context, id int64) (comments.Comment, er
 }
 
 // Rate stores a local account's rating and sends it to the origin of a remote video.
-func (d *Discussion) Rate(ctx context.Context, video string, author comments.Author, value comments.Value) (comments.Change, error) {
+func (d *Discussion) Rate(ctx context.Context, video string, author comments.Author, value comments.RatingValue) (comments.RatingChange, error) {
 	v, err := d.o.Videos.Video(ctx, video)
 	if err != nil {
-		return comments.Change{}, err
+		return comments.RatingChange{}, err
 	}
 	inbox, err := d.originInbox(ctx, &v)
 	if err != nil {
-		return comments.Change{}, err
+		return comments.RatingChange{}, err
 	}
 	change, err := d.Remarks.Rate(ctx, video, author, value)
 	if err != nil || inbox == "" || change.Before == change.After {

@@ -279,7 +279,7 @@ func ignoreNotFound(err error) error {
 }
 
 // handleRating stores a remote rating of a local video.
-func (d *Discussion) handleRating(ctx context.Context, sender string, a *activitypub.Activity, value comments.Value) error {
+func (d *Discussion) handleRating(ctx context.Context, sender string, a *activitypub.Activity, value comments.RatingValue) error {
 	v, replyTo, err := d.resolveTarget(ctx, a.Object.ID())
 	if err != nil || replyTo != 0 || v.Remote != nil || !mayDeliver(&v, sender, a.Actor) {
 		return catalog.IgnoreNotFound(err)
@@ -312,13 +312,13 @@ func (d *Discussion) removeRating(ctx context.Context, sender string, a *activit
 		value = comments.Dislike
 	}
 	current, err := d.RatingOf(ctx, v.UUID, author)
-	if err == nil && current.Value == comments.None && undone.ID != "" {
+	if err == nil && current.Value == comments.NoRating && undone.ID != "" {
 		return d.recordEarlyRemoval(ctx, sender, a.Actor, undone.ID)
 	}
 	if err != nil || current.Value != value {
 		return err
 	}
-	_, err = d.Remarks.Rate(ctx, v.UUID, author, comments.None)
+	_, err = d.Remarks.Rate(ctx, v.UUID, author, comments.NoRating)
 	return err
 }
 

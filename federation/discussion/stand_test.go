@@ -151,7 +151,7 @@ func (s *stand) hears(bearer string, a *activitypub.Activity) (mine bool) {
 		s.t.Fatal(err)
 	}
 	a.Text = body
-	if mine, err = s.Take(s.t.Context(), bearer, a); err != nil && !errors.Is(err, activitypub.ErrRefused) && !errors.Is(err, comments.ErrUndone) {
+	if mine, err = s.Take(s.t.Context(), bearer, a); err != nil && !errors.Is(err, activitypub.ErrRefused) && !errors.Is(err, comments.ErrAlreadyDeleted) {
 		s.t.Errorf("%s: %v", a.Type, err)
 	}
 	return mine

@@ -75,8 +75,8 @@ func (h *Handler) load(ctx context.Context, origin, selfURL string, q query) (*f
 	if err := restrict(ctx, f, &filter, q); err != nil {
 		return nil, err
 	}
-	if q.podcast && h.NotEpisodes != nil {
-		if filter.Except, err = h.NotEpisodes(ctx, f.channel.ID); err != nil {
+	if q.podcast && h.PodcastExclusions != nil {
+		if filter.Except, err = h.PodcastExclusions(ctx, f.channel.ID); err != nil {
 			return nil, err
 		}
 	}

@@ -71,7 +71,7 @@ type Options struct {
 	Podcast func(ctx context.Context, channel int64) (podcasts.Settings, error)
 	// PodcastExclusions returns the IDs of the videos to leave out of a channel's podcast. It may
 	// be nil.
-	NotEpisodes func(ctx context.Context, channel int64) ([]int64, error)
+	PodcastExclusions func(ctx context.Context, channel int64) ([]int64, error)
 	// Size returns the length in bytes of a replay's file, or 0 if it is unknown. It is used if
 	// Sizes is nil.
 	Size func(*catalog.Video) int64

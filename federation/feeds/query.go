@@ -104,7 +104,7 @@ func (q query) String() string {
 
 // filter returns the catalog filter for q, without the account or channel.
 func (q query) filter() catalog.VideoFilter {
-	f := catalog.VideoFilter{Locality: catalog.All, Sort: q.sort, Count: maxVideos}
+	f := catalog.VideoFilter{Locality: catalog.LocalAndRemote, Sort: q.sort, Count: maxVideos}
 	if q.local != "" {
 		f.Locality = map[string]catalog.Locality{"true": catalog.LocalOnly, "false": catalog.RemoteOnly}[q.local]
 	}

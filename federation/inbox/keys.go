@@ -93,5 +93,5 @@ func (in *Inbox) networkKey(kind string, r *http.Request, bits int) uint64 {
 	if addrPort, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
 		ip = addrPort.Addr()
 	}
-	return in.hash(kind, listen.Network(ip, bits).String())
+	return in.hash(kind, listen.ClientPrefix(ip, bits).String())
 }

@@ -642,7 +642,7 @@ func TestCatalog(t *testing.T) {
 		t.Fatal(err)
 	}
 	i.buffer.endWrite(true)
-	got, total, err := c.Videos(t.Context(), catalog.VideoFilter{Locality: catalog.All})
+	got, total, err := c.Videos(t.Context(), catalog.VideoFilter{Locality: catalog.LocalAndRemote})
 	if err != nil || total != 1 || got[0].Name != "film001" || got[0].Remote.Playlist == "" {
 		t.Errorf("%+v of %d, %v", got, total, err)
 	}

@@ -21,7 +21,7 @@ func (m *Mirrors) getMirrorRules(c *api.Call, _ *api.None, _ *api.None) (shape.M
 		return shape.MirrorRules{Accept: string(Nobody), Hosts: []string{}}, nil
 	}
 	r, err := m.Rules(c.Context())
-	return shape.MirrorRules{Accept: string(r.Accept), Hosts: api.NotNil(r.Hosts)}, err
+	return shape.MirrorRules{Accept: string(r.Accept), Hosts: api.EmptyIfNil(r.Hosts)}, err
 }
 
 func (m *Mirrors) putMirrorRules(c *api.Call, _ *api.None, b *shape.MirrorRules) (api.None, error) {

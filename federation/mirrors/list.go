@@ -8,7 +8,7 @@ import (
 )
 
 // MirroredVideo is a video with its mirrors.
-type Mirrored struct {
+type MirroredVideo struct {
 	ID         int64
 	UUID, Name string
 	URL        string   // ActivityPub ID of a remote video; "" for a local one
@@ -16,22 +16,22 @@ type Mirrored struct {
 }
 
 // ListLocal lists the local videos that remote instances mirror, sorted by name.
-func (m *Mirrors) ListLocal(ctx context.Context) ([]Mirrored, error) {
+func (m *Mirrors) ListLocal(ctx context.Context) ([]MirroredVideo, error) {
 	return m.list(ctx, `SELECT v.id, v.uuid, v.name, '', m.base, m.expires FROM mirror m CROSS JOIN video v ON v.uuid = m.video
 		WHERE (m.expires = 0 OR m.expires > ?) AND v.id NOT IN (SELECT video_id FROM elsewhere_video)
 		ORDER BY v.name, v.id, m.url`, m.now().UnixMilli())
 }
 
 // ListRemote lists the remote videos that this instance mirrors, sorted by name.
-func (m *Mirrors) ListRemote(ctx context.Context) ([]Mirrored, error) {
+func (m *Mirrors) ListRemote(ctx context.Context) ([]MirroredVideo, error) {
 	return m.list(ctx, `SELECT DISTINCT v.id, v.uuid, v.name, o.id, '', 0 FROM mirror_offer o CROSS JOIN video v ON v.uuid = o.video
 		ORDER BY v.name, v.id`)
 }
 
 // list runs a query with one row per mirror, and joins the rows of each video.
-func (m *Mirrors) list(ctx context.Context, query string, args ...any) (all []Mirrored, err error) {
-	rows, err := state.Get(ctx, m.offerReader, func(q state.Querier) ([]Mirrored, error) {
-		return state.List(ctx, q, "mirrored videos", func(r state.Row) (v Mirrored, err error) {
+func (m *Mirrors) list(ctx context.Context, query string, args ...any) (all []MirroredVideo, err error) {
+	rows, err := state.Get(ctx, m.offerReader, func(q state.Querier) ([]MirroredVideo, error) {
+		return state.List(ctx, q, "mirrored videos", func(r state.Row) (v MirroredVideo, err error) {
 			var expires int64
 			v.Mirrors = make([]Mirror, 1)
 			if err = r.Scan(&v.ID, &v.UUID, &v.Name, &v.URL, &v.Mirrors[0].Base, &expires); expires != 0 {

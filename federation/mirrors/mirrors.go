@@ -95,7 +95,7 @@ func scanMirror(r state.Row) (m Mirror, err error) {
 // Of returns the base URLs of the unexpired mirrors of the video with the given UUID.
 func (m *Mirrors) Of(ctx context.Context, video string) ([]string, error) {
 	return state.Get(ctx, m.reader, func(q state.Querier) ([]string, error) {
-		return state.List(ctx, q, "mirrors", state.Column[string], `SELECT base FROM mirror WHERE video = ? AND (expires = 0 OR expires > ?) ORDER BY url`, video, m.now().UnixMilli())
+		return state.List(ctx, q, "mirrors", state.ScanColumn[string], `SELECT base FROM mirror WHERE video = ? AND (expires = 0 OR expires > ?) ORDER BY url`, video, m.now().UnixMilli())
 	})
 }
 

@@ -37,8 +37,8 @@ const (
 )
 
 // onAir makes a public live that is on the air.
-func onAir(id int64, uuid string) []catalogtest.Rows {
-	return []catalogtest.Rows{catalogtest.Person(id, fmt.Sprint("a", id)), catalogtest.Video(id, uuid, id), {SQL: fmt.Sprint(`UPDATE video SET is_live = 1 WHERE id = `, id)}}
+func onAir(id int64, uuid string) []catalogtest.SQLCommand {
+	return []catalogtest.SQLCommand{catalogtest.User(id, fmt.Sprint("a", id)), catalogtest.Video(id, uuid, id), {SQL: fmt.Sprint(`UPDATE video SET is_live = 1 WHERE id = `, id)}}
 }
 
 // mirror is one of a host, put as it stands in a log.
@@ -59,7 +59,7 @@ func helping(t *testing.T, s *fsmtest.State) {
 		}
 	}
 	for n := range maxMirroredHosts + 2 {
-		propose(catalogtest.Rows{SQL: fmt.Sprintf(`INSERT INTO follow (id, ours, remote, type, name, host, inbox, shared, local, activity, previous, state, created)
+		propose(catalogtest.SQLCommand{SQL: fmt.Sprintf(`INSERT INTO follow (id, ours, remote, type, name, host, inbox, shared, local, activity, previous, state, created)
 			VALUES (%d, 1, 'https://%[1]d.example/accounts/peertube', 'Application', 'peertube', '%[1]d.example', 'https://%[1]d.example/inbox', '', 'peertube', '1', '', 1, 0)`, n+1)}, nil)
 	}
 	propose(mirrorHost{"a.example", true}, ErrStranger)
@@ -69,9 +69,9 @@ func helping(t *testing.T, s *fsmtest.State) {
 	propose(mirrorHost{fmt.Sprint(maxMirroredHosts+1, ".example"), true}, ErrHelps)
 	propose(mirrorHost{"1.example", true}, nil)
 	propose(mirrorHost{"1.example", false}, nil)
-	propose(catalogtest.Rows{SQL: `UPDATE follow SET state = 2 WHERE id = 2`}, nil)
-	propose(catalogtest.Rows{SQL: `DELETE FROM follow WHERE id = 3`}, nil)
-	propose(catalogtest.Rows{SQL: `INSERT INTO moderation_block (id, owner, account, host, reason, setter, created) VALUES (1, 0, '', '4.example', '', 'root', 0)`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `UPDATE follow SET state = 2 WHERE id = 2`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `DELETE FROM follow WHERE id = 3`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `INSERT INTO moderation_block (id, owner, account, host, reason, setter, created) VALUES (1, 0, '', '4.example', '', 'root', 0)`}, nil)
 	propose(mirrorHost{fmt.Sprint(maxMirroredHosts+1, ".example"), true}, nil)
 	one := offer{
 		"https://us.example/1", one, "https://5.example/1", "https://5.example/accounts/a", "https://5.example/inbox", "https://5.example/1.m3u8", true, 7, 0,
@@ -93,7 +93,7 @@ func script(t *testing.T, s *fsmtest.State) {
 	}
 	follow := `INSERT INTO follow (id, ours, remote, type, name, host, inbox, shared, local, activity, previous, state, created)
 		VALUES (1, 1, 'https://a.example/accounts/peertube', 'Application', 'peertube', 'a.example', 'https://a.example/inbox', '', 'peertube', '1', '', 1, 0)`
-	for _, rows := range slices.Concat(onAir(1, one), onAir(2, other), []catalogtest.Rows{{SQL: follow}}) {
+	for _, rows := range slices.Concat(onAir(1, one), onAir(2, other), []catalogtest.SQLCommand{{SQL: follow}}) {
 		propose(rows, nil)
 	}
 	first := mirror("a.example", one, 1)
@@ -117,15 +117,15 @@ func script(t *testing.T, s *fsmtest.State) {
 	propose(moved, nil)
 	propose(setRules{Chosen, `["a.example","b.example","d.example"]`}, nil)
 	propose(mirror("a.example", other, 3), nil)
-	propose(catalogtest.Rows{SQL: `INSERT INTO moderation_block (id, owner, account, host, reason, setter, created) VALUES (1, 0, '', 'b.example', '', 'root', 0)`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `INSERT INTO moderation_block (id, owner, account, host, reason, setter, created) VALUES (1, 0, '', 'b.example', '', 'root', 0)`}, nil)
 	propose(setRules{Followings, `[]`}, nil)
-	propose(catalogtest.Rows{SQL: `UPDATE follow SET state = 2`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `UPDATE follow SET state = 2`}, nil)
 	propose(setRules{Anybody, `[]`}, nil)
 	propose(mirror("e.example", other, 1), nil)
-	propose(catalogtest.Rows{SQL: `UPDATE video SET state = 5 WHERE id = 2`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `UPDATE video SET state = 5 WHERE id = 2`}, nil)
 	propose(mirror("e.example", other, 1), ErrVideo)
 	propose(mirror("e.example", one, 1), nil)
 	propose(setRules{Nobody, `[]`}, nil)
-	propose(catalogtest.Rows{SQL: `DELETE FROM follow`}, nil)
-	propose(catalogtest.Rows{SQL: `DELETE FROM video WHERE id = 1`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `DELETE FROM follow`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `DELETE FROM video WHERE id = 1`}, nil)
 }

@@ -46,7 +46,7 @@ func (m *Mirrors) CountMirrored(ctx context.Context) (int, error) {
 // Helped lists the hosts whose videos this instance mirrors.
 func (m *Mirrors) Helped(ctx context.Context) ([]string, error) {
 	return state.Get(ctx, m.offerReader, func(q state.Querier) ([]string, error) {
-		return state.List(ctx, q, "mirrored instances", state.Column[string], `SELECT host FROM mirror_helped ORDER BY host`)
+		return state.List(ctx, q, "mirrored instances", state.ScanColumn[string], `SELECT host FROM mirror_helped ORDER BY host`)
 	})
 }
 

@@ -18,11 +18,11 @@ func TestUpgradeDropsCopiesOfAudioReplays(t *testing.T) {
 	s := fsmtest.New(t, register)
 	run := func(sql string) {
 		t.Helper()
-		if _, err := s.Propose(t.Context(), catalogtest.Rows{SQL: sql}); err != nil {
+		if _, err := s.Propose(t.Context(), catalogtest.SQLCommand{SQL: sql}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	run(catalogtest.Person(1, "alice").SQL)
+	run(catalogtest.User(1, "alice").SQL)
 	var rows string
 	for id := 1; id <= unlisted; id++ {
 		rows += catalogtest.Video(int64(id), uuid(id), 1).SQL + ";"

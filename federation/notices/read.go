@@ -79,7 +79,7 @@ func (m markAllRead) Apply(tx *state.Tx) (any, error) {
 // Unwanted lists the notification kinds that a user has disabled.
 func (n *Notices) Unwanted(ctx context.Context, user int64) ([]Kind, error) {
 	return state.Get(ctx, n.reader, func(q state.Querier) ([]Kind, error) {
-		return state.List(ctx, q, "notification types", state.Column[Kind], `SELECT kind FROM notice_unwanted WHERE user = ? ORDER BY kind`, user)
+		return state.List(ctx, q, "notification types", state.ScanColumn[Kind], `SELECT kind FROM notice_unwanted WHERE user = ? ORDER BY kind`, user)
 	})
 }
 

@@ -239,7 +239,7 @@ func TestPrivacies(t *testing.T) {
 			t.Errorf("privacy %d: to %v, cc %v", privacy, o.To, o.Cc)
 		}
 	}
-	for _, privacy := range []catalog.Privacy{0, catalog.Private, catalog.Internal, catalog.Protected, 9} {
+	for _, privacy := range []catalog.Privacy{0, catalog.Private, catalog.Internal, catalog.PasswordProtected, 9} {
 		v := *s.live(catalog.NewLive{})
 		v.Privacy = privacy
 		session := s.begin(&v)

@@ -77,7 +77,7 @@ func (c *call) listAbuses(q *abusesQuery, f moderation.ReportFilter, asModerator
 // content still exists. If asModerator is false, the fields for moderators are left out.
 func (c *call) abuseOf(report *moderation.Report, asModerator bool) (reply shape.Abuse, err error) {
 	reply = shape.Abuse{
-		ID: report.ID, Reason: report.Text, PredefinedReasons: api.NotNil(report.Categories), State: shape.Named(shape.Moderated, int64(report.State)),
+		ID: report.ID, Reason: report.Text, PredefinedReasons: api.EmptyIfNil(report.Categories), State: shape.Named(shape.Moderated, int64(report.State)),
 		CreatedAt: report.Created, UpdatedAt: report.Updated, CountMessages: report.Messages,
 		Shoal: shape.AbuseExtra{Kind: reportKindNames[report.About.Kind], Title: report.About.Title, Account: report.About.Account, URL: report.About.URL, Passed: shape.Time(report.Passed)},
 	}
@@ -174,9 +174,9 @@ func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.Create
 		ref := strconv.FormatInt(b.Video.ID, 10)
 		v, err := a.catalog.Video(c.Context(), ref)
 		if err != nil {
-			return reply, api.NotFound(err, "Video not found")
+			return reply, api.ConvertNotFound(err, "Video not found")
 		}
-		if access := auth.CanWatch(*c.User, &v); access == auth.Closed {
+		if access := auth.CanWatch(*c.User, &v); access == auth.Denied {
 			return reply, api.Errorf(http.StatusNotFound, "Video not found")
 		}
 		report.About = moderation.Video(&v)
@@ -186,12 +186,12 @@ func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.Create
 			return reply, err
 		}
 		if report.About, err = a.Moderator.Flags.Comment(c.Context(), b.Comment.ID, ""); err != nil {
-			return reply, api.NotFound(err, "Comment not found")
+			return reply, api.ConvertNotFound(err, "Comment not found")
 		}
 	case b.Account != nil && b.Video == nil && b.Comment == nil:
 		account, err := a.catalog.AccountByID(c.Context(), b.Account.ID)
 		if err != nil {
-			return reply, api.NotFound(err, "Account not found")
+			return reply, api.ConvertNotFound(err, "Account not found")
 		}
 		report.About = moderation.Subject{Kind: moderation.OfAccount, Ref: account.Name, Title: account.DisplayName, Account: account.Name, URL: account.URL}
 	default:
@@ -214,9 +214,9 @@ func (c *call) checkCanReportComment(id int64) error {
 	}
 	v, err := c.api.catalog.Video(c.Context(), comment.Video)
 	if err != nil {
-		return api.NotFound(err, "Comment not found")
+		return api.ConvertNotFound(err, "Comment not found")
 	}
-	if auth.CanWatch(*c.User, &v) == auth.Closed || v.Comments == commentsOff || c.isHidden(&comment, &v) {
+	if auth.CanWatch(*c.User, &v) == auth.Denied || v.Comments == commentsOff || c.isHidden(&comment, &v) {
 		return comments.ErrNotFound
 	}
 	return nil

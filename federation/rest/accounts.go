@@ -31,5 +31,5 @@ func (a *API) getAccountVideos(c *call, q *videosQuery, _ *None) (shape.Page[sha
 }
 
 func (a *API) getAccountChannels(c *call, q *channelsQuery, _ *None) (shape.Page[shape.Channel], error) {
-	return c.listChannels(q, c.Account.Name, catalog.All)
+	return c.listChannels(q, c.Account.Name, catalog.LocalAndRemote)
 }

@@ -41,7 +41,7 @@ type API struct {
 
 // MaxBody is the largest body in bytes that an operation accepts, apart from uploads (see
 // IsUpload). The HTTP server must allow this size.
-const MaxBody = api.MaxText + 2*api.MaxImage + api.FormOverhead
+const MaxBody = api.MaxTextBytes + 2*api.MaxImageBytes + api.FormOverhead
 
 // passwordSlots limits the requests that hash video passwords at once. Each request hashes one
 // password at a time, so the rest of package auth's hashing queue stays free for logins.

@@ -238,7 +238,7 @@ func (c *call) remoteImageFile(imageKind avatars.Kind, ownerKind, ownerID string
 		}
 	}
 	if err != nil {
-		return api.Raw{}, api.NotFound(err, errNoImage.Detail)
+		return api.Raw{}, api.ConvertNotFound(err, errNoImage.Detail)
 	}
 	data, contentType, err := c.api.Assets.Picture(c.Context(), url)
 	if err != nil {

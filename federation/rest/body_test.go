@@ -28,7 +28,7 @@ func testForms(t *testing.T, s *stand) {
 	}
 	body, kind := form(t, many, nil)
 	send(body, kind).wantProblem(http.StatusBadRequest, "")
-	body, kind = form(t, [][2]string{{"a", strings.Repeat("x", api.MaxText/2)}, {"b", strings.Repeat("x", api.MaxText/2+1)}}, nil)
+	body, kind = form(t, [][2]string{{"a", strings.Repeat("x", api.MaxTextBytes/2)}, {"b", strings.Repeat("x", api.MaxTextBytes/2+1)}}, nil)
 	send(body, kind).wantProblem(http.StatusRequestEntityTooLarge, "")
 	body, kind = form(t, [][2]string{{"name", "Another"}}, map[string][]byte{"unknownfile": make([]byte, 1<<20)})
 	send(body, kind).want(204)
@@ -140,7 +140,7 @@ func TestSlowPictures(t *testing.T) {
 func testOpenBodies(t *testing.T, s *stand) {
 	v := s.live("alice")
 	path := "/api/v1/videos/" + v.UUID
-	filler := strings.Repeat("x", api.MaxAnonymousText)
+	filler := strings.Repeat("x", api.MaxAnonymousTextBytes)
 	multi, kind := form(t, [][2]string{{"currentTime", "1"}, {"viewEvent", filler}}, nil)
 	for _, tc := range []struct {
 		body string

@@ -73,7 +73,7 @@ func (a *API) putCaption(c *call) error {
 	if vtt, err = c.untrimCaptions(vtt); err != nil {
 		return err
 	}
-	packed, err := captions.Pack(vtt)
+	packed, err := captions.Compress(vtt)
 	if err != nil {
 		return err
 	}
@@ -87,9 +87,9 @@ func (a *API) putCaption(c *call) error {
 func (c *call) captionText() ([]byte, error) {
 	mediaType, params, err := mime.ParseMediaType(c.Request.Header.Get("Content-Type"))
 	if err != nil || mediaType != api.TypeMultipart || params["boundary"] == "" {
-		return api.ReadAtMost(c.Request.Body, captions.MaxText)
+		return api.ReadAtMost(c.Request.Body, captions.MaxFileSize)
 	}
-	form := multipart.NewReader(http.MaxBytesReader(c.Writer, c.Request.Body, captions.MaxText+api.FormOverhead), params["boundary"])
+	form := multipart.NewReader(http.MaxBytesReader(c.Writer, c.Request.Body, captions.MaxFileSize+api.FormOverhead), params["boundary"])
 	for range api.MaxParts {
 		part, err := form.NextRawPart()
 		// A bare io.EOF marks the end of the form, whereas a wrapped EOF means a truncated body.
@@ -97,17 +97,17 @@ func (c *call) captionText() ([]byte, error) {
 			break
 		}
 		if err != nil {
-			return nil, api.ReadError(err)
+			return nil, api.ConvertReadError(err)
 		}
 		if part.FormName() == "captionfile" {
-			return api.ReadAtMost(part, captions.MaxText)
+			return api.ReadAtMost(part, captions.MaxFileSize)
 		}
 	}
 	return nil, api.Invalid("captionfile", "is required")
 }
 
 func (a *API) deleteCaption(c *call, _ *None, _ *None) (None, error) {
-	return None{}, api.NotFound(a.catalog.DropCaption(c.Context(), c.Video.UUID, c.Request.PathValue("language")), "Video caption not found")
+	return None{}, api.ConvertNotFound(a.catalog.DropCaption(c.Context(), c.Video.UUID, c.Request.PathValue("language")), "Video caption not found")
 }
 
 // captionName matches a caption file's name, and captures the video's UUID and the language.
@@ -132,9 +132,9 @@ func (a *API) getCaptionFile(c *call, _ *None, _ *None) (api.Raw, error) {
 	}
 	packed, err := a.catalog.Caption(c.Context(), v.UUID, m[2])
 	if err != nil {
-		return api.Raw{}, api.NotFound(err, notFound.Detail)
+		return api.Raw{}, api.ConvertNotFound(err, notFound.Detail)
 	}
-	text, err := captions.Unpack(packed)
+	text, err := captions.Decompress(packed)
 	if err == nil {
 		text, err = c.trimCaptions(&v, text)
 	}

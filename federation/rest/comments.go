@@ -22,7 +22,7 @@ type Remarks interface {
 	// Thread returns a top-level comment and all of its replies.
 	Thread(ctx context.Context, video string, thread int64, by comments.Viewer) ([]comments.Comment, error)
 	// List returns a page of comments across videos, and the total number of matches.
-	List(context.Context, comments.Filter) ([]comments.Listed, int, error)
+	List(context.Context, comments.Filter) ([]comments.ListItem, int, error)
 	Comment(ctx context.Context, id int64) (comments.Comment, error)
 	// Count returns the number of all comments and the number of local comments.
 	Count(context.Context) (all, local int, err error)
@@ -34,7 +34,7 @@ type Remarks interface {
 	Put(context.Context, comments.NewComment) (comments.Comment, error)
 	Approve(ctx context.Context, id int64, approval string) (comments.Comment, error)
 	Delete(ctx context.Context, id int64) (comments.Comment, error)
-	Rate(ctx context.Context, video string, by comments.Author, v comments.Value) (comments.Change, error)
+	Rate(ctx context.Context, video string, by comments.Author, v comments.RatingValue) (comments.RatingChange, error)
 }
 
 // Rate limit per user for comments, ratings and reports: the burst and the refill interval.
@@ -311,7 +311,7 @@ func (c *call) listComments(q *commentsQuery, owner string) (shape.Page[shape.Co
 	}
 	f.Start, f.Count = q.bounds()
 	all, total, err := c.api.Remarks.List(c.Context(), f)
-	return pageReply(&q.page, false, total, all, func(l *comments.Listed) shape.Comment {
+	return pageReply(&q.page, false, total, all, func(l *comments.ListItem) shape.Comment {
 		s := c.commentOf(&l.Comment, &catalog.Video{ID: l.VideoID, UUID: l.Video})
 		// This list is available only to moderators and to the owner of the videos, who may delete
 		// any comment in it. Comments on remote videos (Elsewhere) cannot be approved here.
@@ -322,7 +322,7 @@ func (c *call) listComments(q *commentsQuery, owner string) (shape.Page[shape.Co
 }
 
 // ratings maps PeerTube's rating names to values.
-var ratings = map[string]comments.Value{"like": comments.Like, "dislike": comments.Dislike, "none": comments.None}
+var ratings = map[string]comments.RatingValue{"like": comments.Like, "dislike": comments.Dislike, "none": comments.NoRating}
 
 func (a *API) putRate(c *call, _ *None, b *shape.Rate) (None, error) {
 	if err := a.commentLimiter.allow(c.User.ID, c.Now); err != nil {

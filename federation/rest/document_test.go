@@ -41,7 +41,7 @@ var pathParameter = regexp.MustCompile(`\{(\w+)\}`)
 
 // parsedDocument is shared by all tests: the document does not depend on an API's state.
 var parsedDocument = sync.OnceValues(func() (*document, error) {
-	text, err := api.Describe(new(API).allOperations(), "1.2.3")
+	text, err := api.OpenAPIDocument(new(API).allOperations(), "1.2.3")
 	if err != nil {
 		return nil, err
 	}
@@ -200,7 +200,7 @@ func isWhole(v any) bool {
 // testDocument holds the document against the table, and the table against the golden list of calls.
 func testDocument(t *testing.T, s *stand) {
 	served := s.do("", "GET", "/api/v1/shoal/openapi.json", nil).want(http.StatusOK).Body.Bytes()
-	again, err := api.Describe(s.api.server.Operations(), "1.2.3")
+	again, err := api.OpenAPIDocument(s.api.server.Operations(), "1.2.3")
 	if err != nil || !bytes.Equal(again, served) {
 		t.Fatalf("the same table makes another document: %v", err)
 	}

@@ -241,7 +241,7 @@ func (a *API) getUpcoming(c *call, q *upcomingQuery, _ *None) (shape.Lives, erro
 		States: []catalog.VideoState{catalog.WaitingForLive}, ByNextStart: true,
 	}
 	if q.Channel != "" || q.Account != "" {
-		f.Locality = catalog.All
+		f.Locality = catalog.LocalAndRemote
 	}
 	var err error
 	if f.Muted, err = c.mutes(); err != nil {

@@ -82,17 +82,17 @@ func (a *API) fixedConfig() (config shape.Config) {
 	config.Live.Transcoding.Profiles = noTranscoding()
 	config.Live.RTMP.Port = a.RTMPPort
 	imageExts := []string{".png", ".jpg", ".jpeg"}
-	config.Avatar.File.Extensions, config.Avatar.File.Size.Max = imageExts, api.MaxImage
+	config.Avatar.File.Extensions, config.Avatar.File.Size.Max = imageExts, api.MaxImageBytes
 	config.Banner.File = config.Avatar.File
 	config.Video.Image.Extensions = imageExts
-	config.Video.Image.Size.Max = api.MaxImage
+	config.Video.Image.Size.Max = api.MaxImageBytes
 	config.Video.File.Extensions = []string{}
 	if a.Uploads != nil {
 		config.Video.File.Extensions = []string{".mp4", ".m4v", ".mov", ".mkv", ".webm", ".avi", ".ts", ".mts", ".m2ts", ".flv", ".mp3", ".m4a", ".ogg", ".ogv", ".flac", ".wav"}
 	}
 	config.Client.Videos.ResumableUpload.MaxChunkSize = uploadChunkSize
 	config.VideoCaption.File.Extensions = []string{".vtt", ".srt"}
-	config.VideoCaption.File.Size.Max = captions.MaxText
+	config.VideoCaption.File.Size.Max = captions.MaxFileSize
 	config.VideoChannels.MaxPerUser = maxChannels
 	config.Trending.Videos.IntervalDays = 7
 	config.Trending.Videos.Algorithms.Enabled, config.Trending.Videos.Algorithms.Default = []string{"most-viewed"}, "most-viewed"

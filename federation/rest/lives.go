@@ -96,7 +96,7 @@ func replayPrivacy(b *shape.LiveChange, streamPrivacy catalog.Privacy) (catalog.
 		return 0, nil
 	}
 	p := catalog.Privacy(b.ReplaySettings.Privacy)
-	if p == catalog.Protected && streamPrivacy != catalog.Protected {
+	if p == catalog.PasswordProtected && streamPrivacy != catalog.PasswordProtected {
 		return 0, api.Invalid("replaySettings.privacy", "can be 5 only if the stream is password protected")
 	}
 	return p, nil

@@ -149,7 +149,7 @@ func TestCreateLiveRefused(t *testing.T) {
 	body, kind := form(t, [][2]string{{"name", "A concert"}, {"channelId", strconv.FormatInt(s.channel("alice"), 10)}},
 		map[string][]byte{"thumbnailfile": []byte("no picture")})
 	s.do("alice", "POST", "/api/v1/videos/live", body, kind).wantMistake("thumbnailfile")
-	body, kind = form(t, nil, map[string][]byte{"thumbnailfile": make([]byte, api.MaxImage+1)})
+	body, kind = form(t, nil, map[string][]byte{"thumbnailfile": make([]byte, api.MaxImageBytes+1)})
 	s.do("alice", "POST", "/api/v1/videos/live", body, kind).wantProblem(http.StatusRequestEntityTooLarge, "")
 	s.do("", "GET", "/api/v1/videos?include=1", nil).wantProblem(http.StatusUnauthorized, "")
 	if n := s.do("mod", "GET", "/api/v1/videos?include=1&privacyOneOf=1&privacyOneOf=3", nil).want(200).at("total"); n != float64(0) {

@@ -63,8 +63,8 @@ func wrongPasswordAs401(err error) error {
 // changePassword sets the caller's password and applies the other updates in change. The field
 // argument is the new password's field name in the request body, for error messages.
 func (c *call) changePassword(current, newPassword, field string, change catalog.UserChange) error {
-	_, err := c.api.auth.ChangePassword(c.Context(), auth.FromRequest(c.Request), current, newPassword, api.RemoteAddr(c.Request), change)
-	if errors.Is(err, auth.ErrPassword) {
+	_, err := c.api.auth.ChangePassword(c.Context(), auth.AccessTokenFromRequest(c.Request), current, newPassword, api.RemoteAddr(c.Request), change)
+	if errors.Is(err, auth.ErrPasswordLength) {
 		return api.Invalid(field, "must have 6 to 255 characters")
 	}
 	return err
@@ -98,7 +98,7 @@ func (a *API) getMyVideos(c *call, q *myVideosQuery, _ *None) (shape.Page[shape.
 	if q.ChannelID != nil {
 		ch, err := a.catalog.ChannelByID(c.Context(), *q.ChannelID)
 		if err != nil {
-			return shape.Page[shape.Video]{}, api.NotFound(err, "Video channel not found")
+			return shape.Page[shape.Video]{}, api.ConvertNotFound(err, "Video channel not found")
 		}
 		f.Channel = ch.Name
 	}

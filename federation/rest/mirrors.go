@@ -28,7 +28,7 @@ type mirroredQuery struct {
 }
 
 func (a *API) getMirroredVideos(c *call, q *mirroredQuery, _ *None) (shape.Page[shape.MirroredVideo], error) {
-	var all []mirrors.Mirrored
+	var all []mirrors.MirroredVideo
 	var err error
 	switch {
 	case a.Mirrors == nil:
@@ -45,7 +45,7 @@ func (a *API) getMirroredVideos(c *call, q *mirroredQuery, _ *None) (shape.Page[
 
 // mirroredVideo converts a video and its mirrors to their API form. Only a remote video has a URL;
 // its mirror is this instance.
-func (c *call) mirroredVideo(v *mirrors.Mirrored) shape.MirroredVideo {
+func (c *call) mirroredVideo(v *mirrors.MirroredVideo) shape.MirroredVideo {
 	out := shape.MirroredVideo{ID: v.ID, UUID: v.UUID, Name: v.Name, URL: cmp.Or(v.URL, c.absolute("/videos/watch/"+v.UUID))}
 	out.Redundancies.Files = []shape.Mirror{}
 	for _, m := range v.Mirrors {

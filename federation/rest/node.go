@@ -157,7 +157,7 @@ func (c *call) lastReplay(live *catalog.Video) (string, error) {
 // postUnlock exchanges a video's password for a media token. For a video without passwords, it
 // issues a token if the caller may watch the video.
 func (a *API) postUnlock(c *call, _ *None, b *shape.Unlock) (shape.Token, error) {
-	if c.Video.Privacy != catalog.Protected {
+	if c.Video.Privacy != catalog.PasswordProtected {
 		if err := c.CheckVideo(&c.Video, c.Request.PathValue("id")); err != nil {
 			return shape.Token{}, err
 		}

@@ -106,7 +106,7 @@ func (c *call) notificationVideo(ref string, isReport bool) (*shape.NoticedVideo
 	switch {
 	case err != nil:
 		return nil, catalog.IgnoreNotFound(err)
-	case isReport && !auth.CanModerate(*c.User) && !c.CanList(&v), !isReport && auth.CanWatch(*c.User, &v) == auth.Closed:
+	case isReport && !auth.CanModerate(*c.User) && !c.CanList(&v), !isReport && auth.CanWatch(*c.User, &v) == auth.Denied:
 		return nil, nil
 	}
 	return &shape.NoticedVideo{

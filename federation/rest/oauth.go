@@ -71,19 +71,19 @@ func (a *API) postToken(c *call, _ *None, b *shape.TokenGrant) (shape.OAuthToken
 
 // grant verifies the password or refresh token of a request, and returns new access and refresh
 // tokens.
-func (a *API) grant(c *call, b *shape.TokenGrant) (auth.Pair, error) {
+func (a *API) grant(c *call, b *shape.TokenGrant) (auth.TokenPair, error) {
 	missing := func(name string) error {
 		return api.CodeErrorf(http.StatusBadRequest, codeInvalidRequest, "Missing parameter: `"+name+"`")
 	}
 	switch b.GrantType {
 	case "":
-		return auth.Pair{}, missing("grant_type")
+		return auth.TokenPair{}, missing("grant_type")
 	case "password":
 		switch {
 		case b.Username == "":
-			return auth.Pair{}, missing("username")
+			return auth.TokenPair{}, missing("username")
 		case b.Password == "":
-			return auth.Pair{}, missing("password")
+			return auth.TokenPair{}, missing("password")
 		}
 		tokens, err := a.auth.LogIn(c.Context(), b.Username, b.Password, api.RemoteAddr(c.Request))
 		switch {
@@ -95,18 +95,18 @@ func (a *API) grant(c *call, b *shape.TokenGrant) (auth.Pair, error) {
 		return tokens, err
 	case "refresh_token":
 		if b.RefreshToken == "" {
-			return auth.Pair{}, missing("refresh_token")
+			return auth.TokenPair{}, missing("refresh_token")
 		}
 		tokens, err := a.auth.Refresh(c.Context(), b.RefreshToken)
-		if errors.Is(err, auth.ErrToken) || errors.Is(err, auth.ErrBlocked) {
+		if errors.Is(err, auth.ErrInvalidToken) || errors.Is(err, auth.ErrBlocked) {
 			err = api.CodeErrorf(http.StatusBadRequest, codeInvalidGrant, "Invalid grant: refresh token is invalid")
 		}
 		return tokens, err
 	}
-	return auth.Pair{}, api.CodeErrorf(http.StatusBadRequest, codeUnsupportedGrant, "Unsupported grant type: `grant_type` is invalid")
+	return auth.TokenPair{}, api.CodeErrorf(http.StatusBadRequest, codeUnsupportedGrant, "Unsupported grant type: `grant_type` is invalid")
 }
 
 func (a *API) postRevoke(c *call, _ *None, _ *None) (shape.Revoked, error) {
-	err := a.auth.LogOut(c.Context(), auth.FromRequest(c.Request))
+	err := a.auth.LogOut(c.Context(), auth.AccessTokenFromRequest(c.Request))
 	return shape.Revoked{Success: err == nil}, err
 }

@@ -76,7 +76,7 @@ func testNothingThere(t *testing.T, s *stand) {
 
 // testWrongBodies sends every call that takes a body others than it takes.
 func testWrongBodies(t *testing.T, s *stand) {
-	oversized := `{"a":"` + strings.Repeat("x", api.MaxText) + `"}`
+	oversized := `{"a":"` + strings.Repeat("x", api.MaxTextBytes) + `"}`
 	live := s.live("root")
 	for i := range s.api.server.Operations() {
 		o := &s.api.server.Operations()[i]

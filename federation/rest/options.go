@@ -209,8 +209,8 @@ type Elsewhere interface {
 
 // Views reports local viewers to the origins of remote videos. views.Views implements it.
 type Views interface {
-	// Watch records a player's heartbeat (an audience.Sign).
-	Watch(audience.Sign)
+	// Watch records a player's heartbeat.
+	Watch(audience.Heartbeat)
 }
 
 // Assets proxies remote images and captions. assets.Assets implements it.

@@ -218,7 +218,7 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 func (a *API) postPlaylistVideo(c *call, _ *None, b *shape.NewPlaylistElement) (reply shape.CreatedPlaylistElement, err error) {
 	v, err := a.catalog.Video(c.Context(), string(b.VideoID))
 	if err != nil {
-		return reply, api.NotFound(err, "Video not found")
+		return reply, api.ConvertNotFound(err, "Video not found")
 	}
 	if access := c.VideoAccess(&v, string(b.VideoID)); access != auth.Open && access != auth.NeedsPassword {
 		return reply, api.Errorf(http.StatusNotFound, "Video not found")

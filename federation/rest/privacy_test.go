@@ -37,12 +37,12 @@ func TestPrivacy(t *testing.T) {
 		{catalog.Unlisted, callers{200, 200, 200, 200}, callers{401, 403, 200, 200}, "", false},
 		{catalog.Private, callers{401, 403, 200, 200}, callers{401, 403, 200, 200}, "", true},
 		{catalog.Internal, callers{401, 200, 200, 200}, callers{401, 200, 200, 200}, "stranger owner moderator", true},
-		{catalog.Protected, callers{401, 403, 200, 200}, callers{401, 403, 200, 200}, "", true},
+		{catalog.PasswordProtected, callers{401, 403, 200, 200}, callers{401, 403, 200, 200}, "", true},
 	} {
 		name := fmt.Sprintf("Concert of privacy %d", tc.privacy)
 		v := s.live("alice", func(n *catalog.NewLive) {
 			n.Name, n.Privacy, n.Description = name, tc.privacy, "a secret"
-			if tc.privacy == catalog.Protected {
+			if tc.privacy == catalog.PasswordProtected {
 				n.PasswordHashes = hashes
 			}
 		})
@@ -210,15 +210,15 @@ func TestPrivatePictures(t *testing.T) {
 		t.Fatal(err)
 	}
 	for privacy, seen := range map[catalog.Privacy]string{
-		catalog.Public:    "visitor bob alice mod",
-		catalog.Unlisted:  "visitor bob alice mod",
-		catalog.Private:   "alice mod",
-		catalog.Internal:  "bob alice mod",
-		catalog.Protected: "alice mod",
+		catalog.Public:            "visitor bob alice mod",
+		catalog.Unlisted:          "visitor bob alice mod",
+		catalog.Private:           "alice mod",
+		catalog.Internal:          "bob alice mod",
+		catalog.PasswordProtected: "alice mod",
 	} {
 		v := s.live("alice", func(n *catalog.NewLive) {
 			n.Privacy = privacy
-			if privacy == catalog.Protected {
+			if privacy == catalog.PasswordProtected {
 				n.PasswordHashes = hashes
 			}
 		})
@@ -274,7 +274,7 @@ func TestTokensDoNotRenew(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := s.live("alice", func(n *catalog.NewLive) { n.Privacy, n.PasswordHashes = catalog.Protected, hashes })
+	v := s.live("alice", func(n *catalog.NewLive) { n.Privacy, n.PasswordHashes = catalog.PasswordProtected, hashes })
 	private := s.live("alice", func(n *catalog.NewLive) { n.Privacy = catalog.Private })
 	for _, v := range []catalog.Video{v, private} {
 		token, expires, err := s.auth.MediaToken(t.Context(), &v, time.Hour) // less than a new one has
@@ -286,7 +286,7 @@ func TestTokensDoNotRenew(t *testing.T) {
 		s.do("", "POST", "/api/v1/videos/"+v.UUID+"/token"+query, map[string]any{}).want(200).is("files.token", token, "files.expires", want)
 		s.do("bob", "POST", "/api/v1/videos/"+v.UUID+"/token"+query, map[string]any{}).want(200).is("files.token", token, "files.expires", want)
 		s.do("", "GET", "/api/v1/shoal/lives/"+v.UUID+query, nil).want(200).is("lowLatencyUrl", links.Media+v.UUID+"/master.m3u8"+query)
-		if v.Privacy != catalog.Protected {
+		if v.Privacy != catalog.PasswordProtected {
 			s.do("", "POST", "/api/v1/shoal/lives/"+v.UUID+"/unlock"+query, map[string]any{"password": "any"}).want(200).is("token", token, "expires", want)
 		}
 		for _, link := range s.pictureLinks(v.UUID, query) {

@@ -97,7 +97,7 @@ func (c *call) checkNameAvailable(name string) error {
 func (c *call) checkNameNotDeleted(name string) error {
 	deleted, err := c.api.catalog.HasDeparted(c.Context(), name)
 	if err == nil && deleted {
-		err = catalog.ErrNameUsed
+		err = catalog.ErrNameRetired
 	}
 	return err
 }
@@ -204,7 +204,7 @@ type addressLimiter struct {
 
 // allow reports whether an address may register now, and if so counts the registration.
 func (l *addressLimiter) allow(from netip.Addr, now time.Time) bool {
-	network, site := listen.Network(from, listen.MachineBits), listen.Network(from, listen.SiteBits)
+	network, site := listen.ClientPrefix(from, listen.MachineBits), listen.ClientPrefix(from, listen.SiteBits)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now.Sub(l.since) > signupWindow || l.counts == nil {

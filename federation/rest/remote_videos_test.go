@@ -16,8 +16,8 @@ import (
 // away is what is known of other instances.
 type away struct{ looked, watched []string }
 
-func (a *away) Watch(s audience.Sign) { a.watched = append(a.watched, s.Video+" "+s.Session) }
-func (a *away) Look(v *catalog.Video) { a.looked = append(a.looked, v.Name) }
+func (a *away) Watch(s audience.Heartbeat) { a.watched = append(a.watched, s.Video+" "+s.Session) }
+func (a *away) Look(v *catalog.Video)      { a.looked = append(a.looked, v.Name) }
 func (a *away) Caption(_ context.Context, url string) ([]byte, error) {
 	if url == "" {
 		return nil, errors.New("none")

@@ -158,7 +158,7 @@ func (c *call) videoDetails(v *catalog.Video) (shape.VideoDetails, error) {
 		Files:              []shape.VideoFile{},
 		Support:            shape.Text(v.Support),
 		DescriptionPath:    "/api/v1/videos/" + v.UUID + "/description",
-		Tags:               api.NotNil(v.Tags),
+		Tags:               api.EmptyIfNil(v.Tags),
 		CommentsEnabled:    v.Comments != commentsOff,
 		CommentsPolicy:     shape.Named(shape.Policies, int64(v.Comments)),
 		DownloadEnabled:    v.Download,

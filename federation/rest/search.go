@@ -70,8 +70,8 @@ func (a *API) searchCatalogVideos(c *call, q *searchQuery, _ *None) (shape.Page[
 			// A stream that is requested by UUID is found even while it is offline.
 			f.States = []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded}
 		}
-		f.Published = catalog.Span{From: valueOr(q.StartDate, time.Time{}), Until: valueOr(q.EndDate, time.Time{})}
-		f.Original = catalog.Span{From: valueOr(q.OriginalStart, time.Time{}), Until: valueOr(q.OriginalEnd, time.Time{})}
+		f.Published = catalog.TimeRange{From: valueOr(q.StartDate, time.Time{}), Until: valueOr(q.EndDate, time.Time{})}
+		f.Original = catalog.TimeRange{From: valueOr(q.OriginalStart, time.Time{}), Until: valueOr(q.OriginalEnd, time.Time{})}
 		f.MinDuration, f.MaxDuration = time.Duration(q.DurationMin)*time.Second, time.Duration(q.DurationMax)*time.Second
 	})
 }
@@ -129,7 +129,7 @@ func orNilUUID(uuid string, err error) (string, error) {
 // searchCatalogChannels is like searchCatalogVideos, for channels.
 func (a *API) searchCatalogChannels(c *call, q *channelsQuery, _ *None) (shape.Page[shape.Channel], error) {
 	if _, _, ok := activitypub.ParseHandle(q.Search); !ok && !isHTTPURL(q.Search) {
-		return c.listChannels(q, "", catalog.All)
+		return c.listChannels(q, "", catalog.LocalAndRemote)
 	}
 	ch, err := c.findChannel(q.Search)
 	switch {

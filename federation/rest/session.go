@@ -36,7 +36,7 @@ func (a *API) postSession(c *call, _ *None, b *shape.LogIn) (shape.Me, error) {
 }
 
 func (a *API) postRefresh(c *call, _ *None, _ *None) (shape.Me, error) {
-	tokens, err := a.auth.Refresh(c.Context(), auth.RefreshFromRequest(c.Request))
+	tokens, err := a.auth.Refresh(c.Context(), auth.RefreshTokenFromRequest(c.Request))
 	if err != nil {
 		return shape.Me{}, err
 	}
@@ -44,7 +44,7 @@ func (a *API) postRefresh(c *call, _ *None, _ *None) (shape.Me, error) {
 }
 
 // startSession sets the session cookies and returns the logged-in user.
-func (c *call) startSession(tokens auth.Pair) (shape.Me, error) {
+func (c *call) startSession(tokens auth.TokenPair) (shape.Me, error) {
 	auth.SetCookies(c.Writer, c.Request, tokens)
 	c.User = &tokens.User
 	return c.me()
@@ -82,7 +82,7 @@ func (c *call) me() (shape.Me, error) {
 
 func (a *API) deleteSession(c *call, _ *None, _ *None) (None, error) {
 	auth.ClearCookies(c.Writer, c.Request)
-	if token := auth.FromRequest(c.Request); token != "" {
+	if token := auth.AccessTokenFromRequest(c.Request); token != "" {
 		return None{}, a.auth.LogOut(c.Context(), token)
 	}
 	return None{}, nil
@@ -108,7 +108,7 @@ func (c *call) setPassword(password string) error {
 	}
 	// KeepToken is the hash of the caller's token, which stays valid when the other tokens are
 	// revoked.
-	sum := sha256.Sum256([]byte(auth.FromRequest(c.Request)))
+	sum := sha256.Sum256([]byte(auth.AccessTokenFromRequest(c.Request)))
 	mustChange := false
 	_, err = c.api.catalog.UpdateUser(c.Context(), c.User.ID, catalog.UserChange{
 		PasswordHash: &hash, MustChange: &mustChange, KeepToken: hex.EncodeToString(sum[:]),

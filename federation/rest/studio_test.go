@@ -74,7 +74,7 @@ func testPictures(t *testing.T, s *stand) {
 	put("", picture(t), "image/tiff").wantProblem(http.StatusUnsupportedMediaType, "")
 	put("", []byte("no picture"), api.TypeJPEG).wantProblem(http.StatusBadRequest, "")
 	put("", nil, api.TypeJPEG).wantProblem(http.StatusBadRequest, "")
-	put("", make([]byte, api.MaxImage+1), api.TypePNG).wantProblem(http.StatusRequestEntityTooLarge, "")
+	put("", make([]byte, api.MaxImageBytes+1), api.TypePNG).wantProblem(http.StatusRequestEntityTooLarge, "")
 	put("?auto=perhaps", picture(t), api.TypeJPEG).wantMistake("auto")
 	first := put("?auto=1", picture(t), api.TypeJPEG).want(200)
 	first.is("poster", "/lazy-static/previews/"+v.UUID+"-1.jpg", "changed", true)

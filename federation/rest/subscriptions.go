@@ -137,7 +137,7 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 	}
 	ch, err := c.api.catalog.Channel(c.Context(), handle)
 	if err == nil || host == "" || !errors.Is(err, catalog.ErrNotFound) {
-		return subscriptions.Channel{Name: ch.Name, URL: ch.URL}, api.NotFound(err, "Video channel not found")
+		return subscriptions.Channel{Name: ch.Name, URL: ch.URL}, api.ConvertNotFound(err, "Video channel not found")
 	}
 	if c.api.Finder == nil {
 		return found, api.ErrNotFederated
@@ -153,7 +153,7 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 	case c.Context().Err() != nil:
 		return found, err
 	case errors.Is(err, activitypub.ErrRefused) || !fetch.Temporary(err) && !errors.Is(err, context.DeadlineExceeded):
-		return found, api.CodeErrorf(http.StatusNotFound, subscriptions.ErrChannel.Code,
+		return found, api.CodeErrorf(http.StatusNotFound, subscriptions.ErrChannelNotFound.Code,
 			"Channel %s was not found on %s. Check the spelling.", name, host)
 	}
 	c.api.log.Debug("failed to fetch remote channel for subscription", "channel", text, "error", err)

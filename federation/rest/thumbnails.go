@@ -40,13 +40,13 @@ func (c *call) thumbnailPath(v *catalog.Video, preview bool) string {
 func (c *call) videoOfFile(uuid string, notFound *api.Error) (catalog.Video, error) {
 	v, err := c.api.catalog.Video(c.Context(), uuid)
 	if err == nil && auth.NeedsToken(&v) && auth.CanWatch(c.Caller(), &v) != auth.Open {
-		err = c.api.auth.CheckMediaToken(c.Context(), &v, c.RequestToken())
-		if errors.Is(err, auth.ErrMediaToken) {
+		err = c.api.auth.CheckMediaToken(c.Context(), &v, c.UnverifiedMediaToken())
+		if errors.Is(err, auth.ErrInvalidMediaToken) {
 			return v, notFound
 		}
 		return v, err
 	}
-	return v, api.NotFound(err, notFound.Detail)
+	return v, api.ConvertNotFound(err, notFound.Detail)
 }
 
 var errNoImage = api.Errorf(http.StatusNotFound, "Image not found")

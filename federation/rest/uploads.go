@@ -216,7 +216,7 @@ func (c *call) receiveError(err error) error {
 	if c.Context().Err() != nil {
 		return err
 	}
-	return api.ReadError(err)
+	return api.ConvertReadError(err)
 }
 
 // completeUpload finishes a fully received upload and responds with the new video.
@@ -270,7 +270,7 @@ func (a *API) postMultipartUpload(c *call) error {
 			break
 		}
 		if err != nil {
-			return api.ReadError(err)
+			return api.ConvertReadError(err)
 		}
 		switch {
 		case partCount == api.MaxParts:
@@ -281,15 +281,15 @@ func (a *API) postMultipartUpload(c *call) error {
 				return c.receiveError(err)
 			}
 		case part.FormName() == "previewfile", part.FormName() == "thumbnailfile" && len(thumbnail) == 0:
-			if thumbnail, err = api.ReadAtMost(part, api.MaxImage); err != nil {
+			if thumbnail, err = api.ReadAtMost(part, api.MaxImageBytes); err != nil {
 				return err
 			}
 		case part.FileName() != "":
-			if _, err := io.Copy(io.Discard, io.LimitReader(part, api.MaxImage)); err != nil {
-				return api.ReadError(err)
+			if _, err := io.Copy(io.Discard, io.LimitReader(part, api.MaxImageBytes)); err != nil {
+				return api.ConvertReadError(err)
 			}
 		default:
-			data, err := api.ReadAtMost(part, api.MaxText-textBytes)
+			data, err := api.ReadAtMost(part, api.MaxTextBytes-textBytes)
 			if err != nil {
 				return err
 			}
@@ -303,7 +303,7 @@ func (a *API) postMultipartUpload(c *call) error {
 		err = schema.Decode(tree, &body, schema.Mode{Lenient: true, Form: true})
 	}
 	if err != nil {
-		return api.DecodeError(err, "body")
+		return api.ConvertDecodeError(err, "body")
 	}
 	if !hasFile {
 		return api.Invalid("videofile", "is required")

@@ -26,10 +26,10 @@ func newUserLimiter(burst int, interval time.Duration) *userLimiter {
 	return &userLimiter{keyed.NewLimiter[int64](burst, interval, maxLimitedUsers)}
 }
 
-// allow counts one action, or returns an *auth.ErrThrottled with the time to wait.
+// allow counts one action, or returns an *auth.ThrottledError with the time to wait.
 func (l *userLimiter) allow(user int64, now time.Time) error {
 	if !l.users.Allow(user, now) {
-		return &auth.ErrThrottled{RetryAfter: l.users.Delay(user, now)}
+		return &auth.ThrottledError{RetryAfter: l.users.Delay(user, now)}
 	}
 	return nil
 }

@@ -108,7 +108,7 @@ func (c *call) videoFilter(q *videosQuery) (f catalog.VideoFilter, empty bool, e
 func localityFilter(local *bool) catalog.Locality {
 	switch {
 	case local == nil:
-		return catalog.All
+		return catalog.LocalAndRemote
 	case *local:
 		return catalog.LocalOnly
 	}

@@ -163,11 +163,11 @@ func (c *call) channelForID(id int64) (catalog.Channel, error) {
 // two arguments are the video's privacy before and after the request. The result is nil if the
 // passwords do not change. A video that becomes protected needs at least one password.
 func (c *call) hashPasswords(passwords *[]string, previous, next catalog.Privacy) ([]string, error) {
-	if next != catalog.Protected {
+	if next != catalog.PasswordProtected {
 		return nil, nil
 	}
 	if passwords == nil || len(*passwords) == 0 {
-		if previous != catalog.Protected {
+		if previous != catalog.PasswordProtected {
 			return nil, api.Invalid("videoPasswords", "is required for a password-protected video (privacy 5)")
 		}
 		return nil, nil
@@ -230,10 +230,10 @@ func (c *call) tokenReply() (shape.Token, error) {
 	return shape.Token{Token: token, Expires: expires}, err
 }
 
-// postView records a player's heartbeat (an audience.Sign), from which views and current viewers
+// postView records a player's heartbeat, from which views and current viewers
 // are counted.
 func (a *API) postView(c *call, _ *None, b *shape.View) (None, error) {
-	heartbeat := audience.Sign{
+	heartbeat := audience.Heartbeat{
 		Video: c.Video.UUID, Duration: c.Video.Duration, From: a.audience.Address(api.RemoteAddr(c.Request)),
 		Position: time.Duration(b.CurrentTime * float64(time.Second)),
 	}
@@ -256,7 +256,7 @@ func (a *API) getLiveSession(c *call, _ *None, _ *None) (shape.LiveSession, erro
 	}
 	s, err := a.catalog.SessionOf(c.Context(), c.Video.UUID)
 	if err != nil {
-		return shape.LiveSession{}, api.NotFound(err, "No live replay found")
+		return shape.LiveSession{}, api.ConvertNotFound(err, "No live replay found")
 	}
 	id := videoID(&c.Video)
 	return sessionOf(&s, &id), nil

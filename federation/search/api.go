@@ -30,7 +30,7 @@ func (s *Service) Operations() []api.Operation {
 
 // SiteResolver returns a function that looks up this instance's name and the origin of a request.
 // Pass that function to Service.Handler.
-func SiteOf(c *catalog.Catalog, originOf func(*http.Request) (string, error)) func(*http.Request) (Site, error) {
+func SiteResolver(c *catalog.Catalog, originOf func(*http.Request) (string, error)) func(*http.Request) (Site, error) {
 	return func(r *http.Request) (Site, error) {
 		origin, err := originOf(r)
 		if err != nil {

@@ -18,6 +18,6 @@ func TestPeerWireFormat(t *testing.T) {
 	if err != nil || r.Page.Total != 9 || len(r.Page.Data) != 1 {
 		t.Errorf("got %+v, %v", r, err)
 	}
-	rpctest.Ask(t, s.ServePeer, query, `{"Page":{"total":0,"data":null},`+status+`,"Error":"`+errNotReady.Error()+`"}`+"\n")
-	rpctest.Ask(t, s.ServePeer, `{"Kind":9}`+"\n", "")
+	rpctest.CheckHandler(t, s.ServePeer, query, `{"Page":{"total":0,"data":null},`+status+`,"Error":"`+errNotReady.Error()+`"}`+"\n")
+	rpctest.CheckHandler(t, s.ServePeer, `{"Kind":9}`+"\n", "")
 }

@@ -138,7 +138,7 @@ func TestPosts(t *testing.T) {
 func TestPrivacy(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, base)
-	for _, privacy := range []catalog.Privacy{catalog.Unlisted, catalog.Private, catalog.Internal, catalog.Protected} {
+	for _, privacy := range []catalog.Privacy{catalog.Unlisted, catalog.Private, catalog.Internal, catalog.PasswordProtected} {
 		v := s.live(privacy)
 		session, err := s.catalog.BeginSession(t.Context(), catalog.NewSession{Video: v.UUID, At: s.state.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
 		if err != nil {

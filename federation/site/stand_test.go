@@ -91,7 +91,7 @@ func (s *stand) live(privacy catalog.Privacy) catalog.Video {
 	s.Helper()
 	s.state.Advance(time.Minute)
 	n := catalog.NewLive{ChannelID: s.channel.ID, Name: "Monday at the Venue", Privacy: privacy}
-	if privacy == catalog.Protected {
+	if privacy == catalog.PasswordProtected {
 		n.PasswordHashes = []string{"hash"}
 	}
 	v, err := s.catalog.CreateLive(s.Context(), n)

@@ -125,7 +125,7 @@ func (c *remoteCounts) sweep(now time.Time) {
 // Told returns the viewer counts to share with the other nodes. For a local video, the count covers
 // the viewers reported by remote instances. For a remote video, it covers all known viewers,
 // including local ones.
-func (v *Views) Told() []nodes.Told {
+func (v *Views) Told() []nodes.RemoteViewerCount {
 	now := v.o.Now()
 	local := v.local.Counts(now)
 	remote := &v.remote
@@ -142,13 +142,13 @@ func (v *Views) Told() []nodes.Told {
 			totals[video] += n
 		}
 	}
-	all := make([]nodes.Told, 0, len(totals)+len(remote.totals))
+	all := make([]nodes.RemoteViewerCount, 0, len(totals)+len(remote.totals))
 	for video, e := range remote.totals {
-		all = append(all, nodes.Told{Video: video, Viewers: max(e.viewers, local[video]), Until: e.expires})
+		all = append(all, nodes.RemoteViewerCount{Video: video, Viewers: max(e.viewers, local[video]), Until: e.expires})
 		delete(totals, video)
 	}
 	for video, n := range totals {
-		all = append(all, nodes.Told{Video: video, Viewers: n})
+		all = append(all, nodes.RemoteViewerCount{Video: video, Viewers: n})
 	}
 	return all
 }

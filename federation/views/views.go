@@ -73,7 +73,7 @@ func New(o Options) *Views {
 }
 
 // Watch records a heartbeat from a local viewer of a remote video.
-func (v *Views) Watch(s audience.Sign) { v.local.Watch(s, v.o.Now()) }
+func (v *Views) Watch(s audience.Heartbeat) { v.local.Watch(s, v.o.Now()) }
 
 // Run reports local viewers to the origins of remote videos until ctx ends.
 func (v *Views) Run(ctx context.Context) error {

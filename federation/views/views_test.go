@@ -139,7 +139,7 @@ func (s *stand) watch(video string, n int, d time.Duration) {
 	s.t.Helper()
 	for end := s.now.Add(d); s.now.Before(end); {
 		for i := range n {
-			s.Watch(audience.Sign{Video: video, Session: fmt.Sprint(i), From: audience.Address(i), Position: time.Duration(s.now.Unix()) * time.Second})
+			s.Watch(audience.Heartbeat{Video: video, Session: fmt.Sprint(i), From: audience.Address(i), Position: time.Duration(s.now.Unix()) * time.Second})
 		}
 		s.sendReports(s.t.Context())
 		s.now = s.now.Add(audience.HeartbeatInterval)
@@ -317,7 +317,7 @@ func TestRun(t *testing.T) {
 		here, there := pair(t)
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan error)
-		here.Watch(audience.Sign{Video: live, Session: "1"})
+		here.Watch(audience.Heartbeat{Video: live, Session: "1"})
 		go func() { done <- here.Run(ctx) }()
 		time.Sleep(audience.HeartbeatInterval)
 		synctest.Wait()

@@ -57,7 +57,7 @@ func script(t *testing.T, db *fsmtest.State) {
 	ctx, s := t.Context(), New(db, db)
 	expect := queued(t, s)
 	do := func(c state.Command) { must(db.Propose(ctx, c)) }
-	do(catalogtest.Person(1, "alice"))
+	do(catalogtest.User(1, "alice"))
 	do(catalogtest.Video(1, "stream", 1))
 	index := db.Index()
 	if must(0, s.ReportDeadAir(ctx, "stream", "silence")); db.Index() != index {
@@ -78,7 +78,7 @@ func script(t *testing.T, db *fsmtest.State) {
 	}
 	expect(`node.lost "name":"Attic"`, NodeLost)
 
-	report := catalogtest.Rows{SQL: `INSERT INTO moderation_report VALUES
+	report := catalogtest.SQLCommand{SQL: `INSERT INTO moderation_report VALUES
 		(NULL, 1, 'bob', '@bob', '', 'complaint', '', 1, 'stream', 'Title', '', '', '', -1, -1, '', 0, 5, 5)`}
 	do(report)
 	expect(`report.created "title":"Title" "video":"stream"`, ReportCreated)
@@ -111,12 +111,12 @@ func TestStreamEvents(t *testing.T) {
 		catalog.Register(reg)
 		moderation.Register(reg)
 		Register(reg)
-		reg.Add(catalogtest.Rows{})
+		reg.Add(catalogtest.SQLCommand{})
 	})
 	ctx, s, c := t.Context(), New(db, db), catalog.New(db, db)
 	expect := queued(t, s)
-	must(db.Propose(ctx, catalogtest.Person(1, "alice")))
-	must(db.Propose(ctx, catalogtest.Rows{SQL: `UPDATE user SET quota = -1, daily_quota = -1`}))
+	must(db.Propose(ctx, catalogtest.User(1, "alice")))
+	must(db.Propose(ctx, catalogtest.SQLCommand{SQL: `UPDATE user SET quota = -1, daily_quota = -1`}))
 	must(db.Propose(ctx, createWebhook{ID: "a", Events: strings.Join(Events, " ")}))
 	recording := catalog.Recording{Duration: 90 * time.Second, Bytes: 1, HasAudio: true}
 	begin := func(permanent bool) (catalog.Video, catalog.Session) {
@@ -145,7 +145,7 @@ func TestStreamEvents(t *testing.T) {
 	expect(StreamEnded)
 
 	v, _ = begin(true)
-	must(db.Propose(ctx, catalogtest.Rows{SQL: `DELETE FROM video WHERE uuid = '` + v.UUID + `'`}))
+	must(db.Propose(ctx, catalogtest.SQLCommand{SQL: `DELETE FROM video WHERE uuid = '` + v.UUID + `'`}))
 	expect("stream.ended " + v.UUID)
 }
 

@@ -39,7 +39,7 @@ type Cluster interface {
 	Several() bool
 	// Issued reports whether a join token was issued by the node's own cluster.
 	Issued(token string) (bool, error)
-	Join(ctx context.Context, j control.Join, hasData bool) error
+	Join(ctx context.Context, j control.JoinRequest, hasData bool) error
 }
 
 // Options holds the dependencies of a Service.
@@ -85,7 +85,7 @@ func (s *Service) Run(ctx context.Context) {
 	s.passwordPending.Store(tasks.AdminPassword != "")
 	close(s.fetched)
 	// Restart to complete a new join, or to start running as a relay.
-	if runner.Run(ctx, tasks) && !s.opts.Cluster.Joined() || runner.RunRelay(ctx, tasks) {
+	if runner.Run(ctx, tasks) && !s.opts.Cluster.Joined() || runner.RunRelayTask(ctx, tasks) {
 		s.opts.Restart()
 	} else if ctx.Err() == nil {
 		s.pending.Store(false)
@@ -139,7 +139,7 @@ func (s *Service) Join(ctx context.Context, token string, addresses []string) er
 		return errors.New(`this board has its own videos or users; to erase them, enter the token again with "factory_reset: yes"`)
 	}
 	if err == nil {
-		err = s.opts.Cluster.Join(ctx, control.Join{Token: token, Addresses: addresses}, false)
+		err = s.opts.Cluster.Join(ctx, control.JoinRequest{Token: token, Addresses: addresses}, false)
 	}
 	if err == nil || s.opts.IsJoinRefused(err) {
 		return err

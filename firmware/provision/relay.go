@@ -50,6 +50,6 @@ func (s *setup) setRelay(key, value string) error {
 }
 
 // RunRelayTask applies the relay task, if there is one, and reports whether the node must restart.
-func (r TaskRunner) RunRelay(ctx context.Context, tasks Tasks) (changed bool) {
+func (r TaskRunner) RunRelayTask(ctx context.Context, tasks Tasks) (changed bool) {
 	return tasks.Relay != nil && r.Relay != nil && r.run(ctx, taskRelay, func() error { return r.Relay.Apply(ctx, *tasks.Relay) })
 }

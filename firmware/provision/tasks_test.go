@@ -93,7 +93,7 @@ func TestRelayTask(t *testing.T) {
 		for _, restart := range []bool{true, false} {
 			tasks, err := runner.Fetch(t.Context())
 			b.ok(err)
-			if changed := runner.RunRelay(t.Context(), tasks); changed != restart {
+			if changed := runner.RunRelayTask(t.Context(), tasks); changed != restart {
 				t.Errorf("%q: changed is %t, want %t", text, changed, restart)
 			}
 		}

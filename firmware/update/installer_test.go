@@ -343,7 +343,7 @@ func TestUnreadableBootState(t *testing.T) {
 	onSlotB := func(t *testing.T, oldScript bool) *fixture {
 		signer := updatetest.NewSigner(t)
 		f := &fixture{t, signer.NewBoard("pi", "1"), signer, signer.Bundle("pi", "2", 20_000)}
-		f.OldScript = oldScript
+		f.NoBootStateCopy = oldScript
 		f.Boot()
 		f.installAndShutDown()
 		f.Boot()

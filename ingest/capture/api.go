@@ -68,15 +68,15 @@ func (svc *Service) run(ctx context.Context, job *jobs.Job, s Setting) error {
 			}
 			session, err := peer.Open(ctx, broadcast.Request{Key: job.Key, Encoder: "Shoal capture"})
 			if err != nil {
-				return nil, jobs.Fail("refused", err)
+				return nil, jobs.NewError("refused", err)
 			}
 			job.Running()
 			return session, nil
 		},
 		// Turning capture off ends the broadcast. A restart or a new setting continues it.
-		Departure: func() broadcast.Departure {
+		Departure: func() broadcast.DisconnectReason {
 			if svc.Jobs.Removed(job.Stream, Name) {
-				return broadcast.Goodbye
+				return broadcast.CleanStop
 			}
 			return broadcast.Lost
 		},

@@ -61,7 +61,7 @@ type Target struct {
 	// Open is called when the first frame is ready, so that a broken device starts no broadcast.
 	Open func(context.Context) (ingest.Session, error)
 	// Departure returns the reason with which to close the session after the context has ended.
-	Departure func() broadcast.Departure
+	Departure func() broadcast.DisconnectReason
 }
 
 // Wait returns when the setting's devices are connected or ctx ends.

@@ -79,12 +79,12 @@ func TestBestMode(t *testing.T) {
 type recorder struct {
 	packets   map[media.Kind][]ingest.Packet
 	onPacket  func()
-	departure broadcast.Departure
+	departure broadcast.DisconnectReason
 }
 
-func (r *recorder) Announce(ingest.Announcement) {}
-func (r *recorder) Done() <-chan struct{}        { return nil }
-func (r *recorder) Close(d broadcast.Departure)  { r.departure = d }
+func (r *recorder) Announce(ingest.Announcement)       {}
+func (r *recorder) Done() <-chan struct{}              { return nil }
+func (r *recorder) Close(d broadcast.DisconnectReason) { r.departure = d }
 
 func (r *recorder) Packet(p ingest.Packet) error {
 	r.packets[p.Kind] = append(r.packets[p.Kind], p)
@@ -96,7 +96,7 @@ func newRecorder(onPacket func()) (*recorder, Target) {
 	r := &recorder{packets: map[media.Kind][]ingest.Packet{}, onPacket: onPacket}
 	return r, Target{
 		Open:      func(context.Context) (ingest.Session, error) { return r, nil },
-		Departure: func() broadcast.Departure { return broadcast.Goodbye },
+		Departure: func() broadcast.DisconnectReason { return broadcast.CleanStop },
 	}
 }
 
@@ -156,7 +156,7 @@ func TestEnd(t *testing.T) {
 	t.Run("turned off", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		r, to := newRecorder(cancel)
-		if _, err := capturer.runFFmpeg(ctx, testPlan(t), generators("-re"), to); !errors.Is(err, context.Canceled) || r.departure != broadcast.Goodbye {
+		if _, err := capturer.runFFmpeg(ctx, testPlan(t), generators("-re"), to); !errors.Is(err, context.Canceled) || r.departure != broadcast.CleanStop {
 			t.Errorf("error %v, departure %v", err, r.departure)
 		}
 	})

@@ -18,5 +18,5 @@ func TestDevicesWireFormat(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rpctest.Ask(t, ServeDevices, "", string(local)+"\n")
+	rpctest.CheckHandler(t, ServeDevices, "", string(local)+"\n")
 }

@@ -313,7 +313,7 @@ func (s *Stream) emitFrame(frame []byte) {
 func (s *Stream) send(p ingest.Packet, position int64) {
 	p.Kind, p.Arrival, p.Timescale = media.Audio, time.Now(), OutputRate
 	p.DTS = s.clock.timestamp(position)
-	p.PTS, p.Delay = p.DTS, media.Ticks(max(s.lastInputPTS-p.DTS, 0), OutputRate)
+	p.PTS, p.Delay = p.DTS, media.TicksToDuration(max(s.lastInputPTS-p.DTS, 0), OutputRate)
 	s.emit(p)
 }
 

@@ -38,13 +38,13 @@ type Options struct {
 
 	// HasSchedule reports whether a stream has a schedule. The schedule's job then plays the
 	// fallback too.
-	Scheduled func(context.Context, media.LiveID) bool
+	HasSchedule func(context.Context, media.LiveID) bool
 	// OnProgram is called when a video starts, with the name of its Program.
 	OnProgram func(id media.LiveID, name, title string)
 	// Station and MediaDeficit work like the Player fields of the same names, but also take a
 	// stream ID.
-	Station func(ctx context.Context, id media.LiveID, video int64) (mpegaudio.Format, float64)
-	Deficit func(media.LiveID) time.Duration
+	Station      func(ctx context.Context, id media.LiveID, video int64) (mpegaudio.Format, float64)
+	MediaDeficit func(media.LiveID) time.Duration
 }
 
 // Register adds the job that plays a stream's fallback, and returns the setting's routes.
@@ -69,7 +69,7 @@ func Configured(settings *streamconfig.Store) func(media.LiveID) bool {
 // run is the fallback job. It plays nothing while the stream has a schedule, because the schedule's
 // job then plays the fallback.
 func (o Options) run(ctx context.Context, job *jobs.Job, s Setting) error {
-	scheduled := func() bool { return o.Scheduled != nil && o.Scheduled(ctx, job.Stream) }
+	scheduled := func() bool { return o.HasSchedule != nil && o.HasSchedule(ctx, job.Stream) }
 	needed := o.Needed
 	o.Player.Setting, o.Needed = s, func(id media.LiveID) bool { return needed(id) && !scheduled() }
 	return o.Play(ctx, job, func(context.Context) ([]Program, error) {
@@ -96,8 +96,8 @@ func (o Options) Play(ctx context.Context, job *jobs.Job, programs func(context.
 	if o.Station != nil {
 		p.Station = func(ctx context.Context, video int64) (mpegaudio.Format, float64) { return o.Station(ctx, id, video) }
 	}
-	if o.Deficit != nil {
-		p.Deficit = func() time.Duration { return o.Deficit(id) }
+	if o.MediaDeficit != nil {
+		p.MediaDeficit = func() time.Duration { return o.MediaDeficit(id) }
 	}
 	return jobs.WithReason(p.Run(ctx), map[string]error{"nothing_to_play": ErrNothingToPlay})
 }

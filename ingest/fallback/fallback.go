@@ -62,8 +62,8 @@ type Player struct {
 	Station func(ctx context.Context, video int64) (mpegaudio.Format, float64)
 	// MediaDeficit returns how much audio listeners have missed while sources changed. When the
 	// fallback starts, it sends that much extra audio in advance to refill the listeners' buffers.
-	Deficit func() time.Duration
-	Log     *slog.Logger
+	MediaDeficit func() time.Duration
+	Log          *slog.Logger
 
 	nextItem    map[string]int // index of each program's next item, by cursorKey
 	currentShow string         // Program.Show of the last show that started
@@ -93,7 +93,7 @@ func (p *Player) Run(ctx context.Context) error {
 
 // playSession plays one video after another into a single ingest session, until the session ends.
 func (p *Player) playSession(ctx context.Context) error {
-	out := &sender{deficit: p.Deficit, open: func() (ingest.Session, error) {
+	out := &sender{deficit: p.MediaDeficit, open: func() (ingest.Session, error) {
 		return p.Publish(ctx, broadcast.Request{Key: p.Key, Protocol: Protocol, Fallback: true})
 	}}
 	out.format, out.audioOnly = formatOf(p.Init())

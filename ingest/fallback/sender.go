@@ -114,7 +114,7 @@ func (s *sender) send(ctx context.Context, parts fmp4.Parts, interrupted func() 
 			if interrupted() {
 				return errStopped
 			}
-			start := media.Ticks(int64(chunk.BaseTime), t.timescale)
+			start := media.TicksToDuration(int64(chunk.BaseTime), t.timescale)
 			if !s.offsetKnown { // chunks are stored in order of their start
 				s.offsetKnown, s.offset = true, s.end-start
 			}
@@ -144,7 +144,7 @@ func (s *sender) sendChunk(t track, dts int64, samples []*fmp4.Sample) error {
 		}
 		dts += int64(sample.Duration)
 	}
-	s.end = max(s.end, media.Ticks(dts, t.timescale))
+	s.end = max(s.end, media.TicksToDuration(dts, t.timescale))
 	return nil
 }
 

@@ -47,13 +47,13 @@ type result struct {
 	packets   []ingest.Packet
 	titles    []string
 	rejection vitals.Rejection
-	departure broadcast.Departure
+	departure broadcast.DisconnectReason
 }
 
-func (r *result) Announce(a ingest.Announcement) { r.announced = a }
-func (*result) Done() <-chan struct{}            { return nil }
-func (r *result) Reject(v vitals.Rejection)      { r.rejection = v }
-func (r *result) Close(d broadcast.Departure)    { r.departure = d }
+func (r *result) Announce(a ingest.Announcement)     { r.announced = a }
+func (*result) Done() <-chan struct{}                { return nil }
+func (r *result) Reject(v vitals.Rejection)          { r.rejection = v }
+func (r *result) Close(d broadcast.DisconnectReason) { r.departure = d }
 func (r *result) Packet(p ingest.Packet) error {
 	r.packets = append(r.packets, p)
 	return nil
@@ -236,8 +236,8 @@ func TestChainedOgg(t *testing.T) {
 		}
 		end = p.DTS
 	}
-	if !slices.Equal(codecs, []string{"Opus", "Opus", "AAC", "Opus"}) || (media.Ticks(end, 48000)-5*time.Second).Abs() > 150*time.Millisecond {
-		t.Errorf("got %v, ending at %v", codecs, media.Ticks(end, 48000))
+	if !slices.Equal(codecs, []string{"Opus", "Opus", "AAC", "Opus"}) || (media.TicksToDuration(end, 48000)-5*time.Second).Abs() > 150*time.Millisecond {
+		t.Errorf("got %v, ending at %v", codecs, media.TicksToDuration(end, 48000))
 	}
 	if want := []string{"Été - One", "", "Three", "Four", "Five"}; !slices.Equal(r.titles, want) {
 		t.Errorf("got titles %q, want %q", r.titles, want)

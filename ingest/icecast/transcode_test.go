@@ -37,10 +37,10 @@ func TestStationFormat(t *testing.T) {
 			if p.Codec != nil {
 				continue
 			}
-			if h, _ := mpegaudio.ParseHeader(p.Data); h.Format != station || media.Ticks(p.DTS, p.Timescale) < length {
+			if h, _ := mpegaudio.ParseHeader(p.Data); h.Format != station || media.TicksToDuration(p.DTS, p.Timescale) < length {
 				t.Fatalf("%s: got %+v at %d", name, h, p.DTS)
 			}
-			length = media.Ticks(p.DTS, p.Timescale)
+			length = media.TicksToDuration(p.DTS, p.Timescale)
 		}
 		if length < 1900*time.Millisecond || length > 2300*time.Millisecond || !slices.Equal(r.titles, tt.titles) || r.rejection.Code != "" {
 			t.Errorf("%s: got %v with titles %q and rejection %q", name, length, r.titles, r.rejection.Code)

@@ -183,7 +183,7 @@ func (r *rung) watch(ctx context.Context, limits rungLimits, size int) error {
 			return errRestart
 		case now := <-ticker.C:
 			sent, lastSourceDTS := r.source.progress(r.queue)
-			lag := media.Ticks(lastSourceDTS-r.lastPTS.Load(), r.source.track.Timescale)
+			lag := media.TicksToDuration(lastSourceDTS-r.lastPTS.Load(), r.source.track.Timescale)
 			if err := m.check(now, sent, int(r.frameCount.Load()), lag); err != nil {
 				return err
 			}

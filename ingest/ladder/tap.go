@@ -82,7 +82,7 @@ func (t *Tap) Unit(u media.Unit) {
 	if run == nil || u.Track != run.track.ID || u.Repeat {
 		return
 	}
-	run.bytes, run.span = run.bytes+int64(len(u.Payload)), media.Ticks(u.DTS, run.track.Timescale)
+	run.bytes, run.span = run.bytes+int64(len(u.Payload)), media.TicksToDuration(u.DTS, run.track.Timescale)
 	if run.span < initialSpan && len(run.initialUnits) < queueFrames {
 		run.initialUnits = append(run.initialUnits, u)
 	} else {

@@ -79,7 +79,7 @@ type Peer struct {
 // by a newer connection, or stops sending media. The function may be called from any goroutine and
 // more than once, and must not block.
 func (l *Limiter) Admit(remote netip.AddrPort, disconnect func()) (*Peer, error) {
-	p, err := l.AdmitUntimed(remote, disconnect)
+	p, err := l.AdmitWithoutTimeout(remote, disconnect)
 	if err != nil {
 		return nil, err
 	}
@@ -93,10 +93,10 @@ func (l *Limiter) Admit(remote netip.AddrPort, disconnect func()) (*Peer, error)
 }
 
 // AdmitWithoutTimeout is like Admit, for a listener that enforces the publish timeout itself.
-func (l *Limiter) AdmitUntimed(remote netip.AddrPort, disconnect func()) (*Peer, error) {
+func (l *Limiter) AdmitWithoutTimeout(remote netip.AddrPort, disconnect func()) (*Peer, error) {
 	remote = netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port())
 	p := &Peer{
-		limiter: l, remote: remote, network: listen.Network(remote.Addr(), listen.MachineBits),
+		limiter: l, remote: remote, network: listen.ClientPrefix(remote.Addr(), listen.MachineBits),
 		admittedAt: time.Now(), disconnect: disconnect,
 	}
 	evicted, reason := l.add(p)

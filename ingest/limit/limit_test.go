@@ -21,12 +21,12 @@ import (
 type recorder struct {
 	ingest.Session
 	rejection string
-	departure broadcast.Departure
+	departure broadcast.DisconnectReason
 }
 
-func (*recorder) Packet(ingest.Packet) error    { return nil }
-func (r *recorder) Reject(v vitals.Rejection)   { r.rejection = v.Code }
-func (r *recorder) Close(d broadcast.Departure) { r.departure = d }
+func (*recorder) Packet(ingest.Packet) error           { return nil }
+func (r *recorder) Reject(v vitals.Rejection)          { r.rejection = v.Code }
+func (r *recorder) Close(d broadcast.DisconnectReason) { r.departure = d }
 
 func newLimiter(cfg Config) *Limiter {
 	return New("test", cfg, func(_ context.Context, r broadcast.Request) (ingest.Session, error) {

@@ -31,7 +31,7 @@ func NewMetrics(protocol string, reg prometheus.Registerer) *Metrics {
 		Departures: f.CounterVec("shoal_ingest_departures_total",
 			"Publishing sessions ended, by outcome: goodbye (clean stop), lost (connection lost), expelled (closed by the server).", "departure"),
 	}
-	for _, d := range []broadcast.Departure{broadcast.Goodbye, broadcast.Lost, broadcast.Expelled} {
+	for _, d := range []broadcast.DisconnectReason{broadcast.CleanStop, broadcast.Lost, broadcast.Expelled} {
 		// Start at zero, so that rate() sees the first increment.
 		m.Departures.WithLabelValues(d.String())
 	}

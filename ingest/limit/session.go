@@ -110,10 +110,10 @@ func (s *Session) Packet(p ingest.Packet) error {
 		err = s.Session.Packet(p)
 	}
 	switch {
-	case err == nil, errors.Is(err, live.ErrEpoch), errors.Is(err, broadcast.ErrExpelled), errors.Is(err, broadcast.ErrStopping):
+	case err == nil, errors.Is(err, live.ErrStaleEpoch), errors.Is(err, broadcast.ErrExpelled), errors.Is(err, broadcast.ErrStopping):
 	case errors.Is(err, broadcast.ErrBitRate):
 		s.Reject(vitals.Rejection{Code: vitals.RejectedBitRate})
-	case errors.Is(err, broadcast.ErrTooManyRuns):
+	case errors.Is(err, broadcast.ErrTooManyDiscontinuities):
 		s.Reject(vitals.Rejection{Code: vitals.RejectedTimestamps})
 	case errors.Is(err, live.ErrTooLarge):
 		s.Reject(vitals.Rejection{Code: vitals.RejectedFrameSize})
@@ -139,7 +139,7 @@ func (s *Session) Reject(r vitals.Rejection) {
 
 // Close ends the session. If Reject was called, the reason is broadcast.Expelled (closed by the
 // server) regardless of d. Further calls do nothing.
-func (s *Session) Close(d broadcast.Departure) {
+func (s *Session) Close(d broadcast.DisconnectReason) {
 	if s.closed {
 		return
 	}

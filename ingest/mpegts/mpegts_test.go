@@ -69,7 +69,7 @@ func (r *result) Unit(u media.Unit) error {
 
 // Packet lets each packet arrive when it is due, however fast the test runs.
 func (s session) Packet(p ingest.Packet) error {
-	p.Arrival = time.Unix(1e9, 0).Add(media.Ticks(p.DTS, p.Timescale))
+	p.Arrival = time.Unix(1e9, 0).Add(media.TicksToDuration(p.DTS, p.Timescale))
 	return s.Normalizer.Packet(p)
 }
 

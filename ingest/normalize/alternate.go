@@ -96,13 +96,13 @@ func (a *alternateTrack) declare(id uint32, c media.Codec) {
 
 // parseFrame converts a frame to the MP4 sample format. It returns false if there is no usable
 // frame.
-func (a *alternateTrack) parseFrame(id uint32, data []byte) (media.Access, bool) {
+func (a *alternateTrack) parseFrame(id uint32, data []byte) (media.ParsedUnit, bool) {
 	if a.track == nil {
 		if c := a.framer.Parameters(a.framer.Reframe(data)); c != nil {
 			a.declare(id, c)
 		}
 		if a.track == nil {
-			return media.Access{}, false
+			return media.ParsedUnit{}, false
 		}
 	}
 	switch a.track.Codec.(type) {

@@ -74,7 +74,7 @@ type sample struct {
 	codec    media.Codec // parameters needed to decode it
 	time     int64       // decode time on the encoder's clock, unwrapped, in milliseconds
 	offset   int32       // presentation minus decode time, in milliseconds
-	samples  int64       // see media.Access.Samples
+	samples  int64       // see media.ParsedUnit.Samples
 	key      bool
 	recovery bool
 	payload  []byte

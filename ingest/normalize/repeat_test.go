@@ -132,7 +132,7 @@ func TestTracksArePaddedAtAReconnect(t *testing.T) {
 		if first := run.video[0]; first.PTS != 0 || slices.ContainsFunc(run.video, func(u media.Unit) bool { return u.PTS > v.DTS+180 }) {
 			t.Errorf("cut at %d: video is not presented from 0 to its last decode time", cut)
 		}
-		excess := media.Ticks(a.DTS+a.Duration, 44100) - media.Ticks(v.DTS+v.Duration, videoTimescale)
+		excess := media.TicksToDuration(a.DTS+a.Duration, 44100) - media.TicksToDuration(v.DTS+v.Duration, videoTimescale)
 		if run.audio[0].DTS != 0 || excess < -12*time.Millisecond || excess > 70*time.Millisecond {
 			t.Errorf("cut at %d: audio starts at %d and ends %v after video", cut, run.audio[0].DTS, excess)
 		}
@@ -148,7 +148,7 @@ func TestAudioIsPaddedToUnrepeatableVideo(t *testing.T) {
 		must(0, n.Flush())
 		seamless(t, run.audio)
 		a, v := run.audio[len(run.audio)-1], slices.MaxFunc(run.video, func(a, b media.Unit) int { return int(a.PTS - b.PTS) })
-		excess := media.Ticks(a.DTS+a.Duration, 44100) - media.Ticks(v.PTS+v.Duration, videoTimescale)
+		excess := media.TicksToDuration(a.DTS+a.Duration, 44100) - media.TicksToDuration(v.PTS+v.Duration, videoTimescale)
 		if len(run.video) != frames || excess.Abs() > 25*time.Millisecond {
 			t.Errorf("cut at %d: %d frames were added, and audio ends %v after video", cut, len(run.video)-frames, excess)
 		}

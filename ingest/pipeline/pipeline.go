@@ -50,9 +50,9 @@ func (s session) Packet(p ingest.Packet) error {
 }
 
 // Close ends the session. If the encoder may reconnect, it first pads the tracks to equal length.
-func (s session) Close(d broadcast.Departure) {
+func (s session) Close(d broadcast.DisconnectReason) {
 	s.tap.Close(s.Normalizer.Packet)
-	if d != broadcast.Goodbye || s.StaysOpen() {
+	if d != broadcast.CleanStop || s.StaysOpen() {
 		s.Feed.Flush(s.Normalizer.Flush)
 	}
 	s.Feed.Close(d)

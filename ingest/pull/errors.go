@@ -33,14 +33,14 @@ func statusOf(err error) base.StatusCode {
 // userError converts an error of the RTSP client into an error that is safe for the web UI and the
 // log. It never passes on the library's text or the camera's, because both can quote the URL.
 func userError(err error) error {
-	fail := func(reason, text string) error { return jobs.Fail(reason, errors.New(text)) }
+	fail := func(reason, text string) error { return jobs.NewError(reason, errors.New(text)) }
 	certificate, _ := errors.AsType[*certificateError](err)
 	network, _ := errors.AsType[*net.OpError](err)
 	switch status := statusOf(err); {
 	case errors.Is(err, fetch.ErrForbidden):
 		return fmt.Errorf("%w: the camera is on a private network", fetch.ErrForbidden)
 	case certificate != nil:
-		return jobs.Fail("certificate", certificate)
+		return jobs.NewError("certificate", certificate)
 	case status == base.StatusUnauthorized, status == base.StatusForbidden:
 		return fail("unauthorized", fmt.Sprintf("the camera refused the username or password (status %d)", status))
 	case status == base.StatusNotFound:
@@ -64,15 +64,15 @@ func userError(err error) error {
 	case errors.Is(err, rtsp.ErrHTTP):
 		return fail("protocol", "this port answers with HTTP instead of RTSP: use the camera's RTSP port, usually 554")
 	case errors.Is(err, errRedirect):
-		return jobs.Fail("protocol", errRedirect)
+		return jobs.NewError("protocol", errRedirect)
 	case errors.Is(err, rtsp.ErrSDP):
-		return jobs.Fail("protocol", rtsp.ErrSDP)
+		return jobs.NewError("protocol", rtsp.ErrSDP)
 	case network != nil && network.Op == "dial":
-		return jobs.Fail("unreachable", network) // names only the host
+		return jobs.NewError("unreachable", network) // names only the host
 	case errors.Is(err, liberrors.ErrClientRequestTimedOut{}), errors.Is(err, os.ErrDeadlineExceeded):
 		return fail("unreachable", "the camera did not answer within 10 seconds")
 	case errors.Is(err, errNoMedia), errors.Is(err, liberrors.ErrClientTCPTimeout{}):
-		return jobs.Fail("disconnected", errNoMedia)
+		return jobs.NewError("disconnected", errNoMedia)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
 		return fail("disconnected", "the camera closed the connection")
 	}

@@ -57,7 +57,7 @@ func (p *Puller) run(ctx context.Context, dialer dialer, job *jobs.Job, s Settin
 	if a.feed != nil {
 		departure := broadcast.Lost
 		if !p.Enabled(job.Stream) {
-			departure = broadcast.Goodbye
+			departure = broadcast.CleanStop
 		}
 		a.feed.Close(departure)
 	}
@@ -175,7 +175,7 @@ func (a *attempt) setStartTimes() {
 // openSession opens the ingest session, and passes it the sender reports that arrived earlier.
 func (a *attempt) openSession(reports []rtcp.Packet) (err error) {
 	if a.peer, err = a.Limiter.Admit(limit.AddrPort(a.camera.conn.RemoteAddr()), func() { a.stop(userError(errNoMedia)) }); err != nil {
-		return jobs.Fail("refused", err)
+		return jobs.NewError("refused", err)
 	}
 	session, err := a.peer.Open(a.ctx, broadcast.Request{Key: a.job.Key, Encoder: "RTSP camera"})
 	if err != nil {
@@ -183,7 +183,7 @@ func (a *attempt) openSession(reports []rtcp.Packet) (err error) {
 		if label != "key_in_use" {
 			label = "refused"
 		}
-		return jobs.Fail(label, errors.New(text))
+		return jobs.NewError(label, errors.New(text))
 	}
 	// The converter outlives the attempt, so that Close can flush it.
 	if a.feed, err = rtsp.NewFeed(context.WithoutCancel(a.ctx), session, a.tracks, rtp.Options{Converter: a.Converter}); err != nil {
@@ -203,11 +203,11 @@ func mediaError(err error) error {
 	parameters, _ := errors.AsType[*rtp.ParametersError](err)
 	switch {
 	case unsupported != nil:
-		return jobs.Fail(unsupported.Kind.String(), err)
+		return jobs.NewError(unsupported.Kind.String(), err)
 	case parameters != nil:
-		return jobs.Fail(parameters.Kind.String(), err)
+		return jobs.NewError(parameters.Kind.String(), err)
 	case errors.Is(err, rtsp.ErrNoTracks), errors.Is(err, rtp.ErrMalformed):
-		return jobs.Fail("video", err)
+		return jobs.NewError("video", err)
 	}
-	return jobs.Fail("refused", err)
+	return jobs.NewError("refused", err)
 }

@@ -193,9 +193,9 @@ type recording struct {
 	units map[uint32][]media.Unit
 }
 
-func (r *recording) Close(broadcast.Departure) {}
-func (r *recording) Done() <-chan struct{}     { return nil }
-func (r *recording) Begin(b media.Begin) error { r.runs = append(r.runs, b); return nil }
+func (r *recording) Close(broadcast.DisconnectReason) {}
+func (r *recording) Done() <-chan struct{}            { return nil }
+func (r *recording) Begin(b media.Begin) error        { r.runs = append(r.runs, b); return nil }
 func (r *recording) Unit(u media.Unit) error {
 	r.units[u.Track] = append(r.units[u.Track], u)
 	return nil
@@ -309,7 +309,7 @@ func TestQuirkyCamerasPlayWhole(t *testing.T) {
 				}
 				const tolerance = 100 * time.Millisecond
 				for i, u := range video {
-					if at := media.Ticks(u.PTS, 90000); (at-time.Duration(i)*time.Second/frameRate).Abs() > tolerance || u.Key != (i%frameRate == 0) {
+					if at := media.TicksToDuration(u.PTS, 90000); (at-time.Duration(i)*time.Second/frameRate).Abs() > tolerance || u.Key != (i%frameRate == 0) {
 						t.Fatalf("video frame %d is at %v, keyframe: %v", i, at, u.Key)
 					}
 				}
@@ -318,7 +318,7 @@ func TestQuirkyCamerasPlayWhole(t *testing.T) {
 					t.Errorf("got %d of %d audio frames", len(audio), audioFrames)
 				}
 				for _, u := range audio {
-					if at := media.Ticks(u.PTS, 16000); (at - time.Duration(u.Payload[2])*audioFrame).Abs() > tolerance {
+					if at := media.TicksToDuration(u.PTS, 16000); (at - time.Duration(u.Payload[2])*audioFrame).Abs() > tolerance {
 						t.Fatalf("audio frame %d is at %v", u.Payload[2], at)
 					}
 				}

@@ -83,10 +83,10 @@ type counting struct {
 	left  chan struct{}
 }
 
-func (c *counting) Announce(ingest.Announcement) {}
-func (c *counting) Packet(p ingest.Packet) error { c.units <- len(p.Data); return nil }
-func (c *counting) Close(broadcast.Departure)    { c.left <- struct{}{} }
-func (c *counting) Done() <-chan struct{}        { return nil }
+func (c *counting) Announce(ingest.Announcement)     {}
+func (c *counting) Packet(p ingest.Packet) error     { c.units <- len(p.Data); return nil }
+func (c *counting) Close(broadcast.DisconnectReason) { c.left <- struct{}{} }
+func (c *counting) Done() <-chan struct{}            { return nil }
 
 func cpu() time.Duration {
 	var r syscall.Rusage

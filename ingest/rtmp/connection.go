@@ -114,7 +114,7 @@ func (c *connection) watchSession() {
 func (c *connection) onUnpublish() {
 	if c.session != nil {
 		c.guard.Goodbye()
-		c.closeSession(broadcast.Goodbye, nil)
+		c.closeSession(broadcast.CleanStop, nil)
 	}
 }
 
@@ -143,7 +143,7 @@ func (c *connection) onClose() {
 }
 
 // closeSession closes the session if it is still open.
-func (c *connection) closeSession(d broadcast.Departure, cause error) {
+func (c *connection) closeSession(d broadcast.DisconnectReason, cause error) {
 	if c.sessionClosed == nil {
 		return
 	}

@@ -17,23 +17,23 @@ func TestDepartures(t *testing.T) {
 	tests := []struct {
 		name string
 		do   func(t *testing.T, h *harness, c *client, s *session)
-		want broadcast.Departure
+		want broadcast.DisconnectReason
 	}{
 		{"FCUnpublish", func(_ *testing.T, _ *harness, c *client, _ *session) {
 			c.command(0, "FCUnpublish", 4.0, nil, goodKey)
-		}, broadcast.Goodbye},
+		}, broadcast.CleanStop},
 		{"deleteStream", func(_ *testing.T, _ *harness, c *client, _ *session) {
 			c.command(0, "deleteStream", 4.0, nil, 1.0)
-		}, broadcast.Goodbye},
+		}, broadcast.CleanStop},
 		{"deleteStream with a string", func(_ *testing.T, _ *harness, c *client, _ *session) {
 			c.command(0, "deleteStream", 4.0, nil, "stream")
-		}, broadcast.Goodbye},
+		}, broadcast.CleanStop},
 		{"closeStream", func(_ *testing.T, _ *harness, c *client, _ *session) {
 			c.command(1, "closeStream", 4.0, nil)
-		}, broadcast.Goodbye},
+		}, broadcast.CleanStop},
 		{"closeStream with a string", func(_ *testing.T, _ *harness, c *client, _ *session) {
 			c.command(1, "closeStream", 4.0, "x", "y")
-		}, broadcast.Goodbye},
+		}, broadcast.CleanStop},
 		{"connection ends", func(_ *testing.T, _ *harness, c *client, _ *session) { c.conn.Close() }, broadcast.Lost},
 		{"connection is reset", func(_ *testing.T, _ *harness, c *client, _ *session) {
 			_ = c.conn.(*net.TCPConn).SetLinger(0)

@@ -110,7 +110,7 @@ func TestFFmpeg(t *testing.T) {
 			}
 			e := ffmpeg(t, url, args...)
 			s := h.session(t)
-			s.left(t, broadcast.Goodbye)
+			s.left(t, broadcast.CleanStop)
 			if out, code := e.wait(t); code != 0 || out != "" {
 				t.Fatalf("ffmpeg ended with %d:\n%s", code, out)
 			}
@@ -187,7 +187,7 @@ func TestGStreamer(t *testing.T) {
 				" key-int-max=25 bitrate=300 ! video/x-h264,profile=main ! h264parse ! m."+
 				" audiotestsrc num-buffers=94 ! audio/x-raw,rate=48000,channels=2 ! avenc_aac ! aacparse ! m.")...)
 			s := h.session(t)
-			s.left(t, broadcast.Goodbye)
+			s.left(t, broadcast.CleanStop)
 			if out, code := e.wait(t); code != 0 {
 				t.Fatalf("gst-launch-1.0 ended with %d:\n%s", code, out)
 			}
@@ -207,7 +207,7 @@ func TestIPv6(t *testing.T) {
 	if a := s.request.Remote.Addr(); a.String() != "::1" {
 		t.Errorf("the encoder is at %v", a)
 	}
-	s.left(t, broadcast.Goodbye)
+	s.left(t, broadcast.CleanStop)
 	if out, code := e.wait(t); code != 0 {
 		t.Fatalf("ffmpeg ended with %d:\n%s", code, out)
 	}

@@ -61,7 +61,7 @@ type session struct {
 
 	mu            sync.Mutex
 	announcements []ingest.Announcement
-	departure     broadcast.Departure
+	departure     broadcast.DisconnectReason
 	bytes, count  int
 }
 
@@ -87,7 +87,7 @@ func (s *session) Packet(p ingest.Packet) error {
 	return nil
 }
 
-func (s *session) Close(d broadcast.Departure) {
+func (s *session) Close(d broadcast.DisconnectReason) {
 	s.mu.Lock()
 	s.departure = d
 	s.mu.Unlock()
@@ -131,7 +131,7 @@ func (s *session) expectMedia(t testing.TB) {
 }
 
 // left waits for the end of the session.
-func (s *session) left(t testing.TB, want broadcast.Departure) {
+func (s *session) left(t testing.TB, want broadcast.DisconnectReason) {
 	t.Helper()
 	select {
 	case <-s.gone:
@@ -281,6 +281,6 @@ func (h *harness) works(t testing.TB) {
 	s.expectMedia(t)
 	c.command(0, "FCUnpublish", 4.0, nil, goodKey)
 	c.command(0, "deleteStream", 5.0, nil, 1.0)
-	s.left(t, broadcast.Goodbye)
+	s.left(t, broadcast.CleanStop)
 	c.conn.Close()
 }

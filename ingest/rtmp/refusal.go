@@ -88,8 +88,8 @@ func packetRefusal(err error) *refusal {
 	switch {
 	case errors.Is(err, broadcast.ErrBitRate):
 		return &refusal{"live_bit_rate", codeRejected, broadcast.ErrBitRate}
-	case errors.Is(err, broadcast.ErrTooManyRuns):
-		return &refusal{"live_restless", codeRejected, broadcast.ErrTooManyRuns}
+	case errors.Is(err, broadcast.ErrTooManyDiscontinuities):
+		return &refusal{"live_restless", codeRejected, broadcast.ErrTooManyDiscontinuities}
 	}
 	return &refusal{"session", codeFailed, fmt.Errorf("process packet: %w", err)}
 }

@@ -18,7 +18,7 @@ func rejectionOf(cause error) (r vitals.Rejection) {
 	parameters, _ := errors.AsType[*flv.ParametersError](cause)
 	violation, _ := errors.AsType[*guard.Error](cause)
 	switch {
-	case reasonOf(cause) == "", errors.Is(cause, errSuperseded), errors.Is(cause, live.ErrEpoch),
+	case reasonOf(cause) == "", errors.Is(cause, errSuperseded), errors.Is(cause, live.ErrStaleEpoch),
 		errors.Is(cause, broadcast.ErrExpelled), errors.Is(cause, broadcast.ErrStopping):
 	case unsupported != nil && unsupported.Multitrack():
 		r.Code = vitals.RejectedMultitrack
@@ -32,7 +32,7 @@ func rejectionOf(cause error) (r vitals.Rejection) {
 		r.Code = vitals.RejectedAudioConfig
 	case errors.Is(cause, errBitRate), errors.Is(cause, broadcast.ErrBitRate):
 		r.Code = vitals.RejectedBitRate
-	case errors.Is(cause, broadcast.ErrTooManyRuns):
+	case errors.Is(cause, broadcast.ErrTooManyDiscontinuities):
 		r.Code = vitals.RejectedTimestamps
 	case errors.Is(cause, live.ErrTooLarge), violation != nil && violation.Reason == guard.ReasonMessage:
 		r.Code = vitals.RejectedFrameSize

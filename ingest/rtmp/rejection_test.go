@@ -23,7 +23,7 @@ func TestRejectionOf(t *testing.T) {
 		video("multiple tracks"):               {Code: vitals.RejectedMultitrack},
 		mediaRefusal(&flv.ParametersError{Kind: media.Audio}): {Code: vitals.RejectedAudioConfig},
 		packetRefusal(broadcast.ErrBitRate):                   {Code: vitals.RejectedBitRate},
-		packetRefusal(broadcast.ErrTooManyRuns):               {Code: vitals.RejectedTimestamps},
+		packetRefusal(broadcast.ErrTooManyDiscontinuities):    {Code: vitals.RejectedTimestamps},
 		&guard.Error{Reason: guard.ReasonMessage}:             {Code: vitals.RejectedFrameSize},
 		&guard.Error{Reason: guard.ReasonChunk}:               {Code: vitals.RejectedMalformed},
 		packetRefusal(io.ErrShortWrite):                       {Code: vitals.RejectedInternal},

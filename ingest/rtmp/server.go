@@ -116,7 +116,7 @@ func (s *Server) accept(conn net.Conn) {
 	c := newConnection(s, conn)
 	var err error
 	// The guard enforces the publish timeout, and the limiter counts evictions.
-	if c.peer, err = s.limiter.AdmitUntimed(limit.AddrPort(conn.RemoteAddr()), func() { c.guard.Abort(limit.ErrTooMany) }); err != nil {
+	if c.peer, err = s.limiter.AdmitWithoutTimeout(limit.AddrPort(conn.RemoteAddr()), func() { c.guard.Abort(limit.ErrTooMany) }); err != nil {
 		_ = conn.Close()
 		return
 	}

@@ -106,7 +106,7 @@ func TestMeter(t *testing.T) {
 func TestTimeoutDuringWrongKeyDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := limit.New("rtmp", limit.DefaultConfig(), newGate().open, slog.New(slog.DiscardHandler), nil)
-		peer, err := l.AdmitUntimed(netip.AddrPort{}, func() {})
+		peer, err := l.AdmitWithoutTimeout(netip.AddrPort{}, func() {})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -147,7 +147,7 @@ func TestReason(t *testing.T) {
 		{keyRefusal(errors.New("x")), "failed"},
 		{keyRefusal(fmt.Errorf("publish: %w", &broadcast.Refusal{Reason: "limit", Text: "too many"})), "limit"},
 		{packetRefusal(fmt.Errorf("cut: %w", broadcast.ErrBitRate)), "live_bit_rate"},
-		{packetRefusal(fmt.Errorf("begin: %w", broadcast.ErrTooManyRuns)), "live_restless"},
+		{packetRefusal(fmt.Errorf("begin: %w", broadcast.ErrTooManyDiscontinuities)), "live_restless"},
 	}
 	for _, tt := range tests {
 		if got := reasonOf(tt.err); got != tt.want {

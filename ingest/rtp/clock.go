@@ -69,7 +69,7 @@ func newClock(rate int) clock {
 }
 
 // mediaTime returns the media time of the last packet.
-func (c *clock) mediaTime() time.Duration { return media.Ticks(c.ticks, c.rate) }
+func (c *clock) mediaTime() time.Duration { return media.TicksToDuration(c.ticks, c.rate) }
 
 // unwrap returns the media time of a packet in ticks. After a timestamp jump, it advances the media
 // time by the time between arrivals instead. The origin argument is the start of the session.
@@ -81,7 +81,7 @@ func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64
 		}
 	}
 	step, elapsed := int64(int32(stamp-c.stamp)), max(at.Sub(c.lastArrival), 0)
-	stepDuration, jumpThreshold := media.Ticks(step, c.rate), min(minJump+2*c.longestStep, maxJump)
+	stepDuration, jumpThreshold := media.TicksToDuration(step, c.rate), min(minJump+2*c.longestStep, maxJump)
 	// A sender that skips media to clear a backlog also makes the timestamp step forward. Unlike
 	// after a clock jump, its packets do not arrive earlier than their timestamps predict.
 	arrivedEarly := c.arrivalZero() != unknownTime && at.Sub(origin)-c.mediaTime()-stepDuration < c.arrivalZero()-minJump
@@ -89,7 +89,7 @@ func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64
 	// The sender's clock has jumped backward or forward, so its earlier reports no longer apply.
 	case stepDuration < -jumpThreshold, stepDuration < -minJump && !reordered, stepDuration > elapsed+maxJump, stepDuration > elapsed+jumpThreshold && arrivedEarly:
 		c.hasReport, c.startStamp = false, nil
-		if step = max(c.step, 1); elapsed > media.Ticks(step, c.rate)+jumpJitter {
+		if step = max(c.step, 1); elapsed > media.TicksToDuration(step, c.rate)+jumpJitter {
 			step = toTicks(elapsed, c.rate)
 		}
 	case step > 0:
@@ -107,14 +107,14 @@ func (c *clock) setReport(r senderReport) {
 	}
 	// NTP time has 32 bits of seconds and 32 of fraction (RFC 3550, section 4).
 	wall := time.Duration(r.ntp>>32)*time.Second + time.Duration((r.ntp&math.MaxUint32)*1e9>>32)
-	c.reportZero = wall - media.Ticks(c.ticks+int64(int32(r.stamp-c.stamp)), c.rate)
+	c.reportZero = wall - media.TicksToDuration(c.ticks+int64(int32(r.stamp-c.stamp)), c.rate)
 	c.hasReport = r.ntp != 0
 }
 
 // observe records that media with the given decode time arrived at the given time since the
 // session's start.
 func (c *clock) observe(dts int64, at time.Duration) {
-	c.transit[0] = min(c.transit[0], at-media.Ticks(dts, c.rate))
+	c.transit[0] = min(c.transit[0], at-media.TicksToDuration(dts, c.rate))
 }
 
 func (c *clock) forgetArrivals() { c.transit = [2]time.Duration{unknownTime, unknownTime} }
@@ -132,7 +132,7 @@ func (c *clock) startZero() (time.Duration, bool) {
 	if c.startStamp == nil || c.mediaTime() > startLifetime {
 		return 0, false
 	}
-	return media.Ticks(int64(int32(c.firstStamp-*c.startStamp)), c.rate), true
+	return media.TicksToDuration(int64(int32(c.firstStamp-*c.startStamp)), c.rate), true
 }
 
 // skew estimates how much later media time 0 occurred on clock a than on clock b. Correct sender

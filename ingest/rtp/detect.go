@@ -91,7 +91,7 @@ func withinTolerance(a, b float64) bool { return math.Abs(a/b-1) <= rateToleranc
 // format. This covers the payload type, the video codec, the audio clock rate and the use of marker
 // bits. It is needed because cameras often declare these wrongly. The argument lists all formats
 // that the sender offers for the track. Call it before the first packet.
-func (t *Track) TrustPackets(offered []format.Format) {
+func (t *Track) EnableFormatDetection(offered []format.Format) {
 	t.detector = &detector{declared: t.format, offered: offered, payloadType: t.format.PayloadType()}
 }
 

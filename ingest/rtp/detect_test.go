@@ -55,7 +55,7 @@ func TestG711FollowsThePackets(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			r.Tracks[1].TrustPackets(nil)
+			r.Tracks[1].EnableFormatDetection(nil)
 			r.sync.released = true // the converter's arrival times are real
 			for n, samples := 0, tc.rate/25; n < packets && err == nil; n++ {
 				at, audio := epoch.Add(time.Duration(n)*interval/tc.speedup), packet(n, uint32(n*samples), true, bytes.Repeat([]byte{0xd5}, samples)...)
@@ -75,7 +75,7 @@ func TestG711FollowsThePackets(t *testing.T) {
 			if f := r.Tracks[1].format.(*format.G711); f.MULaw || f.SampleRate != tc.rate || len(audio) == 0 {
 				t.Fatalf("got %d audio frames, read as %+v", len(audio), f)
 			}
-			if d := media.Ticks(video[packets-1].PTS, videoClockRate) - media.Ticks(audio[len(audio)-1].PTS, convert.OutputRate); d.Abs() > 150*time.Millisecond {
+			if d := media.TicksToDuration(video[packets-1].PTS, videoClockRate) - media.TicksToDuration(audio[len(audio)-1].PTS, convert.OutputRate); d.Abs() > 150*time.Millisecond {
 				t.Errorf("video ends %v after audio", d)
 			}
 		})
@@ -146,7 +146,7 @@ func TestClockRateWithoutVideo(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r, _ := newTestReceiver(t, Options{}, &format.Opus{ChannelCount: 2})
 			track := r.Tracks[0]
-			track.TrustPackets(nil)
+			track.EnableFormatDetection(nil)
 			track.depacketizer = stalledDecoder{track.depacketizer, track}
 			track.setRate(tc.declared)
 			n, at, rates := 0, epoch, []int(nil)
@@ -189,7 +189,7 @@ func FuzzTrustPackets(f *testing.F) {
 		r, got := newTestReceiver(t, Options{Converter: converter, ReorderDelay: time.Duration(which/16%2) * 50 * time.Millisecond}, formats...)
 		defer r.Close()
 		for _, track := range r.Tracks {
-			track.TrustPackets(slices.Concat(video, audio))
+			track.EnableFormatDetection(slices.Concat(video, audio))
 		}
 		var seq [2]int
 		var stamp [2]uint32

@@ -47,7 +47,7 @@ type Selection struct {
 
 // InvalidAACEncoding is a placeholder SDP encoding name. rtsp.RepairSDP gives it to an AAC track
 // whose parameters cannot be parsed, so that Select can report the problem.
-const InvalidAAC = "invalid-aac"
+const InvalidAACEncoding = "invalid-aac"
 
 // Select picks the first supported format of each of the given kinds. It skips everything else,
 // such as ONVIF metadata. If the sender offers a kind only in unusable formats, Select returns an
@@ -78,7 +78,7 @@ func Select(session *description.Session, kinds ...media.Kind) (selected []Selec
 		case i >= 0:
 			selected = append(selected, candidates[i])
 		case len(regular) == 0:
-		case nameOf(regular[0].Format) == InvalidAAC:
+		case nameOf(regular[0].Format) == InvalidAACEncoding:
 			return nil, &ParametersError{kind, errors.New("the AAC parameters in the SDP are missing or invalid")}
 		default:
 			return nil, &UnsupportedError{kind, nameOf(regular[0].Format)}

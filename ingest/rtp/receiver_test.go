@@ -195,7 +195,7 @@ func TestAlignment(t *testing.T) {
 				t.Fatalf("got %d video and %d audio frames of %d", len(video), len(audio), len(events)/2)
 			}
 			for n := max(int(tc.from/(40*time.Millisecond)), 1); n < len(video); n++ {
-				if d := media.Ticks(video[n].PTS, 90000) - media.Ticks(audio[n].PTS, 48000); d.Abs() > tc.tolerance || video[n].DTS <= video[n-1].DTS {
+				if d := media.TicksToDuration(video[n].PTS, 90000) - media.TicksToDuration(audio[n].PTS, 48000); d.Abs() > tc.tolerance || video[n].DTS <= video[n-1].DTS {
 					t.Fatalf("frame %d: video is %v after audio, DTS %d follows %d", n, d, video[n].DTS, video[n-1].DTS)
 				}
 			}
@@ -233,7 +233,7 @@ func TestAlignmentAmongBFrames(t *testing.T) {
 		video, audio := got[media.Video], got[media.Audio]
 		for i, v := range video {
 			a := audio[len(audio)-len(video)+i]
-			if d := media.Ticks(v.DTS, 90000) - media.Ticks(a.PTS, 48000); d.Abs() > time.Millisecond {
+			if d := media.TicksToDuration(v.DTS, 90000) - media.TicksToDuration(a.PTS, 48000); d.Abs() > time.Millisecond {
 				t.Fatalf("joined at frame %d: frame %d is %v after its audio", join, keyframe+i, d)
 			}
 		}
@@ -269,7 +269,7 @@ func TestStartBurstIsInterleaved(t *testing.T) {
 	}
 	r.Close()
 	sorted := slices.IsSortedFunc(got, func(a, b ingest.Packet) int {
-		return cmp.Compare(media.Ticks(a.DTS, a.Timescale), media.Ticks(b.DTS, b.Timescale))
+		return cmp.Compare(media.TicksToDuration(a.DTS, a.Timescale), media.TicksToDuration(b.DTS, b.Timescale))
 	})
 	if err != nil || len(got) != 100 || !sorted {
 		t.Errorf("got %d frames, sorted %v, error %v; want 100 in order", len(got), sorted, err)

@@ -119,7 +119,7 @@ func (s *synchronizer) selectLayer(l *layer, p ingest.Packet) error {
 	case l != best || l.track == s.video:
 	case l.video.isKeyframe:
 		// A new layer continues the old layer's timeline.
-		s.updateOffset(l.track, media.Ticks(p.DTS, p.Timescale))
+		s.updateOffset(l.track, media.TicksToDuration(p.DTS, p.Timescale))
 		s.video.layer.declaredTrack, s.video = undeclared, l.track
 	default:
 		l.track.requestKeyframe(p.Arrival)
@@ -157,7 +157,7 @@ func (s *synchronizer) emitLayer(l *layer, p ingest.Packet) error {
 // exact than using sender reports.
 func layerSkew(a, b *clock) (d, precision time.Duration, ok bool) {
 	d, precision, ok = skew(a, b)
-	if timestampSkew := media.Ticks(b.ticks+int64(int32(a.stamp-b.stamp))-a.ticks, videoClockRate); ok && (timestampSkew-d).Abs() <= maxReportError {
+	if timestampSkew := media.TicksToDuration(b.ticks+int64(int32(a.stamp-b.stamp))-a.ticks, videoClockRate); ok && (timestampSkew-d).Abs() <= maxReportError {
 		return timestampSkew, 0, true
 	}
 	return d, precision, ok

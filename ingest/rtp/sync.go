@@ -79,7 +79,7 @@ func (s *synchronizer) send(t *Track, p ingest.Packet) error {
 	// A packet with a Codec carries codec parameters. Any other packet is a frame.
 	s.hasVideo = s.hasVideo || t == s.video && p.Codec == nil
 	if t == s.audio && p.Codec == nil {
-		s.hasAudio = t.clock.mediaTime()-media.Ticks(p.DTS, p.Timescale) <= maxConversionLag
+		s.hasAudio = t.clock.mediaTime()-media.TicksToDuration(p.DTS, p.Timescale) <= maxConversionLag
 	}
 	if p.Codec == nil && s.ready(p.Arrival) || s.heldBytes > maxHeldBytes || len(s.held) > maxHeldPackets {
 		return s.release()
@@ -163,7 +163,7 @@ func (s *synchronizer) interleave(packets []ingest.Packet) []ingest.Packet {
 		if p.Kind == media.Video {
 			continue
 		}
-		for len(video) > 0 && media.Ticks(video[0].DTS, videoClockRate)+videoSkew <= media.Ticks(p.DTS, p.Timescale) {
+		for len(video) > 0 && media.TicksToDuration(video[0].DTS, videoClockRate)+videoSkew <= media.TicksToDuration(p.DTS, p.Timescale) {
 			merged, video = append(merged, video[0]), video[1:]
 		}
 		merged = append(merged, p)
@@ -173,7 +173,7 @@ func (s *synchronizer) interleave(packets []ingest.Packet) []ingest.Packet {
 
 func (s *synchronizer) emit(t *Track, p ingest.Packet) error {
 	if p.Codec == nil {
-		s.updateOffset(t, media.Ticks(p.DTS, p.Timescale))
+		s.updateOffset(t, media.TicksToDuration(p.DTS, p.Timescale))
 	}
 	offset := toTicks(t.offset, p.Timescale)
 	p.DTS, p.PTS = p.DTS+offset, p.PTS+offset

@@ -47,7 +47,7 @@ func NewFeed(ctx context.Context, session *limit.Session, tracks []rtp.Selection
 		return nil, err
 	}
 	for i, t := range tracks {
-		receiver.Tracks[i].TrustPackets(t.Media.Formats)
+		receiver.Tracks[i].EnableFormatDetection(t.Media.Formats)
 	}
 	return &Feed{session: session, receiver: receiver, failed: make(chan struct{})}, nil
 }
@@ -102,7 +102,7 @@ func (f *Feed) Wait(ctx context.Context) error {
 }
 
 // Close ends the session. It must be called once.
-func (f *Feed) Close(d broadcast.Departure) {
+func (f *Feed) Close(d broadcast.DisconnectReason) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.receiver.Close()

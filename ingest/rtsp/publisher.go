@@ -118,7 +118,7 @@ func (p *publisher) run() {
 	p.drain()
 	departure := broadcast.Lost
 	if c.tornDown.Load() {
-		departure = broadcast.Goodbye
+		departure = broadcast.CleanStop
 	} else if c.server.ctx.Err() != nil {
 		departure = broadcast.Expelled
 	}

@@ -126,7 +126,7 @@ func repairMedia(m *psdp.MediaDescription) error {
 	placeholder := "unknown"
 	if len(m.MediaName.Formats) > 0 {
 		if name := repairFormat(m); name == "mpeg4-generic" || name == "mp4a-latm" {
-			placeholder = rtp.InvalidAAC
+			placeholder = rtp.InvalidAACEncoding
 		}
 	}
 	if !libraryCanParse(m) {

@@ -31,10 +31,10 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // session reports what happens to it as text.
 type session chan string
 
-func (session) Announce(ingest.Announcement)  {}
-func (session) Done() <-chan struct{}         { return nil }
-func (s session) Reject(r vitals.Rejection)   { s <- r.Code + " " + r.Format }
-func (s session) Close(d broadcast.Departure) { s <- d.String() }
+func (session) Announce(ingest.Announcement)         {}
+func (session) Done() <-chan struct{}                { return nil }
+func (s session) Reject(r vitals.Rejection)          { s <- r.Code + " " + r.Format }
+func (s session) Close(d broadcast.DisconnectReason) { s <- d.String() }
 
 func (s session) Packet(p ingest.Packet) error {
 	if p.Codec == nil {

@@ -165,7 +165,7 @@ func (c *conn) publish(session *limit.Session) {
 	} else if errors.Is(err, broadcast.ErrBitRate) {
 		session.Reject(vitals.Rejection{Code: vitals.RejectedBitRate})
 	} else if err == nil {
-		departure = broadcast.Goodbye
+		departure = broadcast.CleanStop
 	} else if errors.Is(err, errTimeout) || errors.Is(err, errDisconnected) {
 		departure = broadcast.Lost
 	}

@@ -34,14 +34,14 @@ const passphrase = "correct-horse-battery"
 // recorder is a session that keeps its media.
 type recorder struct {
 	frames    [][]byte
-	departure broadcast.Departure
+	departure broadcast.DisconnectReason
 	closed    chan<- *recorder
 }
 
-func (*recorder) Announce(ingest.Announcement)   {}
-func (*recorder) Done() <-chan struct{}          { return nil }
-func (r *recorder) Close(d broadcast.Departure)  { r.departure = d; r.closed <- r }
-func (r *recorder) Packet(p ingest.Packet) error { r.frames = append(r.frames, p.Data); return nil }
+func (*recorder) Announce(ingest.Announcement)         {}
+func (*recorder) Done() <-chan struct{}                { return nil }
+func (r *recorder) Close(d broadcast.DisconnectReason) { r.departure = d; r.closed <- r }
+func (r *recorder) Packet(p ingest.Packet) error       { r.frames = append(r.frames, p.Data); return nil }
 
 func listenUDP(tb testing.TB, ip net.IP) *net.UDPConn {
 	tb.Helper()
@@ -123,7 +123,7 @@ func TestEncryptedWithKeyChanges(t *testing.T) {
 	clip, want := makeClip(t, 2)
 	addr, closed := serve(t, passphrase)
 	publish(t, clip, addr, "streamid=key&pbkeylen=32&kmrefreshrate=60&kmpreannounce=20&passphrase="+passphrase)
-	if r := <-closed; r.departure != broadcast.Goodbye || !slices.EqualFunc(r.frames, want, bytes.Equal) {
+	if r := <-closed; r.departure != broadcast.CleanStop || !slices.EqualFunc(r.frames, want, bytes.Equal) {
 		t.Errorf("got %d frames and departure %v, want %d unchanged frames and a clean stop", len(r.frames), r.departure, len(want))
 	}
 }

@@ -40,7 +40,7 @@ func (s *Service) Operations() []api.Operation {
 		api.Setting[scheduleForm, stations.Schedule, scheduleForm]{
 			Name: stations.ScheduleSetting, Summary: "weekly schedule", Save: s.saveSchedule,
 			Show: func(v stations.Schedule) scheduleForm {
-				return scheduleForm{v.TimeZone, api.NotNil(v.Slots), v.Consent != nil}
+				return scheduleForm{v.TimeZone, api.EmptyIfNil(v.Slots), v.Consent != nil}
 			},
 		}.Operations(),
 	)
@@ -108,7 +108,7 @@ func (s *Service) startPlayout(c *api.Call, _, _ *api.None) (api.None, error) {
 	if err != nil {
 		return api.None{}, refusalError(err)
 	}
-	session.Close(broadcast.Goodbye)
+	session.Close(broadcast.CleanStop)
 	return api.None{}, nil
 }
 

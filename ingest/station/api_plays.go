@@ -31,7 +31,7 @@ func (s *Service) listPlays(c *api.Call, _, _ *api.None) (playList, error) {
 	s.opts.PlayLog.flush(c.Context())
 	plays, err := s.opts.Store.Recent(c.Context(), c.Video.LiveID(), recentPlays)
 	slices.Reverse(plays)
-	return playList{api.NotNil(plays)}, err
+	return playList{api.EmptyIfNil(plays)}, err
 }
 
 type exportQuery struct {

@@ -48,7 +48,7 @@ type Service struct{ opts Options }
 func New(o Options) *Service {
 	s := &Service{o}
 	f := &s.opts.Fallback
-	f.Scheduled = func(ctx context.Context, id media.LiveID) bool {
+	f.HasSchedule = func(ctx context.Context, id media.LiveID) bool {
 		stream, _ := o.Store.Get(ctx, id)
 		return stream.Schedule.HasPlaylist()
 	}
@@ -78,7 +78,7 @@ func (s *Service) Format(ctx context.Context, id media.LiveID) mpegaudio.Format 
 // password is a stream key or a presenter's password; any other value gives
 // broadcast.ErrUnknownKey. For a presenter who is not on the air, StreamByPassword returns "", so
 // that the presenter's software does not announce tracks that are only being prepared.
-func (s *Service) StreamOf(ctx context.Context, password string) (media.LiveID, error) {
+func (s *Service) StreamByPassword(ctx context.Context, password string) (media.LiveID, error) {
 	presenter, key, err := s.opts.Store.Login(ctx, password)
 	if presenter == "" {
 		key = password

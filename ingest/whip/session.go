@@ -201,7 +201,7 @@ func (sess *session) run() {
 	}
 	switch {
 	case errors.Is(err, errDeleted):
-		sess.close(broadcast.Goodbye)
+		sess.close(broadcast.CleanStop)
 	case errors.Is(err, errLost), errors.Is(err, errClosed):
 		sess.close(broadcast.Lost)
 	default:
@@ -279,7 +279,7 @@ func (sess *session) requestKeyframe() {
 }
 
 // close releases whatever admit and start have set up.
-func (sess *session) close(d broadcast.Departure) {
+func (sess *session) close(d broadcast.DisconnectReason) {
 	// Record the outcome first, so that it is known by the time the client notices the disconnect.
 	sess.server.removeSession(sess, d == broadcast.Expelled && sess.server.ctx.Err() == nil)
 	sess.cancel(errLost)

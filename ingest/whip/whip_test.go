@@ -49,7 +49,7 @@ const testOffer = "v=0\r\no=- 1 1 IN IP4 127.0.0.1\r\ns=-\r\nt=0 0\r\na=group:BU
 type recorder struct {
 	*normalize.Normalizer
 	done      chan struct{}
-	closed    chan broadcast.Departure
+	closed    chan broadcast.DisconnectReason
 	rejection vitals.Rejection
 
 	mu         sync.Mutex
@@ -58,9 +58,9 @@ type recorder struct {
 	alternates map[uint32]int // widths by track
 }
 
-func (r *recorder) Done() <-chan struct{}       { return r.done }
-func (r *recorder) Close(d broadcast.Departure) { r.closed <- d }
-func (r *recorder) Reject(v vitals.Rejection)   { r.rejection = v }
+func (r *recorder) Done() <-chan struct{}              { return r.done }
+func (r *recorder) Close(d broadcast.DisconnectReason) { r.closed <- d }
+func (r *recorder) Reject(v vitals.Rejection)          { r.rejection = v }
 
 func (r *recorder) Begin(b media.Begin) error {
 	r.mu.Lock()
@@ -96,7 +96,7 @@ func newFixture(t *testing.T) *fixture {
 		} else if r.Key != "key" {
 			return nil, broadcast.ErrUnknownKey
 		}
-		s := &recorder{done: make(chan struct{}), closed: make(chan broadcast.Departure, 1), alternates: map[uint32]int{}}
+		s := &recorder{done: make(chan struct{}), closed: make(chan broadcast.DisconnectReason, 1), alternates: map[uint32]int{}}
 		s.Normalizer = normalize.New(s, normalize.Config{})
 		f.sessions <- s
 		return s, nil
@@ -165,7 +165,7 @@ func TestSessionResource(t *testing.T) {
 	f.request("PATCH", location, "", fragmentType, "a=ice-ufrag:next\r\n", http.StatusUnprocessableEntity)
 	f.request("GET", location, "", "", "", http.StatusNoContent)
 	f.request("DELETE", location, "", "", "", http.StatusOK)
-	if d := <-(<-f.sessions).closed; d != broadcast.Goodbye {
+	if d := <-(<-f.sessions).closed; d != broadcast.CleanStop {
 		t.Errorf("DELETE ended the session as %v", d)
 	}
 	f.request("DELETE", location, "", "", "", http.StatusNotFound)
@@ -297,7 +297,7 @@ func TestMediaAndFeedback(t *testing.T) {
 	})
 	_ = pc.Close()
 	f.request("DELETE", location, "", "", "", http.StatusOK)
-	if d := <-s.closed; d != broadcast.Goodbye || !slices.Equal(s.widths, []int{160, 96}) {
+	if d := <-s.closed; d != broadcast.CleanStop || !slices.Equal(s.widths, []int{160, 96}) {
 		t.Errorf("got departure %v and runs with widths %v", d, s.widths)
 	}
 }

@@ -140,7 +140,7 @@ func TestAnyNodeGivesTheSameAnswer(t *testing.T) {
 	}
 
 	empty := node.Start(t, node.Options{})
-	empty.Joins(soon(t), c.nodes[c.leader()], "witness")
+	empty.Join(soon(t), c.nodes[c.leader()], "witness")
 	file := filepath.Join(t.TempDir(), "backup")
 	on("backup", func(t *testing.T) {
 		c.await(c.within(20*time.Second), "a node without recordings makes a backup", func() error {

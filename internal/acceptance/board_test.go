@@ -45,7 +45,7 @@ func TestBoardInCluster(t *testing.T) {
 		node.Start(t, node.Options{Args: []string{"--cluster.name", "n0"}}),
 		node.Start(t, node.Options{Args: []string{"--cluster.name", "n1", "--appliance.helper", h.Socket}, Env: env}),
 	}}
-	c.nodes[1].Joins(c.within(time.Minute), c.nodes[0], "media")
+	c.nodes[1].Join(c.within(time.Minute), c.nodes[0], "media")
 	awaitPings("after the restart that follows a join")
 
 	ctx := c.within(30 * time.Second)
@@ -71,7 +71,7 @@ func TestBoardInCluster(t *testing.T) {
 	wantStatus(root.At(c.nodes[1]), "?node=unknown", http.StatusNotFound)
 	wantStatus(c.nodes[0].Anonymous(), other, http.StatusUnauthorized)
 	fatalIf(t, root.Call(ctx, http.MethodPost, board+"/reboot"+other, struct{}{}, nil))
-	if got := h.Ran("systemctl --no-block reboot"); len(got) != 1 {
+	if got := h.Commands("systemctl --no-block reboot"); len(got) != 1 {
 		t.Errorf("ran %q, want one reboot", got)
 	}
 

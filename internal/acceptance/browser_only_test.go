@@ -16,7 +16,7 @@ import (
 // restartPatience allows for a node's restart.
 const restartPatience = 3 * time.Minute
 
-var laptopWindow = browser.Look{Width: 1366, Height: 768}
+var laptopWindow = browser.Emulation{Width: 1366, Height: 768}
 
 // adminTab is an administrator's browser tab.
 type adminTab struct {
@@ -66,7 +66,7 @@ func (p adminTab) logIn() {
 // keep checks the page at a phone's and a laptop's width, and takes screenshots in both color schemes.
 func (p adminTab) keep(name string) {
 	p.t.Helper()
-	for _, look := range []browser.Look{{Width: 390, Height: 844}, laptopWindow} {
+	for _, look := range []browser.Emulation{{Width: 390, Height: 844}, laptopWindow} {
 		p.Emulate(look)
 		if browser.Eval[bool](p.Page, `document.documentElement.scrollWidth > document.documentElement.clientWidth`) {
 			p.t.Errorf("%s scrolls sideways at %d px", name, look.Width)
@@ -100,7 +100,7 @@ func newVenueLAN(t *testing.T) venueLAN {
 	// A link-local address becomes usable after a second or two, and Chromium then aborts its requests.
 	lan.IP(client, "link set eth0 addrgenmode none", "address flush dev eth0 scope link")
 	// The organizer accepts the certificate warning. The domain leads to the first node.
-	return venueLAN{lan, t, client, browser.StartIn(t, client.Namespace(), browser.WithoutMDNS, "no-proxy-server", "ignore-certificate-errors",
+	return venueLAN{lan, t, client, browser.StartInNamespace(t, client.Namespace(), browser.WithoutMDNS, "no-proxy-server", "ignore-certificate-errors",
 		"host-resolver-rules=MAP live.example.org 10.98.0.2",
 		"use-fake-ui-for-media-stream", "use-fake-device-for-media-stream=fps=5", "mute-audio")}
 }
@@ -171,7 +171,7 @@ func TestBrowserOnly(t *testing.T) {
 	if !strings.HasPrefix(watch, first+"/w/") {
 		t.Fatalf("the QR code leads to %s, want plain HTTP at %s", watch, first)
 	}
-	guest := browser.StartIn(t, v.client.Namespace(), "no-proxy-server").Open(t, smallWindow)
+	guest := browser.StartInNamespace(t, v.client.Namespace(), "no-proxy-server").Open(t, smallWindow)
 	guest.Goto(watch)
 	guest.Wait(restartPatience, `document.querySelector("video")?.currentTime > 0`)
 	guest.Goto("about:blank")

@@ -91,7 +91,7 @@ func (a *apart) mishap(r *trial, kind int, dice *rand.Rand, line testnet.Rule) {
 		what = fmt.Sprintf("n%d and n%d have 300 kbit/s", i, j)
 		slow := line
 		slow.Rate = 300_000
-		a.net.Between(a.hosts[i], a.hosts[j], slow)
+		a.net.SetBetween(a.hosts[i], a.hosts[j], slow)
 		mend = func() { a.net.All(line) }
 	}
 	a.t.Logf("%s for %v", what, lasts)

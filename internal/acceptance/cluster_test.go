@@ -50,7 +50,7 @@ func (c *cluster) unite() {
 	c.t.Helper()
 	ctx := c.within(60 * time.Second)
 	for i := range c.nodes[1:] {
-		c.nodes[1+i].Joins(ctx, c.nodes[0], "media")
+		c.nodes[1+i].Join(ctx, c.nodes[0], "media")
 	}
 	for i := 1; i < len(c.nodes); i++ {
 		c.votes(ctx, 0, i)
@@ -324,7 +324,7 @@ func TestStandby(t *testing.T) {
 	parallel(t, 10*time.Second)
 	a, b := node.Start(t, node.Options{}), node.Start(t, node.Options{})
 	ctx := long(t)
-	b.Joins(ctx, a, "media")
+	b.Join(ctx, a, "media")
 	c := &cluster{t: t, nodes: []*node.Node{a, b}, data: []string{a.Data, b.Data}}
 	if err := c.renames(1, "before"); err != nil {
 		t.Fatal(err)
@@ -355,7 +355,7 @@ func TestStandby(t *testing.T) {
 	}
 	// Others join the new generation; the old node, which comes back, is no part of it.
 	d := node.Start(t, node.Options{})
-	d.Joins(ctx, b, "media")
+	d.Join(ctx, b, "media")
 	c.nodes, c.data = append(c.nodes, d), append(c.data, d.Data)
 	c.back(0, "--cluster.listen", was) // where the others look for it
 	if err := c.renames(2, "later"); err != nil {

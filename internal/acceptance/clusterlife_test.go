@@ -215,7 +215,7 @@ func TestBackup(t *testing.T) {
 	}
 	// It is a cluster like another.
 	d := node.Start(t, node.Options{})
-	d.Joins(ctx, b, "media")
+	d.Join(ctx, b, "media")
 	c.nodes, c.data = append(c.nodes, d), append(c.data, d.Data)
 	if err := c.renames(2, "by the new one"); err != nil {
 		t.Fatal(err)

@@ -233,7 +233,7 @@ func TestEnhancedRTMP(t *testing.T) {
 				_, master, err := edge.Get(soon(t), relayed)
 				return err == nil && strings.Count(string(master), "RESOLUTION=") == tt.variants
 			})
-			report, err := hlscheck.Follow(t.Context(), relayed, hlscheck.Options{For: 5 * time.Second, Tolerance: 5 * time.Second, Pauses: true})
+			report, err := hlscheck.Follow(t.Context(), relayed, hlscheck.Options{Duration: 5 * time.Second, Tolerance: 5 * time.Second, AllowStalls: true})
 			if err != nil || len(report.Violations) > 0 {
 				t.Errorf("%v\n%v", err, report)
 			}
@@ -258,7 +258,7 @@ func TestOpusOverWHEP(t *testing.T) {
 	for p := range c.Once() {
 		sent[string(p.Data[min(5, len(p.Data)):])] = true
 	}
-	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: c.Loop()})
+	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: c.Loop()})
 	h.awaitStudio("stage", "live", "cannot play Opus")
 	client, err := whepclient.Dial(t.Context(), h.node.URL("/whep/"+h.node.ID("stage")), whepclient.Options{})
 	fatalIf(t, err)
@@ -298,7 +298,7 @@ func TestCodecsInBrowsers(t *testing.T) {
 	testenv.SoakOnly(t)
 	n := newHouse(t, moqOptions()).node
 	for name, open := range map[string]func(*testing.T) *browser.Page{
-		"Chromium": func(t *testing.T) *browser.Page { return browser.StartLight(t).Open(t, smallWindow) },
+		"Chromium": func(t *testing.T) *browser.Page { return browser.StartLowCPU(t).Open(t, smallWindow) },
 		// Without an audio device, Firefox does not play audio-only media.
 		"Firefox": func(t *testing.T) *browser.Page { return browser.Firefox(t, "media.cubeb.force_mock_context=true") },
 	} {

@@ -58,9 +58,9 @@ func TestCompatRoutes(t *testing.T) {
 	parallel(t, time.Second)
 	dir, manifest := unpackFixture(t, firstRelease)
 	f := startFixture(t, "", filepath.Join(dir, "data"), manifest.IDs)
-	golden.Grows(t, "compat/rest.golden", f.restOperations())
-	golden.Grows(t, "compat/pages.golden", f.probeRoutes(http.MethodGet, "text/html", pageRoutes))
-	golden.Grows(t, "compat/federation.golden", append(
+	golden.AppendOnly(t, "compat/rest.golden", f.restOperations())
+	golden.AppendOnly(t, "compat/pages.golden", f.probeRoutes(http.MethodGet, "text/html", pageRoutes))
+	golden.AppendOnly(t, "compat/federation.golden", append(
 		f.probeRoutes(http.MethodGet, activityJSON, federationRoutes),
 		f.probeRoutes(http.MethodPost, activityJSON, inboxRoutes)...))
 }
@@ -110,7 +110,7 @@ func TestCompatConfigKeys(t *testing.T) {
 	fatalIf(t, err)
 	var config any
 	fatalIf(t, yaml.Unmarshal([]byte(printed), &config))
-	golden.Grows(t, "compat/config-keys.golden", yamlKeys("", config))
+	golden.AppendOnly(t, "compat/config-keys.golden", yamlKeys("", config))
 }
 
 func yamlKeys(prefix string, value any) (keys []string) {
@@ -134,5 +134,5 @@ func TestCompatConfigFlags(t *testing.T) {
 	for _, match := range regexp.MustCompile(`(?m)^\s*(--[\w.-]*\w)|(SHOAL_\w+)`).FindAllStringSubmatch(string(help), -1) {
 		names = append(names, match[1]+match[2])
 	}
-	golden.Grows(t, "compat/config-flags.golden", names)
+	golden.AppendOnly(t, "compat/config-flags.golden", names)
 }

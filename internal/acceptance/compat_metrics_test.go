@@ -40,5 +40,5 @@ func TestCompatMetrics(t *testing.T) {
 			lines = append(lines, m[1]+"{"+strings.Join(labels, ",")+"}")
 		}
 	}
-	golden.Grows(t, "compat/metrics.golden", lines)
+	golden.AppendOnly(t, "compat/metrics.golden", lines)
 }

@@ -80,7 +80,7 @@ func (s *meeting) at(path string) string {
 }
 
 // hears waits until the other instance has been told something.
-func (s *meeting) hears(what, kind, object string, is func(tube.Heard) bool) (h tube.Heard) {
+func (s *meeting) hears(what, kind, object string, is func(tube.ReceivedActivity) bool) (h tube.ReceivedActivity) {
 	s.Helper()
 	s.until(what, func() bool {
 		all := s.far.Heard(kind, object)
@@ -248,8 +248,8 @@ func (s *meeting) isFollowed() {
 	s.says(by.ID, s.far.Undo(early), http.StatusNoContent)
 	s.says(by.ID, early, http.StatusNoContent)
 	s.says(s.far.Account.ID, s.far.Follow(s.far.Account.ID, us, "3"), http.StatusNoContent)
-	s.hears("the last follow is answered", "Accept", s.far.URL+"/accounts/alice/follows/3", func(h tube.Heard) bool { return h.Inbox == "/accounts/alice/inbox" })
-	s.hears("so is the first", "Accept", follow.ID, func(tube.Heard) bool { return true })
+	s.hears("the last follow is answered", "Accept", s.far.URL+"/accounts/alice/follows/3", func(h tube.ReceivedActivity) bool { return h.Inbox == "/accounts/alice/inbox" })
+	s.hears("so is the first", "Accept", follow.ID, func(tube.ReceivedActivity) bool { return true })
 	if all := s.far.Heard("Accept", follow.ID); len(all) != 1 || all[0].Inbox != "/accounts/peertube/inbox" || all[0].Actor != us {
 		s.Errorf("the follow was answered with %+v", all)
 	}
@@ -268,7 +268,7 @@ func (s *meeting) keepsToItself() {
 	}
 	v, _ := s.makes("For everybody", nil)
 	id := s.base + "/videos/watch/" + v.UUID
-	s.hears("the channel shares it", "Announce", id, func(h tube.Heard) bool { return strings.HasSuffix(h.Actor, "/video-channels/root_channel") })
+	s.hears("the channel shares it", "Announce", id, func(h tube.ReceivedActivity) bool { return strings.HasSuffix(h.Actor, "/video-channels/root_channel") })
 	all := s.far.Heard("Announce", id)
 	if len(all) != 2 || all[0].Actor != s.base+"/accounts/peertube" || all[0].Video.State != waiting || all[0].Video.HLS() != nil {
 		s.Errorf("a live that waits is announced with %+v", all)
@@ -304,12 +304,12 @@ func (s *meeting) goesLive() {
 	steady, inSteady := s.makes("It is permanent", map[string]any{"permanentLive": true})
 	id := func(v video) string { return s.base + "/videos/watch/" + v.UUID }
 	for _, v := range []video{short, plain, steady} {
-		s.hears("it is announced", "Announce", id(v), func(tube.Heard) bool { return true })
+		s.hears("it is announced", "Announce", id(v), func(tube.ReceivedActivity) bool { return true })
 	}
 	programs := []*program{s.sends(short, inShort, "25", 0), s.sends(plain, inPlain, "25", 0), s.sends(steady, inSteady, "25", 0)}
 	var level string
 	for _, v := range []video{short, plain, steady} {
-		told := s.hears("it is on", "Update", id(v), func(h tube.Heard) bool { return h.Video.State == published })
+		told := s.hears("it is on", "Update", id(v), func(h tube.ReceivedActivity) bool { return h.Video.State == published })
 		o := told.Video
 		link := o.HLS()
 		if link == nil || link.MediaType != "application/x-mpegURL" || link.Tag == nil || !o.IsLiveBroadcast {
@@ -324,21 +324,21 @@ func (s *meeting) goesLive() {
 	us := s.far.Instance.Instance.ID
 	s.says(us, s.far.ViewViewer(id(steady), "1", "somebody", time.Now().Add(time.Minute), s.base+"/accounts/root"), http.StatusNoContent)
 	s.knows(steady.UUID, "somebody watches it there", func(v video) bool { return v.Viewers == 1 })
-	s.hears("it tells of that", "View", id(steady), func(h tube.Heard) bool { return h.Result != nil && h.Result.Count == 1 })
+	s.hears("it tells of that", "View", id(steady), func(h tube.ReceivedActivity) bool { return h.Result != nil && h.Result.Count == 1 })
 	s.awaitSegments(steady.UUID, 1)
 	for _, p := range programs {
 		s.stopEncoder(p)
 	}
-	s.hears("the one without a replay has ended", "Update", id(plain), func(h tube.Heard) bool { return h.Video.State == liveEnded && h.Video.HLS() == nil })
+	s.hears("the one without a replay has ended", "Update", id(plain), func(h tube.ReceivedActivity) bool { return h.Video.State == liveEnded && h.Video.HLS() == nil })
 	s.until("its playlist ends", func() bool {
 		status, text, err := s.node.Get(soon(s.T), level)
 		return err == nil && (status != http.StatusOK || strings.Contains(string(text), "#EXT-X-ENDLIST"))
 	})
-	first := s.hears("the replay is there", "Update", id(short), func(h tube.Heard) bool { return !h.Video.IsLiveBroadcast && h.Video.HLS() != nil }).Video
-	s.hears("the permanent one waits", "Update", id(steady), func(h tube.Heard) bool {
+	first := s.hears("the replay is there", "Update", id(short), func(h tube.ReceivedActivity) bool { return !h.Video.IsLiveBroadcast && h.Video.HLS() != nil }).Video
+	s.hears("the permanent one waits", "Update", id(steady), func(h tube.ReceivedActivity) bool {
 		return h.Video.State == waiting && h.Video.HLS() == nil && h.At.After(s.far.Heard("Update", id(steady))[0].At)
 	})
-	second := s.hears("a replay of its own is announced", "Announce", "", func(h tube.Heard) bool {
+	second := s.hears("a replay of its own is announced", "Announce", "", func(h tube.ReceivedActivity) bool {
 		return strings.HasPrefix(h.Video.Name, steady.Name) && !h.Video.IsLiveBroadcast && h.Video.UUID != steady.UUID
 	}).Video
 	names := map[string]bool{}
@@ -352,7 +352,7 @@ func (s *meeting) goesLive() {
 	}
 
 	s.does(http.MethodDelete, "/api/v1/videos/"+short.UUID, nil, nil)
-	s.hears("it is deleted", "Delete", id(short), func(h tube.Heard) bool { return h.Actor == s.base+"/accounts/root" })
+	s.hears("it is deleted", "Delete", id(short), func(h tube.ReceivedActivity) bool { return h.Actor == s.base+"/accounts/root" })
 	if status, _ := s.gives(id(short), activityJSON, nil); status != http.StatusGone && status != http.StatusNotFound {
 		s.Errorf("what was deleted is given out with status %d", status)
 	}
@@ -379,7 +379,7 @@ func (s *meeting) plays(master string) (level string) {
 
 // sharesAmongViewers is that players which take media from other viewers are told where those are, and can check what they get: the hash
 // of a segment is there as soon as a playlist lists it.
-func (s *meeting) sharesAmongViewers(told tube.Heard, level string) {
+func (s *meeting) sharesAmongViewers(told tube.ReceivedActivity, level string) {
 	var hashes, tracker string
 	for _, l := range told.Video.HLS().Tag {
 		if l.Name == "sha256" && l.MediaType == "application/json" {
@@ -462,7 +462,7 @@ func (s *meeting) befriends() {
 	s.Helper()
 	s.does(http.MethodPost, "/api/v1/server/following", map[string]any{"hosts": []string{s.far.Host()}}, nil)
 	by := s.far.Instance.Instance.ID
-	wish := s.hears("it wants to follow", "Follow", by, func(h tube.Heard) bool { return h.Inbox == "/accounts/peertube/inbox" })
+	wish := s.hears("it wants to follow", "Follow", by, func(h tube.ReceivedActivity) bool { return h.Inbox == "/accounts/peertube/inbox" })
 	s.says(by, s.far.Accept(wish.Activity, "1"), http.StatusNoContent)
 }
 
@@ -512,13 +512,13 @@ func (s *meeting) wantsSignatures() {
 		"another host": func(r *http.Request) { r.Host = "elsewhere.example" },
 		"no signature": func(r *http.Request) { r.Header.Del("Signature") },
 	} {
-		r := s.far.Signed(s.base+"/inbox", alice, note(), tube.Proper)
+		r := s.far.Signed(s.base+"/inbox", alice, note(), tube.Valid)
 		change(r)
 		if status := s.far.Send(r); status < 400 || status > 499 {
 			s.Errorf("%s: status %d", what, status)
 		}
 	}
-	for what, how := range map[string]tube.SignMode{"another key": tube.Forged, "31 minutes ago": tube.Late, "in 31 minutes": tube.Early} {
+	for what, how := range map[string]tube.SignMode{"another key": tube.Forged, "31 minutes ago": tube.PastDated, "in 31 minutes": tube.FutureDated} {
 		if status := s.far.Send(s.far.Signed(s.base+"/inbox", alice, note(), how)); status < 400 || status > 499 {
 			s.Errorf("%s: status %d", what, status)
 		}
@@ -578,7 +578,7 @@ func (s *meeting) mutes() {
 	s.says(by.ID, s.far.Announce(by.ID, before.UUID, "1"), http.StatusNoContent)
 	s.knows(before.UUID, "a film is known", func(video) bool { return true })
 	s.does(http.MethodPost, "/api/v1/server/blocklist/servers", map[string]any{"host": s.far.Host()}, nil)
-	s.hears("its follow is rejected", "Reject", "", func(h tube.Heard) bool { return h.Inbox == "/accounts/peertube/inbox" })
+	s.hears("its follow is rejected", "Reject", "", func(h tube.ReceivedActivity) bool { return h.Inbox == "/accounts/peertube/inbox" })
 	s.forgets(before.UUID)
 	after := s.far.PublishVideo("Never seen")
 	s.says(by.ID, s.far.Announce(by.ID, after.UUID, "1"), http.StatusNoContent)

@@ -43,7 +43,7 @@ func TestFaultsBits(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 2 {
-			said := node.Refused(t, node.Options{Data: c.data[i], Args: []string{"--cluster.name", fmt.Sprint("n", i)}})
+			said := node.StartExpectingFailure(t, node.Options{Data: c.data[i], Args: []string{"--cluster.name", fmt.Sprint("n", i)}})
 			for _, want := range []string{"corrupt", "empty this node's data directory and rejoin the cluster"} {
 				if !strings.Contains(said, want) {
 					t.Errorf("%s: it does not say %q:\n%s", tt.file, want, said)
@@ -73,7 +73,7 @@ func TestFaultsBits(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.back(i)
-		c.nodes[i].Joins(ctx, c.nodes[0], "media")
+		c.nodes[i].Join(ctx, c.nodes[0], "media")
 		c.votes(ctx, 0, i)
 		c.await(ctx, "all have a vote", func() error { return c.voters(3) })
 		if now := c.status(i).Node; now == was {

@@ -14,7 +14,7 @@ func TestLiveThatIsDeclaredNoMore(t *testing.T) {
 	c := &cluster{t: t}
 	ctx := c.within(60 * time.Second)
 	a, b := node.Start(t, node.Options{Lives: []string{"stage"}}), node.Start(t, node.Options{})
-	b.Joins(ctx, a, "media")
+	b.Join(ctx, a, "media")
 	live := "/api/v1/videos/" + a.ID("stage")
 	if err := b.Root(ctx).Call(ctx, http.MethodDelete, live, nil, nil); err == nil {
 		t.Error("a live of the configuration was deleted")

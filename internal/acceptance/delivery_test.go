@@ -26,8 +26,8 @@ func TestStudioCountsTransports(t *testing.T) {
 	c.unite()
 	h, edge := enter(t, c.nodes[0]), c.nodes[1]
 	h.viewersShare()
-	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: paint.Clip(t, 4*time.Second, 10, 20).Loop()})
-	b, page := browser.StartLight(t, peerFlags...), edge.URL("/w/stage")
+	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: paint.Clip(t, 4*time.Second, 10, 20).Loop()})
+	b, page := browser.StartLowCPU(t, peerFlags...), edge.URL("/w/stage")
 	c.crowdAllBut(1) // peers must be on one node
 	for range 2 {
 		p := b.Open(t, smallWindow)
@@ -51,7 +51,7 @@ func TestStudioCountsTransports(t *testing.T) {
 	}
 	defer client.Close()
 
-	p := b.Open(t, browser.Look{Width: 1000, Height: 800})
+	p := b.Open(t, browser.Emulation{Width: 1000, Height: 800})
 	p.Goto(h.node.URL("/login"))
 	p.Wait(patience, `document.querySelector('#login-form button')`)
 	p.Click("#username")

@@ -34,7 +34,7 @@ func newStage(t *testing.T, args ...string) *stage {
 // enters starts ffmpeg and waits until there is something to watch, or to watch again.
 func (s *stage) enters(name string) *program {
 	s.Helper()
-	p, err := startFFmpeg(s.T, name, s.node.Publish(s.live))
+	p, err := startFFmpeg(s.T, name, s.node.PublishURL(s.live))
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func (s *stage) followUntil(length time.Duration, stop <-chan struct{}) (report 
 	go func() {
 		defer close(done)
 		r, err = hlscheck.Follow(ctx, s.node.HLS(s.live, "master.m3u8"), hlscheck.Options{
-			For: length, Stop: stop, Tolerance: *tolerance, Pauses: true, Changes: true,
+			Duration: length, Stop: stop, Tolerance: *tolerance, AllowStalls: true, AllowTrackChanges: true,
 		})
 	}()
 	s.Cleanup(func() {
@@ -252,7 +252,7 @@ func TestRefused(t *testing.T) {
 		to, code, reason string
 	}{
 		{s.node.Server() + "/" + wrong, "NetStream.Publish.Denied", "unknown_key"},
-		{s.node.Publish(s.live), "NetStream.Publish.BadName", "key_in_use"},
+		{s.node.PublishURL(s.live), "NetStream.Publish.BadName", "key_in_use"},
 	} {
 		t.Run(tt.reason, func(t *testing.T) {
 			p, err := startFFmpeg(t, "25", tt.to)
@@ -268,7 +268,7 @@ func TestRefused(t *testing.T) {
 				t.Fatal("ffmpeg publishes")
 			}
 			ours := &encoder.Publisher{URL: tt.to, Source: clip(t, "25").Loop()}
-			var no *rtmp.Refused
+			var no *rtmp.RefusedError
 			if err := ours.Run(t.Context()); !errors.As(err, &no) || no.Code != tt.code || no.Description == "" {
 				t.Errorf("our encoder is told %v, want %s and a reason", err, tt.code)
 			}

@@ -20,7 +20,7 @@ func atRate(name, rate string) publish {
 		if err != nil {
 			return err
 		}
-		p, err := start(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-readrate", rate, "-stream_loop", "-1", "-i", path, "-c", "copy", "-f", "flv", n.Publish(live))
+		p, err := start(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-readrate", rate, "-stream_loop", "-1", "-i", path, "-c", "copy", "-f", "flv", n.PublishURL(live))
 		if err != nil {
 			return err
 		}
@@ -42,7 +42,7 @@ func TestDiagnosis(t *testing.T) {
 		{"keyframes-far-apart", looped("30 10s"), []string{"keyframe_distance"}, []string{"no_keyframe"}},
 		{"without-audio", oneTrack("25", encoder.Video), []string{"no_audio"}, nil},
 		{"without-video", oneTrack("25", encoder.Audio), []string{"no_video"}, nil},
-		{"frames-are-missing", looped("25", encoder.Thin(0.5, 1, encoder.Always)), []string{"frames_missing", "frame_rate_variable"}, []string{"frames_missing", "frame_rate_variable"}},
+		{"frames-are-missing", looped("25", encoder.DropRandomFrames(0.5, 1, encoder.Always)), []string{"frames_missing", "frame_rate_variable"}, []string{"frames_missing", "frame_rate_variable"}},
 		{"clock-slow", atRate("25", "0.9"), []string{"clock_slow"}, nil},
 		{"clock-fast", atRate("25", "1.1"), []string{"clock_fast"}, nil},
 		{"keeps-reconnecting", cutOff("25", 6*time.Second, time.Second), []string{"encoder_reconnecting"}, nil},

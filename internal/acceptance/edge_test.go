@@ -98,7 +98,7 @@ func TestEdgeMode(t *testing.T) {
 	t.Cleanup(reserved.Close)
 	origin, addr := reserved.URL, reserved.Listener.Addr().String()
 
-	admin := browser.Shared(t).Open(t, browser.Look{Width: 380, Height: 1900})
+	admin := browser.Shared(t).Open(t, browser.Emulation{Width: 380, Height: 1900})
 	fill := func(selector, text string) {
 		admin.Do(`document.querySelector("` + selector + `").select()`)
 		admin.Press(text)
@@ -121,7 +121,7 @@ func TestEdgeMode(t *testing.T) {
 		t.Fatal(err)
 	}
 	reserved.Close()
-	nginx := foreign.Start(t, exec.Command(testenv.Program(t, "nginx"), "-p", root, "-c", "nginx.conf", "-e", "stderr"), foreign.Listens(addr), patience)
+	nginx := foreign.Start(t, exec.Command(testenv.Program(t, "nginx"), "-p", root, "-c", "nginx.conf", "-e", "stderr"), foreign.ListeningProbe(addr), patience)
 	ask := func(method, target string, header http.Header) (int, string) {
 		t.Helper()
 		r, _ := http.NewRequestWithContext(soon(t), method, target, nil)
@@ -159,7 +159,7 @@ func TestEdgeMode(t *testing.T) {
 		}
 	}
 
-	player := browser.Shared(t).Open(t, browser.Look{})
+	player := browser.Shared(t).Open(t, browser.Emulation{})
 	play := func(site, video, flags, condition string) {
 		t.Helper()
 		dir := origin + originDir + video
@@ -192,7 +192,7 @@ func TestEdgeMode(t *testing.T) {
 
 	admin.Click("#origins .form-actions button")
 	admin.Wait(patience, `document.querySelector("#origins .badge").textContent.startsWith("Paused")`)
-	player = browser.Shared(t).Open(t, browser.Look{}) // with an empty cache
+	player = browser.Shared(t).Open(t, browser.Emulation{}) // with an empty cache
 	play(origin, "film", "&old", verified)
 	if len(directDownloads()) == 0 {
 		t.Error("a paused edge did not send the browser back")

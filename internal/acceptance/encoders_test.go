@@ -20,7 +20,7 @@ type publish func(ctx context.Context, t *testing.T, n *node.Node, live string) 
 // ours sends a sequence with our own encoder. It is made when the encoder starts.
 func ours(source func(t *testing.T) iter.Seq[encoder.Packet]) publish {
 	return func(ctx context.Context, t *testing.T, n *node.Node, live string) error {
-		p := &encoder.Publisher{URL: n.Publish(live), Source: source(t)}
+		p := &encoder.Publisher{URL: n.PublishURL(live), Source: source(t)}
 		return p.Run(ctx)
 	}
 }
@@ -34,7 +34,7 @@ func looped(name string, bend ...encoder.Transform) publish {
 func oldOBS(name string, bend ...encoder.Transform) publish {
 	return func(ctx context.Context, t *testing.T, n *node.Node, live string) error {
 		p := &encoder.Publisher{
-			URL: n.Publish(live), Source: encoder.Apply(clip(t, name).Loop(), bend...),
+			URL: n.PublishURL(live), Source: encoder.Apply(clip(t, name).Loop(), bend...),
 			Client: rtmp.Options{ShortType3: true, ChunkSize: 128},
 		}
 		return p.Run(ctx)
@@ -64,7 +64,7 @@ func cutOff(name string, after, pause time.Duration) publish {
 	return func(ctx context.Context, t *testing.T, n *node.Node, live string) error {
 		for {
 			p := &encoder.Publisher{
-				URL: n.Publish(live), Abort: true,
+				URL: n.PublishURL(live), Abort: true,
 				Source: encoder.Apply(clip(t, name).Loop(), encoder.Until(after)),
 			}
 			if err := p.Run(ctx); err != nil {
@@ -85,7 +85,7 @@ func takenOver(first, second string, after, silence time.Duration) publish {
 		silent, cancel := context.WithCancel(ctx)
 		accepted, replaced := make(chan struct{}), make(chan error, 1)
 		a := &encoder.Publisher{
-			URL:      n.Publish(live),
+			URL:      n.PublishURL(live),
 			Source:   encoder.Apply(clip(t, first).Loop(), encoder.Freeze(after, time.Hour, encoder.ClockRan)),
 			Accepted: func() { close(accepted) },
 		}
@@ -109,8 +109,8 @@ func takenOver(first, second string, after, silence time.Duration) publish {
 		}
 		// On a busy machine the first encoder may not have been silent for long enough yet.
 		for deadline := time.Now().Add(benchOr(0, 10*time.Second)); ; pause(ctx, 250*time.Millisecond) {
-			b := &encoder.Publisher{URL: n.Publish(live), Source: clip(t, second).Loop()}
-			var refused *rtmp.Refused
+			b := &encoder.Publisher{URL: n.PublishURL(live), Source: clip(t, second).Loop()}
+			var refused *rtmp.RefusedError
 			if err := b.Run(ctx); !errors.As(err, &refused) || time.Now().After(deadline) {
 				return err
 			}
@@ -128,7 +128,7 @@ func later(d time.Duration) <-chan struct{} {
 // ffmpeg loops a clip with ffmpeg.
 func ffmpeg(name string, options ...string) publish {
 	return func(ctx context.Context, t *testing.T, n *node.Node, live string) error {
-		p, err := startFFmpeg(t, name, n.Publish(live), options...)
+		p, err := startFFmpeg(t, name, n.PublishURL(live), options...)
 		if err != nil {
 			return err
 		}
@@ -148,7 +148,7 @@ func startFFmpeg(t *testing.T, name, to string, options ...string) (*program, er
 // gstreamer encodes a test picture with GStreamer and sends it with one of its two RTMP sinks.
 func gstreamer(sink string) publish {
 	return func(ctx context.Context, t *testing.T, n *node.Node, live string) error {
-		p, err := startGStreamer(t, sink, n.Publish(live))
+		p, err := startGStreamer(t, sink, n.PublishURL(live))
 		if err != nil {
 			return err
 		}

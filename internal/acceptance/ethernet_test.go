@@ -74,7 +74,7 @@ func (c *ethernetCluster) start(i int) {
 	c.nodes[i], c.data[i] = started, started.Data
 }
 
-// join is like node.Node.Joins, but also waits for quorum.
+// join is like node.Node.Join, but also waits for quorum.
 func (c *ethernetCluster) join(i int) {
 	c.t.Helper()
 	ctx := c.within(time.Minute)

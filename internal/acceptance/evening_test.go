@@ -17,7 +17,7 @@ import (
 // TestEvening takes an event from its announcement to its replay, in the browsers of its organizer
 // and of a viewer, whose page follows from the countdown to the replay without a reload.
 func TestEvening(t *testing.T) {
-	for name, look := range map[string]browser.Look{"phone": {Width: 360, Height: 720, Phone: true}, "desktop": {}} {
+	for name, look := range map[string]browser.Emulation{"phone": {Width: 360, Height: 720, Phone: true}, "desktop": {}} {
 		t.Run(name, func(t *testing.T) {
 			if !look.Phone {
 				testenv.SoakOnly(t)
@@ -218,7 +218,7 @@ func (e *evening) trim() {
 }
 
 func (e *evening) checkConsoles() {
-	for _, c := range append(e.organizer.Complaints(), e.viewer.Complaints()...) {
+	for _, c := range append(e.organizer.Errors(), e.viewer.Errors()...) {
 		if !strings.Contains(c, "401") && !strings.Contains(c, "404") {
 			e.Errorf("browser console: %s", c)
 		}

@@ -126,7 +126,7 @@ func (r *trial) checks(i int) (report func()) {
 	at := r.nodes[i].URL("/static/streaming-playlists/hls/" + r.id(r.live) + "/master.m3u8")
 	go func() {
 		defer close(done)
-		found, err = hlscheck.Follow(ctx, at, hlscheck.Options{For: 10 * time.Minute, Tolerance: 2 * *tolerance, Pauses: true, Changes: true})
+		found, err = hlscheck.Follow(ctx, at, hlscheck.Options{Duration: 10 * time.Minute, Tolerance: 2 * *tolerance, AllowStalls: true, AllowTrackChanges: true})
 	}()
 	r.t.Cleanup(func() { cancel(); <-done })
 	return func() {

@@ -110,8 +110,8 @@ func (c connectedUDP) ReadFrom(b []byte) (int, net.Addr, error) {
 func TestFloatingIPPages(t *testing.T) {
 	testenv.SoakOnly(t)
 	c := newEthernetCluster(t, 2, node.Options{Lives: []string{"stage"}})
-	chromium := browser.StartIn(t, c.client.Namespace(), "no-proxy-server")
-	for name, look := range map[string]browser.Look{"desktop": {}, "phone": {Width: 375, Height: 800, Phone: true, Language: "fr"}} {
+	chromium := browser.StartInNamespace(t, c.client.Namespace(), "no-proxy-server")
+	for name, look := range map[string]browser.Emulation{"desktop": {}, "phone": {Width: 375, Height: 800, Phone: true, Language: "fr"}} {
 		p := chromium.Open(t, look)
 		p.Goto(c.url(0, "/login"))
 		p.Wait(patience, `document.querySelector("input[type=password]")`)

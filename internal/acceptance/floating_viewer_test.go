@@ -34,7 +34,7 @@ type floatingViewer struct {
 
 func (c *ethernetCluster) openViewer() *floatingViewer {
 	c.t.Helper()
-	v := &floatingViewer{browser.StartIn(c.t, c.client.Namespace(), "no-proxy-server").Open(c.t, browser.Look{}), c}
+	v := &floatingViewer{browser.StartInNamespace(c.t, c.client.Namespace(), "no-proxy-server").Open(c.t, browser.Emulation{}), c}
 	v.Goto(floatingOrigin + "/w/" + c.id("stage"))
 	v.Wait(patience, `document.querySelector("video")?.currentTime > 0`)
 	v.Do(pauseMeter)

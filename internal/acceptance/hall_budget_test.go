@@ -243,7 +243,7 @@ func TestHallUplink(t *testing.T) {
 	}
 	const budget = 15e6
 	n := node.Start(t, node.Options{Lives: []string{"stage"}, Args: []string{"--limits.uplink-bit-rate", "15000000"}})
-	publishDemo(t, n.Publish("stage"))
+	publishDemo(t, n.PublishURL("stage"))
 	h := enter(t, n)
 	h.awaitSegments(n.ID("stage"), 3)
 	var played, refused atomic.Int32
@@ -277,7 +277,7 @@ func TestHallAnotherNode(t *testing.T) {
 	c := several(t, 3, node.Options{Lives: []string{"stage"}, Args: []string{"--limits.uplink-bit-rate", "100000"}})
 	c.awaitServers()
 	full := c.nodes[0]
-	publishDemo(t, full.Publish("stage"))
+	publishDemo(t, full.PublishURL("stage"))
 	enter(t, full).awaitSegments(c.id("stage"), 1)
 	p := browser.Start(t).Open(t, smallWindow)
 	p.Goto(full.URL("/w/" + c.id("stage")))

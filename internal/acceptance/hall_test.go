@@ -113,7 +113,7 @@ func TestHallIdleConnections(t *testing.T) {
 				args = append(args, "--https", "127.0.0.1:0", "--tls.local-ca", "--tls.hosts", "127.0.0.1")
 			}
 			n := node.Start(t, node.Options{Lives: []string{"stage"}, Args: args})
-			publishDemo(t, n.Publish("stage"))
+			publishDemo(t, n.PublishURL("stage"))
 			if _, err := n.AwaitFile(soon(t), "stage", "main.m3u8"); err != nil {
 				t.Fatal(err)
 			}

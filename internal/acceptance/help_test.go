@@ -53,7 +53,7 @@ func (s *meeting) helps() {
 	seen := map[string]bool{} // offers
 	for range 2 {
 		tells("/live/master.m3u8")
-		made := s.hears("it is offered a copy", "Create", "", func(h tube.Heard) bool {
+		made := s.hears("it is offered a copy", "Create", "", func(h tube.ReceivedActivity) bool {
 			file := h.CacheFile(live)
 			return file != nil && !seen[path.Dir(file.ID)]
 		}).CacheFile(live)
@@ -65,7 +65,7 @@ func (s *meeting) helps() {
 			}
 		}
 		tells("")
-		s.hears("the offer is taken back", "Undo", "", func(h tube.Heard) bool {
+		s.hears("the offer is taken back", "Undo", "", func(h tube.ReceivedActivity) bool {
 			file := h.CacheFile(live)
 			return file != nil && file.ID == made.ID
 		})

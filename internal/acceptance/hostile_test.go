@@ -41,7 +41,7 @@ func TestHostilePeers(t *testing.T) {
 	s.knows(film.UUID, "a film is known", func(v video) bool { return v.Name == film.Name })
 	us := s.base + "/accounts/peertube"
 	s.says(s.far.Account.ID, s.far.Follow(s.far.Account.ID, us, "last"), http.StatusNoContent)
-	s.hears("a follow is answered", "Accept", s.far.URL+"/accounts/alice/follows/last", func(tube.Heard) bool { return true })
+	s.hears("a follow is answered", "Accept", s.far.URL+"/accounts/alice/follows/last", func(tube.ReceivedActivity) bool { return true })
 }
 
 // trap is a server at an address that the node must not reach. It counts who comes.
@@ -147,7 +147,7 @@ func (s *meeting) lies(what, id, uuid string) {
 func (s *meeting) hearsItAgain() {
 	alice, us := s.far.Account.ID, s.base+"/accounts/peertube"
 	record := func(actor string, doc any) func(want int) {
-		r := s.far.Signed(s.base+"/inbox", actor, doc, tube.Proper)
+		r := s.far.Signed(s.base+"/inbox", actor, doc, tube.Valid)
 		return func(want int) {
 			s.Helper()
 			again := r.Clone(s.Context())
@@ -223,7 +223,7 @@ func (s *meeting) hearsForgeries() {
 // isFlooded has many send as fast as they can while somebody watches a live.
 func (s *meeting) isFlooded() {
 	length, most := testenv.Scale(4*time.Second, 6*time.Second), testenv.Scale[int64](1500, 6000) // requests, so that a fast machine has other things to do
-	p, err := startFFmpeg(s.T, "25", s.node.Publish("venue"))
+	p, err := startFFmpeg(s.T, "25", s.node.PublishURL("venue"))
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -263,7 +263,7 @@ func (s *meeting) isFlooded() {
 	}
 	// How late parts may be is for the benchmark: here all of them must be there, and be right. A busy machine asks for some again when
 	// their time is over.
-	report, err := hlscheck.Follow(ctx, s.node.HLS("venue", "master.m3u8"), hlscheck.Options{For: length, Tolerance: max(*tolerance, 5*time.Second)})
+	report, err := hlscheck.Follow(ctx, s.node.HLS("venue", "master.m3u8"), hlscheck.Options{Duration: length, Tolerance: max(*tolerance, 5*time.Second)})
 	end()
 	flood.Wait()
 	report.Violations = slices.DeleteFunc(report.Violations, func(v hlscheck.Violation) bool {

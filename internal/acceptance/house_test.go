@@ -346,8 +346,8 @@ func (h *house) replay(v video) replay {
 	}
 	for i := range lists {
 		for who, got := range map[string]judges.PlaylistResult{"hls-parser": verdicts.HLSParser[i], "m3u8-parser": verdicts.M3U8Parser[i]} {
-			if len(got.Complaints) > 0 {
-				h.Errorf("%s does not like %s: %v\n%s", who, lists[i].Name, got.Complaints, lists[i].Text)
+			if len(got.Errors) > 0 {
+				h.Errorf("%s does not like %s: %v\n%s", who, lists[i].Name, got.Errors, lists[i].Text)
 			}
 		}
 	}
@@ -415,11 +415,11 @@ func (h *house) boxed(r replay) judges.MP4Result {
 	}
 	f := verdicts.MP4Box[0]
 	// Where two pieces meet, both tracks go on from the end of the longer one: the other pauses for a part of a frame.
-	f.Complaints = slices.DeleteFunc(f.Complaints, func(s string) bool {
+	f.Errors = slices.DeleteFunc(f.Errors, func(s string) bool {
 		return r.breaks > 0 && strings.Contains(s, "a fragment begins at")
 	})
-	if len(f.Complaints) > 0 {
-		h.Errorf("mp4box does not like the download: %v", f.Complaints)
+	if len(f.Errors) > 0 {
+		h.Errorf("mp4box does not like the download: %v", f.Errors)
 	}
 	return f
 }

@@ -126,7 +126,7 @@ func (o *overTLS) ask(ctx context.Context, version string, q request) (*http.Res
 // publishes loops a clip of numbered pictures, until it is told to be lost.
 func (o *overTLS) publishes(length time.Duration) (lost func()) {
 	o.Helper()
-	pub := encoder.Publisher{URL: o.node.Publish(o.live), Source: paint.Clip(o.T, length, rate, 2*rate).Loop(), Abort: true}
+	pub := encoder.Publisher{URL: o.node.PublishURL(o.live), Source: paint.Clip(o.T, length, rate, 2*rate).Loop(), Abort: true}
 	ctx, cancel := context.WithCancel(o.Context())
 	published := make(chan error, 1)
 	go func() { published <- pub.Run(ctx) }()
@@ -177,7 +177,7 @@ func (o *overTLS) browser(t *testing.T) {
 	awaitPainted(p, 3*rate)
 	seen := paint.Read(p)
 	keepScreenshot(t, "http3.png", p)
-	for _, c := range p.Complaints() {
+	for _, c := range p.Errors() {
 		t.Errorf("the page complains: %s", c)
 	}
 	if len(seen.Frames) < rate { // how smoothly is TestPainted's affair

@@ -153,7 +153,7 @@ func TestAudioPlaysWithoutVideoFrames(t *testing.T) {
 			c, err := recipe{length: "40", rate: "25", gop: 50, size: "160x90", video: video}.make()
 			fatalIf(t, err)
 			v, in := h.makes(name, nil)
-			p := browser.StartLight(t).Open(t, smallWindow)
+			p := browser.StartLowCPU(t).Open(t, smallWindow)
 			p.Goto(h.node.URL("/w/" + v.UUID))
 			h.publishInBackground(in, c.Once())
 			p.Wait(patience, videoElement+`?.currentTime > 24`)
@@ -174,7 +174,7 @@ func TestTimelineContinuesAcrossReconnect(t *testing.T) {
 	parallel(t, 5*time.Second)
 	h := newHouse(t, node.Options{Lives: []string{"main"}})
 	for _, rate := range []string{"48k", "64k"} {
-		p := encoder.Publisher{URL: h.node.Publish("main"), Source: h.tinyClip("-bf 3 -b:a " + rate).Once(), Abort: true}
+		p := encoder.Publisher{URL: h.node.PublishURL("main"), Source: h.tinyClip("-bf 3 -b:a " + rate).Once(), Abort: true}
 		if err := p.Run(soon(t)); err != nil {
 			t.Fatal(err)
 		}

@@ -68,9 +68,9 @@ var inputs = []input{
 	{name: "rate-60", publish: looped("60"), look: look{320, 180, 60, true}},
 	{name: "audio-only", publish: oneTrack("25", encoder.Audio), look: look{audio: true}},
 	{name: "video-only", publish: oneTrack("25", encoder.Video), look: silent},
-	{name: "variable-rate", publish: looped("25", encoder.Thin(0.5, 1, encoder.Always)), look: at25, blind: thinned},
-	{name: "interleaved-badly", publish: looped("25", encoder.Lag(encoder.Audio, 400*time.Millisecond)), look: at25, lag: true},
-	{name: "empty-tags", publish: looped("25", encoder.Empty(encoder.Audio, 7), encoder.Empty(encoder.Video, 11)), look: at25},
+	{name: "variable-rate", publish: looped("25", encoder.DropRandomFrames(0.5, 1, encoder.Always)), look: at25, blind: thinned},
+	{name: "interleaved-badly", publish: looped("25", encoder.DelayTrack(encoder.Audio, 400*time.Millisecond)), look: at25, lag: true},
+	{name: "empty-tags", publish: looped("25", encoder.InsertEmptyTags(encoder.Audio, 7), encoder.InsertEmptyTags(encoder.Video, 11)), look: at25},
 	// RTMP has 24 bits for milliseconds, and another form for more; after 49.7 days, 32 bits are full too.
 	{name: "clock-past-24-bits", publish: looped("25", encoder.StartAt(1<<24-5000)), look: at25},
 	{name: "clock-past-24-bits-ffmpeg", publish: ffmpeg("25", "-output_ts_offset", "17000"), look: at25},
@@ -80,11 +80,11 @@ var inputs = []input{
 	{name: "no-audio-4s", publish: looped("25", encoder.Drop(encoder.Audio, between(8, 12))), look: at25, events: 13 * time.Second, lag: true},
 	{name: "no-video-0-8s", publish: looped("25", encoder.Drop(encoder.Video, between(8.01, 8.8))), look: at25, events: 10 * time.Second, mayBe: 1, pauses: true, blind: atTheCut},
 	{
-		name: "clock-jumps", publish: looped("25", encoder.Jump(6*time.Second, 3_600_000), encoder.Jump(9*time.Second, -7_200_000)),
+		name: "clock-jumps", publish: looped("25", encoder.JumpTimestamps(6*time.Second, 3_600_000), encoder.JumpTimestamps(9*time.Second, -7_200_000)),
 		look: at25, events: 10 * time.Second, breaks: 2,
 	},
 	{
-		name: "audio-comes-late", publish: looped("25", encoder.Late(encoder.Audio, 6*time.Second)),
+		name: "audio-comes-late", publish: looped("25", encoder.StartTrackLate(encoder.Audio, 6*time.Second)),
 		look: at25, events: 8 * time.Second, breaks: 1, change: true,
 	},
 	{

@@ -31,7 +31,7 @@ func TestJobRunsOnOneNode(t *testing.T) {
 	if camera == nil {
 		t.Fatal("the camera did not start")
 	}
-	publisher, stopped := &encoder.Publisher{URL: camera.Publish("cam"), Source: clip(t, "25 small").Loop()}, make(chan struct{})
+	publisher, stopped := &encoder.Publisher{URL: camera.PublishURL("cam"), Source: clip(t, "25 small").Loop()}, make(chan struct{})
 	go func() {
 		defer close(stopped)
 		_ = host.Do(func() { _ = publisher.Run(t.Context()) })

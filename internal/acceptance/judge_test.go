@@ -148,15 +148,15 @@ func footageOf(media string, get func(string) ([]byte, error)) (judges.Fragmente
 func readings(t *testing.T, p judges.Playlist, hls, m3u8 judges.PlaylistResult) {
 	t.Helper()
 	for who, r := range map[string]judges.PlaylistResult{"hls-parser": hls, "m3u8-parser": m3u8} {
-		if len(r.Complaints) > 0 {
-			t.Errorf("%s does not accept %s: %s\n%s", who, p.Name, r.Complaints, p.Text)
+		if len(r.Errors) > 0 {
+			t.Errorf("%s does not accept %s: %s\n%s", who, p.Name, r.Errors, p.Text)
 			return
 		}
 	}
 	lowLatency := !strings.Contains(p.Name, "/classic") && hls.Variants == 0
 	parts := lowLatency && !strings.HasSuffix(p.Name, "?parts=no")
 	if hls.Variants != m3u8.Variants || hls.Segments != m3u8.Segments || hls.PartTarget != m3u8.PartTarget || hls.Discontinuities != m3u8.Discontinuities ||
-		!hls.SetAside && hls.Parts != m3u8.Parts || m3u8.LowLatency != lowLatency || m3u8.Parts > 0 != parts || hls.Ended || m3u8.Ended {
+		!hls.PartLimitIgnored && hls.Parts != m3u8.Parts || m3u8.LowLatency != lowLatency || m3u8.Parts > 0 != parts || hls.Ended || m3u8.Ended {
 		t.Errorf("%s: hls-parser reads %+v, m3u8-parser %+v\n%s", p.Name, hls, m3u8, p.Text)
 	}
 }
@@ -164,8 +164,8 @@ func readings(t *testing.T, p judges.Playlist, hls, m3u8 judges.PlaylistResult) 
 // footage holds what mp4box found in segments.
 func footage(t *testing.T, in input, m judges.FragmentedMP4, f judges.MP4Result) {
 	t.Helper()
-	if len(f.Complaints) > 0 {
-		t.Errorf("mp4box does not accept %s: %s", m.Name, f.Complaints)
+	if len(f.Errors) > 0 {
+		t.Errorf("mp4box does not accept %s: %s", m.Name, f.Errors)
 		return
 	}
 	var video, audio int
@@ -175,7 +175,7 @@ func footage(t *testing.T, in input, m judges.FragmentedMP4, f judges.MP4Result)
 		}
 		if strings.HasPrefix(k.Codec, "avc1.") && k.Width > 0 {
 			video++
-		} else if k.Codec == "mp4a.40.2" && k.Rate > 0 {
+		} else if k.Codec == "mp4a.40.2" && k.SampleRate > 0 {
 			audio++
 		}
 	}

@@ -120,7 +120,7 @@ func TestSeekingWithDefaultKeyframes(t *testing.T) {
 	h := newHouse(t, node.Options{})
 	h.viewersShare()
 	v := h.reconnectedReplay(300 * time.Millisecond)
-	chromium := browser.StartLight(t)
+	chromium := browser.StartLowCPU(t)
 	for name, open := range map[string]func(*testing.T) *browser.Page{
 		"Chromium": func(t *testing.T) *browser.Page { return chromium.Open(t, smallWindow) },
 		"Firefox":  func(t *testing.T) *browser.Page { testenv.SoakOnly(t); return browser.Firefox(t) },
@@ -161,7 +161,7 @@ func TestPeerTubePlaysThroughReconnect(t *testing.T) {
 	for n := 1; n <= 4; n++ {
 		h.until("another segment is listed", func() bool { return h.classicSegments(v.UUID) >= n })
 	}
-	p := browser.StartLight(t).Open(t, smallWindow)
+	p := browser.StartLowCPU(t).Open(t, smallWindow)
 	p.Goto(peerTubePage(t, v))
 	recordFrames(p)
 	for at := 12.0; at < 56; at += 4 {

@@ -68,7 +68,7 @@ func TestLadder(t *testing.T) {
 	other, _ := h.makes("Capture", nil)
 	h.does(http.MethodPut, "/api/v1/shoal/lives/"+other.UUID+"/capture", map[string]any{"video": "<b>Hall</b> camera"}, nil)
 
-	p := browser.Shared(t).Open(t, browser.Look{Width: 390, Height: 1500})
+	p := browser.Shared(t).Open(t, browser.Emulation{Width: 390, Height: 1500})
 	p.Goto(h.node.URL("/login"))
 	p.Wait(patience, `document.querySelector("#login-form button")`)
 	for field, text := range map[string]string{"#username": "root", "#password": node.RootPassword} {

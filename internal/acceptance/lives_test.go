@@ -89,7 +89,7 @@ func watch(t *testing.T, n *node.Node, in input, length time.Duration, begun fun
 		return nil
 	}
 	r, err := hlscheck.Follow(ctx, n.HLS(in.name, "master.m3u8"), hlscheck.Options{
-		For: length, Tolerance: *tolerance, Pauses: in.pauses, Changes: in.change,
+		Duration: length, Tolerance: *tolerance, AllowStalls: in.pauses, AllowTrackChanges: in.change,
 	})
 	if err != nil {
 		t.Errorf("%s: %v\n%v", in.name, err, r)

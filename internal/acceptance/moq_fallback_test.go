@@ -30,7 +30,7 @@ func TestMoQFallback(t *testing.T) {
 	}
 	// The page looks for WebTransport on 127.0.0.1, where the firewall listens.
 	h := newHouse(t, moqOptions("--webtransport", "127.0.0.2:0", "--webrtc", "127.0.0.1:0"))
-	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop()})
+	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "25 small").Loop()})
 	firewall, target := &iceFirewall{}, listenerAddress(t, h.node, "webtransport")
 	udp, err := net.ListenPacket("udp", strings.Replace(target, "127.0.0.2", "127.0.0.1", 1))
 	if err != nil {
@@ -94,7 +94,7 @@ func TestMoQBusyNode(t *testing.T) {
 	o.Env = []string{"GOMAXPROCS=1"}
 	h := newHouse(t, o)
 	id := h.node.ID("stage")
-	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "ladder 360").Loop()})
+	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "ladder 360").Loop()})
 	h.watchable(id)
 	p := browser.Start(t, browser.WithoutMDNS, "no-proxy-server", "ignore-certificate-errors").Open(t, smallWindow)
 	page := "https://" + listenerAddress(t, h.node, "https") + "/w/stage"
@@ -145,12 +145,12 @@ func TestMoQLossyNetwork(t *testing.T) {
 	if err := server.Do(func() { n = node.Start(t, o) }); err != nil || n == nil {
 		t.Fatalf("start the node: %v", err)
 	}
-	publisher := encoder.Publisher{URL: n.Publish("stage"), Source: clip(t, "25 closed B").Loop()}
+	publisher := encoder.Publisher{URL: n.PublishURL("stage"), Source: clip(t, "25 closed B").Loop()}
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() { _ = server.Do(func() { _ = publisher.Run(t.Context()) }) }) // a failure stops playback
 
-	p := browser.StartIn(t, viewer.Namespace(), "no-proxy-server", "ignore-certificate-errors").Open(t, smallWindow)
+	p := browser.StartInNamespace(t, viewer.Namespace(), "no-proxy-server", "ignore-certificate-errors").Open(t, smallWindow)
 	for _, transport := range []string{"WebTransport", "WebSocket"} {
 		openOver(t, p, "https://"+at+"/w/stage", transport)
 		awaitProgress(p, 40) // longer than any idle timeout

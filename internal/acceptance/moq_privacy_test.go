@@ -49,7 +49,7 @@ func probeMoQ(scheme, listener string) probeFunc {
 		defer client.Close()
 		// A stream that has lost its encoder accepts the session but may send nothing.
 		video := videoOf(client)
-		for deadline := time.Now().Add(3 * time.Second); len(found) == 0 && client.Reason() == "" && time.Now().Before(deadline); {
+		for deadline := time.Now().Add(3 * time.Second); len(found) == 0 && client.CloseReason() == "" && time.Now().Before(deadline); {
 			time.Sleep(5 * time.Millisecond)
 			found = c.watermarks(video())
 		}
@@ -87,10 +87,10 @@ func TestMoQMadePrivate(t *testing.T) {
 	anonymous := watch("")
 	awaitPushViewers(h, v.UUID, 1, 1)
 	h.does(http.MethodPut, "/api/v1/videos/"+v.UUID, map[string]any{"privacy": 3}, nil)
-	h.until("anonymous viewers are disconnected", func() bool { return anonymous[0].Reason() != "" && anonymous[1].Reason() != "" })
+	h.until("anonymous viewers are disconnected", func() bool { return anonymous[0].CloseReason() != "" && anonymous[1].CloseReason() != "" })
 	var token struct{ Files struct{ Token string } }
 	h.does(http.MethodPost, "/api/v1/videos/"+v.UUID+"/token", nil, &token)
 	owner := watch("?videoFileToken=" + token.Files.Token)
 	h.does(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
-	h.until("sessions end with the broadcast", func() bool { return owner[0].Reason() != "" && owner[1].Reason() != "" })
+	h.until("sessions end with the broadcast", func() bool { return owner[0].CloseReason() != "" && owner[1].CloseReason() != "" })
 }

@@ -47,7 +47,7 @@ func openOver(t *testing.T, p *browser.Page, url, transport string) {
 		}
 		t.Log("the player fell back; reloading")
 	}
-	t.Fatalf("the player never used %s: %q", transport, p.Complaints())
+	t.Fatalf("the player never used %s: %q", transport, p.Errors())
 }
 
 func awaitPushViewers(h *house, id string, webTransport, webSocket int) {
@@ -66,8 +66,8 @@ func awaitPushViewers(h *house, id string, webTransport, webSocket int) {
 func TestMoQPage(t *testing.T) {
 	parallelHeavy(t, 6*time.Second)
 	h := newHouse(t, moqOptions("--webrtc", "127.0.0.1:0"))
-	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 closed B").Loop()})
-	p := browser.StartLight(t, browser.WithoutMDNS, "host-resolver-rules=MAP shoal.test 127.0.0.1").Open(t, smallWindow)
+	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "25 closed B").Loop()})
+	p := browser.StartLowCPU(t, browser.WithoutMDNS, "host-resolver-rules=MAP shoal.test 127.0.0.1").Open(t, smallWindow)
 	openOver(t, p, insecure(h.node.URL("/w/stage")), "WebSocket")
 	awaitFrames(p, rate/2)
 	crowdPush(h)
@@ -81,7 +81,7 @@ func TestMoQPage(t *testing.T) {
 func TestMoQFirefox(t *testing.T) {
 	testenv.SoakOnly(t)
 	h := newHouse(t, moqOptions())
-	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop()})
+	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "25 small").Loop()})
 	p, url := browser.Firefox(t), h.node.URL("/w/stage")
 	plays := func(url, transport string) {
 		openOver(t, p, url, transport)
@@ -100,9 +100,9 @@ func TestMoQControls(t *testing.T) {
 	testenv.SoakOnly(t)
 	h := newHouse(t, moqOptions())
 	id, reordered, plays := h.node.ID("stage"), clip(t, "25 closed B"), playsOver("WebTransport")
-	publisher := &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop(), Abort: true}
+	publisher := &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "25 small").Loop(), Abort: true}
 	drop := runPublisher(t, publisher)
-	p := pushBrowser(t).Open(t, browser.Look{Width: 800, Height: 700})
+	p := pushBrowser(t).Open(t, browser.Emulation{Width: 800, Height: 700})
 	openOver(t, p, h.node.URL("/w/stage"), "WebTransport")
 	awaitPushViewers(h, id, 1, 0)
 	press := func(key, then string) {
@@ -153,7 +153,7 @@ func TestMoQPainted(t *testing.T) {
 		transport, limit := tc.transport, tc.limit
 		t.Run(fmt.Sprintf("%s beside %d viewers", transport, tc.others), func(t *testing.T) {
 			h, sent := newHouse(t, moqOptions("--moq.max-connections", "2000")), &sendTimes{at: map[int]time.Time{}}
-			runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: numbered.Loop(), Sent: sent.note})
+			runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: numbered.Loop(), Sent: sent.note})
 			h.watchable(h.node.ID("stage"))
 			var others sync.WaitGroup
 			t.Cleanup(others.Wait)

@@ -62,7 +62,7 @@ func TestMoQStockPlayer(t *testing.T) {
 	}))
 	t.Cleanup(site.Close)
 	publish := func(name string) func() {
-		return runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, name).Loop(), Abort: true})
+		return runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, name).Loop(), Abort: true})
 	}
 	drop := publish("25 small")
 	h.watchable(h.node.ID("stage"))
@@ -87,5 +87,5 @@ func TestMoQStockPlayer(t *testing.T) {
 		plays("after reconnecting with " + name)
 	}
 	keepScreenshot(t, "moq-watch.png", p)
-	t.Logf("console: %q", p.Complaints())
+	t.Logf("console: %q", p.Errors())
 }

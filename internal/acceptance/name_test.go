@@ -18,7 +18,7 @@ func TestNameOfTheInstance(t *testing.T) {
 	ctx := c.within(60 * time.Second)
 	at := []string{"--cluster.listen", foreign.FreeAddress(t)} // where the other finds it again
 	a, b := node.Start(t, node.Options{Args: at}), node.Start(t, node.Options{Args: []string{"--http", foreign.FreeAddress(t)}})
-	b.Joins(ctx, a, "media")
+	b.Join(ctx, a, "media")
 	a.Stop()
 	node.Start(t, node.Options{Data: a.Data, Args: append(at, "--public-url", "https://live.example.org")})
 	c.await(ctx, "the other node answers for the name", func() error {

@@ -20,7 +20,7 @@ func TestOrganizer(t *testing.T) {
 	clip(t, "30 10s")
 	h := newHouse(t, node.Options{Args: withMoQ()})
 	b := browser.Shared(t)
-	p := b.Open(t, browser.Look{})
+	p := b.Open(t, browser.Emulation{})
 	press := func(selector, text string) {
 		t.Helper()
 		p.Click(selector)
@@ -63,7 +63,7 @@ func TestOrganizer(t *testing.T) {
 	p.Wait(patience, `document.querySelector("#charts svg, #charts canvas")`)
 	keepScreenshot(t, "live.png", p)
 
-	phone := b.Open(t, browser.Look{Width: 360, Height: 720, Phone: true})
+	phone := b.Open(t, browser.Emulation{Width: 360, Height: 720, Phone: true})
 	phone.Goto(h.node.URL("/w/" + v.ShortUUID))
 	phone.Wait(patience, `document.querySelector("#player video")?.currentTime > 0.5`)
 	h.becomes(v.UUID, "seen by a viewer", func(v video) bool { return v.Viewers >= 1 })
@@ -136,7 +136,7 @@ func TestOrganizer(t *testing.T) {
 	phone.Goto(h.node.URL("/w/" + v.UUID))
 	phone.Wait(patience, `document.title !== ""`)
 	for who, page := range map[string]*browser.Page{"organizer": p, "viewer": phone} {
-		for _, c := range page.Complaints() {
+		for _, c := range page.Errors() {
 			if !strings.Contains(c, "401") && !strings.Contains(c, "404") {
 				t.Errorf("the %s's browser complains: %s", who, c)
 			}

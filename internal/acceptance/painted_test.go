@@ -21,7 +21,7 @@ import (
 var painting = flag.Duration("painting", time.Minute, "how long TestPainted measures in the bench and soak suites")
 
 // smallWindow saves CPU time where the layout does not matter: Chromium scales video in software.
-var smallWindow = browser.Look{Width: 400, Height: 400}
+var smallWindow = browser.Emulation{Width: 400, Height: 400}
 
 // What is promised of frames painted, on a machine that has nothing else to do.
 const (
@@ -43,7 +43,7 @@ func TestPainted(t *testing.T) {
 	s, sent := show(t, *painting+40*time.Second)
 	s.reaches(2)
 
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Start(t).Open(t, browser.Emulation{})
 	s.opens(p)
 	p.Do(budget)
 	p.Do(`new Promise(r => setTimeout(r, ` + browser.Milliseconds(*painting) + `))`)
@@ -53,7 +53,7 @@ func TestPainted(t *testing.T) {
 	if text, err := json.Marshal(spent); err == nil {
 		kept(t, "painted.json", text)
 	}
-	for _, c := range p.Complaints() {
+	for _, c := range p.Errors() {
 		t.Errorf("the page complains: %s", c)
 	}
 
@@ -92,7 +92,7 @@ func TestFirstViewer(t *testing.T) {
 	if seen := paint.Read(p); len(seen.Frames) < rate {
 		t.Errorf("%d painted frames were readable and %d were not", len(seen.Frames), seen.Unreadable)
 	}
-	for _, c := range p.Complaints() {
+	for _, c := range p.Errors() {
 		t.Errorf("the page complains: %s", c)
 	}
 	keepScreenshot(t, "first-viewer.png", p)
@@ -128,7 +128,7 @@ func showClip(t *testing.T, pictures *encoder.Clip) (*stage, *sendTimes) {
 	t.Helper()
 	s := &stage{t, node.Start(t, node.Options{Lives: []string{"stage"}}), "stage"}
 	sent := &sendTimes{at: map[int]time.Time{}}
-	pub := encoder.Publisher{URL: s.node.Publish(s.live), Source: pictures.Loop(), Sent: sent.note}
+	pub := encoder.Publisher{URL: s.node.PublishURL(s.live), Source: pictures.Loop(), Sent: sent.note}
 	ctx, cancel := context.WithCancel(t.Context())
 	published := make(chan error, 1)
 	go func() { published <- pub.Run(ctx) }()
@@ -169,10 +169,10 @@ func (s *sendTimes) note(p encoder.Packet, at time.Time) {
 	s.at[len(s.at)] = at
 }
 
-func (s *sendTimes) delays(seen paint.Seen) []time.Duration {
+func (s *sendTimes) delays(seen paint.Playback) []time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return seen.Delays(s.at)
+	return seen.Latencies(s.at)
 }
 
 // gaps finds the longest time between two pictures, and how many were longer than a viewer overlooks.

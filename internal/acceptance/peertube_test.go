@@ -90,7 +90,7 @@ func TestRemotePlaylistsAndStats(t *testing.T) {
 		t.Errorf("remote description has %d bytes, want %d", len(got), len(description))
 	}
 
-	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 740})
+	p := browser.Shared(t).Open(t, browser.Emulation{Width: 360, Height: 740})
 	p.Goto(b.node.URL("/search?search=" + url.QueryEscape(pages+season)))
 	p.Wait(patience, `document.querySelector("#playlists a")?.textContent === "Season (12)"`)
 	keepScreenshot(t, "playlist-search.png", p)

@@ -60,11 +60,11 @@ func TestViewerNetworkFaults(t *testing.T) {
 	}
 	enter(t, n).viewersShare()
 	source := withTrack(clip(t, "ladder 360").Loop(), clip(t, "ladder 90").Loop(), 1, 0)
-	publisher := encoder.Publisher{URL: n.Publish("stage"), Source: source}
+	publisher := encoder.Publisher{URL: n.PublishURL("stage"), Source: source}
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() { _ = server.Do(func() { _ = publisher.Run(t.Context()) }) }) // a failure stops playback
-	b := browser.StartIn(t, viewer.Namespace(), "no-proxy-server", "ignore-certificate-errors")
+	b := browser.StartInNamespace(t, viewer.Namespace(), "no-proxy-server", "ignore-certificate-errors")
 	time.Sleep(2 * time.Second) // just after its start, Chromium may abort requests with ERR_NETWORK_CHANGED
 
 	for _, tc := range []struct{ transport, scheme, host string }{
@@ -83,7 +83,7 @@ func TestViewerNetworkFaults(t *testing.T) {
 		open := func(t *testing.T) *browser.Page {
 			network.All(good)
 			p := b.Open(t, smallWindow)
-			p.OnEveryPage(`localStorage.setItem('shoal.sharing', 'on')`) // it is off by default on the node's LAN
+			p.AddInitScript(`localStorage.setItem('shoal.sharing', 'on')`) // it is off by default on the node's LAN
 			openOver(t, p, url, name)
 			chooseQuality(p, 360) // a busy machine may have caused a step down already
 			showsHeight(p, "=== 360")

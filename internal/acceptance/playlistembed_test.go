@@ -20,7 +20,7 @@ func TestPlaylistEmbed(t *testing.T) {
 	parallelHeavy(t, 10*time.Second)
 	h := newHouse(t, node.Options{})
 	playlist := h.solidPlaylist("Shades", 60, 130, 200)
-	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 240})
+	p := browser.Shared(t).Open(t, browser.Emulation{Width: 360, Height: 240})
 	current := func(name string) string {
 		return fmt.Sprintf(`document.querySelector("#playlist-menu [aria-current] span")?.textContent === %q && document.title.startsWith(%[1]q)`, name)
 	}

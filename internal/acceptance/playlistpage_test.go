@@ -13,7 +13,7 @@ import (
 func TestPlaylistPages(t *testing.T) {
 	parallelHeavy(t, 10*time.Second)
 	n := node.Start(t, node.Options{Lives: []string{"harbour", "council"}})
-	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 800, Phone: true})
+	p := browser.Shared(t).Open(t, browser.Emulation{Width: 360, Height: 800, Phone: true})
 	p.Goto(n.URL("/login?next=/my/playlists"))
 	p.Wait(patience, `document.querySelector("#login-form button")`)
 	for field, text := range map[string]string{"#username": "root", "#password": node.RootPassword} {
@@ -59,7 +59,7 @@ func TestPlaylistPages(t *testing.T) {
 	keepScreenshot(t, "playlist.png", p)
 	at := browser.Eval[string](p, `location.pathname`)
 
-	visitor := browser.Shared(t).Open(t, browser.Look{Language: "fr"})
+	visitor := browser.Shared(t).Open(t, browser.Emulation{Language: "fr"})
 	visitor.Goto(n.URL(at))
 	visitor.Wait(patience, names+` === "`+council+","+harbour+`" && document.querySelector("#change").hidden && !document.querySelector("#videos button")`)
 	keepScreenshot(t, "playlist-visitor.png", visitor)
@@ -72,7 +72,7 @@ func TestPlaylistPages(t *testing.T) {
 	visitor.Goto(n.URL("/c/root_channel"))
 	visitor.Wait(patience, `document.querySelector("#owner-playlists a")?.textContent === "Boats (2)"`)
 	for _, page := range []*browser.Page{p, visitor} {
-		for _, c := range page.Complaints() {
+		for _, c := range page.Errors() {
 			if !strings.Contains(c, "master.m3u8") {
 				t.Errorf("the browser complains: %s", c)
 			}

@@ -37,7 +37,7 @@ func TestPluginReachesNewNodesAndBackups(t *testing.T) {
 	_, err = restored.Shoal(soon(t), "restore", backup)
 	fatalIf(t, err)
 	joined := node.Start(t, node.Options{})
-	joined.Joins(soon(t), first, "media")
+	joined.Join(soon(t), first, "media")
 
 	for _, n := range []*node.Node{joined, node.Start(t, node.Options{Data: restored.Data, Lives: []string{"hall"}})} {
 		fatalIf(t, node.Await(soon(t), "the node serves the plugin", func() error {

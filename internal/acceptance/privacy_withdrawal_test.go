@@ -124,7 +124,7 @@ func (c *probeClient) openSessions() map[string]func() bool {
 		moq, err := moqclient.Dial(c.t.Context(), scheme+"://"+listenerAddress(c.t, c.node, listener)+"/moq/"+c.video.uuid+c.query)
 		fatalIf(c.t, err)
 		c.t.Cleanup(moq.Close)
-		playing("moq "+scheme, videoOf(moq), func() bool { return moq.Reason() != "" })
+		playing("moq "+scheme, videoOf(moq), func() bool { return moq.CloseReason() != "" })
 	}
 	rtsp, status := playRTSP(c.t, playURL(c.t, c.node, "", c.video.uuid)+c.query)
 	radio, conn := dialListen(c.t, c.node.URL("/listen/"+c.video.uuid+c.query), "")

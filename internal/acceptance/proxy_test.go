@@ -39,7 +39,7 @@ func nginx(t *testing.T, at, to, cert, key string) {
 	if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	foreign.Start(t, exec.Command("nginx", "-p", folder, "-c", conf, "-e", "stderr"), foreign.Listens(at), patience)
+	foreign.Start(t, exec.Command("nginx", "-p", folder, "-c", conf, "-e", "stderr"), foreign.ListeningProbe(at), patience)
 }
 
 // TestBehindNginx has another instance, an upload and a viewer who shares come through nginx.

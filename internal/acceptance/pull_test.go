@@ -62,7 +62,7 @@ func TestPullPanel(t *testing.T) {
 	runPublisher(t, &encoder.Publisher{URL: in.address(), Source: clip(t, "25 small").Loop()})
 	v, _ := h.makes("Hall", nil)
 
-	p := browser.Shared(t).Open(t, browser.Look{Width: 390, Height: 900})
+	p := browser.Shared(t).Open(t, browser.Emulation{Width: 390, Height: 900})
 	p.Goto(h.node.URL("/login"))
 	p.Wait(patience, `document.querySelector('#login-form button')`)
 	p.Click("#username")

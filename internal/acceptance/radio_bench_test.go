@@ -75,7 +75,7 @@ func startIcecast(t *testing.T) (address string, pid int) {
 		t.Fatal("cannot raise the limit on open files")
 	}
 	cmd := exec.Command(testenv.Program(t, "icecast2"), "-c", config)
-	foreign.Start(t, cmd, foreign.Listens(address), patience)
+	foreign.Start(t, cmd, foreign.ListeningProbe(address), patience)
 	return address, cmd.Process.Pid
 }
 

@@ -39,7 +39,7 @@ func TestRadioPage(t *testing.T) {
 	})
 
 	b := browser.Shared(t)
-	phoneLook := browser.Look{Width: 360, Height: 800, Phone: true, Language: "fr"}
+	phoneLook := browser.Emulation{Width: 360, Height: 800, Phone: true, Language: "fr"}
 	phone := b.Open(t, phoneLook)
 	phone.Goto(h.node.URL("/w/" + v.UUID))
 	phone.Wait(patience, radioPlays+` && `+showsRadioTitle(first))
@@ -53,8 +53,8 @@ func TestRadioPage(t *testing.T) {
 	leavePage(t, phone)
 
 	// Safari's vendor string makes the player use /listen.
-	embed := b.Open(t, browser.Look{Width: 560, Height: 200})
-	embed.OnEveryPage(`Object.defineProperty(navigator, 'vendor', {value: 'Apple Computer, Inc.'})`)
+	embed := b.Open(t, browser.Emulation{Width: 560, Height: 200})
+	embed.AddInitScript(`Object.defineProperty(navigator, 'vendor', {value: 'Apple Computer, Inc.'})`)
 	embed.Goto(h.node.URL("/videos/embed/" + v.UUID))
 	embed.Wait(patience, showsRadioTitle(second))
 	keepScreenshot(t, "radio-embed.png", embed)
@@ -63,7 +63,7 @@ func TestRadioPage(t *testing.T) {
 	leavePage(t, embed)
 
 	if *keep != "" {
-		desktop := b.Open(t, browser.Look{Dark: true})
+		desktop := b.Open(t, browser.Emulation{Dark: true})
 		desktop.Goto(h.node.URL("/w/" + v.UUID))
 		desktop.Wait(patience, radioPlays+` && `+showsRadioTitle(second))
 		keepScreenshot(t, "radio-desktop.png", desktop)
@@ -85,7 +85,7 @@ func TestRadioPage(t *testing.T) {
 // Chromium may still request the media session's artwork, from the blank page, which may not load it.
 func leavePage(t *testing.T, p *browser.Page) {
 	t.Helper()
-	if complaints := p.Complaints(); len(complaints) > 0 {
+	if complaints := p.Errors(); len(complaints) > 0 {
 		t.Errorf("browser errors: %q", complaints)
 	}
 	p.Goto("about:blank")

@@ -181,7 +181,7 @@ func decodeTones(t *testing.T, file []byte) (tones []int) {
 func TestRadio(t *testing.T) {
 	parallel(t, 20*time.Second)
 	h, edge := newHouse(t, radioOptions()), node.Start(t, node.Options{Args: []string{"--icecast", "127.0.0.1:0"}})
-	edge.Joins(soon(t), h.node, "media")
+	edge.Join(soon(t), h.node, "media")
 	id, key := h.node.ID("stage"), h.node.Key("stage")
 
 	source := sendTone(t, h.node, key, 400, "-b:a 128k -f mp3")

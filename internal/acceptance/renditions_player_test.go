@@ -90,7 +90,7 @@ func TestQualityMenu(t *testing.T) {
 	b, page := pushBrowser(t), front.URL+"/w/"+v.UUID
 
 	t.Run("keyboard and a dropped rendition", func(t *testing.T) {
-		p := b.Open(t, browser.Look{Width: 800, Height: 600})
+		p := b.Open(t, browser.Emulation{Width: 800, Height: 600})
 		p.Goto(page + "?transport=websocket")
 		p.Wait(patience, `/^Auto \(\d+p\),360p,144p,90p$/.test([...(window.quality?.options ?? [])].map(o => o.text)) && quality.ariaLabel === "Quality"`)
 		p.Do(`quality.focus()`)
@@ -103,7 +103,7 @@ func TestQualityMenu(t *testing.T) {
 		defer stalled.Store(false)
 		began := time.Now()
 		showsHeight(p, "!== 144")
-		t.Logf("playing another quality after %v: %q", time.Since(began), p.Complaints())
+		t.Logf("playing another quality after %v: %q", time.Since(began), p.Errors())
 		p.Wait(patience, `quality.value === "0" && quality.options.length === 3`)
 	})
 	for _, transport := range []string{"websocket", "hls", "mesh"} {
@@ -143,7 +143,7 @@ func TestQualityMenu(t *testing.T) {
 	stop()
 	h.becomes(v.UUID, "a replay", replayed)
 	t.Run("replay", func(t *testing.T) {
-		p := b.Open(t, browser.Look{Width: 320, Height: 700, Phone: true, Language: "fr"})
+		p := b.Open(t, browser.Emulation{Width: 320, Height: 700, Phone: true, Language: "fr"})
 		for _, at := range []string{"/w/", "/videos/embed/"} {
 			p.Goto(front.URL + at + v.UUID + "?autoplay=1&muted=1")
 			chooseQuality(p, 90)

@@ -53,7 +53,7 @@ func TestShortLived(t *testing.T) {
 		t.Errorf("session: %+v", s)
 	}
 	// The key is used up: the link is the replay's now.
-	var no *rtmp.Refused
+	var no *rtmp.RefusedError
 	again := &encoder.Publisher{URL: in.address(), Source: clip(t, "25").Loop()}
 	if err := again.Run(t.Context()); !errors.As(err, &no) {
 		t.Errorf("an encoder with the old key: %v", err)
@@ -250,7 +250,7 @@ func TestRevokedKey(t *testing.T) {
 	case <-time.After(patience):
 		t.Fatal("the encoder with the old key still publishes")
 	}
-	var no *rtmp.Refused
+	var no *rtmp.RefusedError
 	again := &encoder.Publisher{URL: in.address(), Source: clip(t, "25").Loop()}
 	if err := again.Run(t.Context()); !errors.As(err, &no) {
 		t.Errorf("an encoder with the old key: %v", err)
@@ -378,7 +378,7 @@ func TestTwentyRecordings(t *testing.T) {
 	for i, name := range names {
 		all.Go(func() {
 			h.passes(time.Duration(i) * 37 * time.Millisecond) // keyframes are not all at once
-			p := &encoder.Publisher{URL: h.node.Publish(name), Source: encoder.Apply(clip(t, "25").Loop(), encoder.Until(length))}
+			p := &encoder.Publisher{URL: h.node.PublishURL(name), Source: encoder.Apply(clip(t, "25").Loop(), encoder.Until(length))}
 			if err := p.Run(t.Context()); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}

@@ -156,7 +156,7 @@ paths: {all_others: {}}}`, plain, secure, cert, key), 0o600))
 	startTarget := func() *foreign.Program {
 		cmd := exec.Command(testenv.Program(t, "mediamtx"), config)
 		cmd.Env = append(os.Environ(), "MTX_MOQ=no") // older versions reject the key in the file
-		return foreign.Start(t, cmd, foreign.Listens(secure), patience)
+		return foreign.Start(t, cmd, foreign.ListeningProbe(secure), patience)
 	}
 	checkPlayback := func(path string) {
 		file := filepath.Join(t.TempDir(), "played.flv")

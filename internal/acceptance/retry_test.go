@@ -36,7 +36,7 @@ func TestRetryUnreachableFollower(t *testing.T) {
 	}
 	by := s.far.Instance.Instance.ID
 	s.says(by, s.far.Follow(by, s.base+"/accounts/peertube", "1"), http.StatusNoContent)
-	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 800})
+	p := browser.Shared(t).Open(t, browser.Emulation{Width: 360, Height: 800})
 	p.Goto(s.node.URL("/login"))
 	p.Wait(patience, `document.querySelector("#login-form .outcome")`)
 	p.Click("#username")

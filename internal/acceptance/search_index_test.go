@@ -13,7 +13,7 @@ func TestSearchIndex(t *testing.T) {
 	parallel(t, 15*time.Second)
 	private := node.Options{Args: []string{"--federation.private", "127.0.0.0/8"}}
 	origin, indexer, other := newHouse(t, private), newHouse(t, private), node.Start(t, node.Options{})
-	other.Joins(soon(t), indexer.node, "media")
+	other.Join(soon(t), indexer.node, "media")
 	originURL, indexURL := origin.node.URL(""), other.URL("/search-index")
 
 	v, way := origin.makes("Harbour camera", map[string]any{"tags": []string{"sailing"}})

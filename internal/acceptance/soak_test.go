@@ -87,7 +87,7 @@ func TestLongRun(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	published := make(chan error, 1)
 	go func() {
-		p := &encoder.Publisher{URL: n.Publish(s.live), Source: encoder.Apply(pictures.Loop(), encoder.StartAt(1<<32-half))}
+		p := &encoder.Publisher{URL: n.PublishURL(s.live), Source: encoder.Apply(pictures.Loop(), encoder.StartAt(1<<32-half))}
 		published <- p.Run(ctx)
 	}()
 	defer func() {
@@ -100,7 +100,7 @@ func TestLongRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	follow := func(length time.Duration) *hlscheck.Report {
-		r, err := hlscheck.Follow(t.Context(), n.HLS(s.live, "master.m3u8"), hlscheck.Options{For: length, Tolerance: *tolerance})
+		r, err := hlscheck.Follow(t.Context(), n.HLS(s.live, "master.m3u8"), hlscheck.Options{Duration: length, Tolerance: *tolerance})
 		if err != nil || len(r.Violations) > 0 || r.Ended || r.Renditions["main.m3u8"].Discontinuities > 0 {
 			t.Errorf("follow for %v: %v\n%v", length, err, r)
 		}

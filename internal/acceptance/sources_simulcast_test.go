@@ -35,7 +35,7 @@ const publishSimulcast = `(async (key) => {
 func TestSimulcastFromBrowser(t *testing.T) {
 	parallelHeavy(t, 15*time.Second)
 	h := newHouse(t, whepOptions())
-	p := h.openBrowserPanel(startCaptureBrowser(t, 10), browser.Look{Width: 360, Height: 740, Phone: true}, h.node.URL(""), nil)
+	p := h.openBrowserPanel(startCaptureBrowser(t, 10), browser.Emulation{Width: 360, Height: 740, Phone: true}, h.node.URL(""), nil)
 
 	// The same page has the other way to send several qualities.
 	p.Click("#tab-delivery")

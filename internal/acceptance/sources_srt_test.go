@@ -39,7 +39,7 @@ func TestSourceRTMPS(t *testing.T) {
 	testSources(t, sourceCase{
 		name: "ffmpeg", flags: rtmpsFlags, wrongKey: "invalid stream key",
 		command: func(in sourceInput) []string {
-			return in.ffmpeg("-f", "flv", "-tls_verify", "1", "-ca_file", filepath.Join(in.node.Data, listen.AuthorityFile), in.field("rtmps", "server")+"/"+in.key)
+			return in.ffmpeg("-f", "flv", "-tls_verify", "1", "-ca_file", filepath.Join(in.node.Data, listen.CAFile), in.field("rtmps", "server")+"/"+in.key)
 		},
 	}, sourceCase{
 		name: "GStreamer", soak: true, flags: rtmpsFlags, wrongKey: "(?i)denied",

@@ -47,11 +47,11 @@ func startCaptureBrowser(t *testing.T, fps int) *browser.Browser {
 		fmt.Sprintf("use-fake-device-for-media-stream=device-count=2,fps=%d", fps), "host-resolver-rules=MAP shoal.example 127.0.0.1", "no-proxy-server")
 }
 
-func (h *house) openBrowserPanel(b *browser.Browser, look browser.Look, origin string, settings map[string]any) browserPanel {
+func (h *house) openBrowserPanel(b *browser.Browser, look browser.Emulation, origin string, settings map[string]any) browserPanel {
 	h.Helper()
 	v, _ := h.makes("From the browser", settings)
 	p := b.Open(h.T, look)
-	p.OnEveryPage(watchPublisher)
+	p.AddInitScript(watchPublisher)
 	p.Goto(origin + "/studio/" + v.UUID)
 	p.Wait(patience, `document.querySelector("#login-form button")`)
 	p.Do(`document.querySelector("#username").value = "root"`)
@@ -98,7 +98,7 @@ func (p browserPanel) finish(codecs string) string {
 func TestGoLiveFromBrowser(t *testing.T) {
 	parallelHeavy(t, 15*time.Second)
 	h := newHouse(t, whepOptions())
-	p := h.openBrowserPanel(startCaptureBrowser(t, testenv.Scale(5, 30)), browser.Look{}, h.node.URL(""), nil)
+	p := h.openBrowserPanel(startCaptureBrowser(t, testenv.Scale(5, 30)), browser.Emulation{}, h.node.URL(""), nil)
 	p.Click("#browser-start")
 	p.shows("status", "You are live")
 	p.records(1)
@@ -120,12 +120,12 @@ func TestBrowserSources(t *testing.T) {
 	testenv.SoakOnly(t)
 	parallelHeavy(t, time.Minute)
 	n, b := node.Start(t, whepOptions()), startCaptureBrowser(t, 15)
-	run := func(name string, look browser.Look, origin string, settings map[string]any, test func(browserPanel)) {
+	run := func(name string, look browser.Emulation, origin string, settings map[string]any, test func(browserPanel)) {
 		t.Run(name, func(t *testing.T) { test(enter(t, n).openBrowserPanel(b, look, origin, settings)) })
 	}
-	phone, origin := browser.Look{Width: 360, Height: 740, Phone: true, Language: "fr"}, n.URL("")
+	phone, origin := browser.Emulation{Width: 360, Height: 740, Phone: true, Language: "fr"}, n.URL("")
 
-	run("microphone", browser.Look{}, origin, nil, func(p browserPanel) {
+	run("microphone", browser.Emulation{}, origin, nil, func(p browserPanel) {
 		p.choose("source", 1)
 		p.Click("#browser-start")
 		p.Wait(patience, `document.querySelector("#browser-level").value > 0.3`)
@@ -144,7 +144,7 @@ func TestBrowserSources(t *testing.T) {
 		keepScreenshot(p.h.T, "browser-phone.png", p.Page)
 		p.finish(`^h264,.*\nopus,`)
 	})
-	run("screen replaces the camera", browser.Look{}, origin, nil, func(p browserPanel) {
+	run("screen replaces the camera", browser.Emulation{}, origin, nil, func(p browserPanel) {
 		p.Click("#browser-start")
 		p.records(2)
 		p.choose("source", 2)
@@ -152,14 +152,14 @@ func TestBrowserSources(t *testing.T) {
 		p.records(3)
 		p.finish(`^h264,.*\nopus,`)
 	})
-	run("audio and video are in sync", browser.Look{}, origin, nil, func(p browserPanel) {
+	run("audio and video are in sync", browser.Emulation{}, origin, nil, func(p browserPanel) {
 		p.Do(pulsingCamera)
 		p.Click("#browser-start")
 		p.records(10)
 		// A timer paints the flashes, so load delays some of them. An offset would show in all.
 		checkPulses(p.h.T, p.finish(`^h264,.*\nopus,`), false, 8, 4)
 	})
-	run("level meter follows the preview's transport", browser.Look{}, origin, nil, func(p browserPanel) {
+	run("level meter follows the preview's transport", browser.Emulation{}, origin, nil, func(p browserPanel) {
 		const video, level = `document.querySelector("#player video")`, `Number(document.querySelector("#level-meter").ariaValueNow)`
 		p.Do(pulsingCamera)
 		p.Click("#browser-start")
@@ -170,36 +170,36 @@ func TestBrowserSources(t *testing.T) {
 		p.Wait(patience, `!`+video+`.srcObject && `+video+`.played.length && `+video+`.currentTime - `+video+`.played.start(0) > 4 && `+level+` > -40`)
 		p.finish(`^h264,.*\nopus,`)
 	})
-	run("AV1", browser.Look{}, origin, nil, func(p browserPanel) {
+	run("AV1", browser.Emulation{}, origin, nil, func(p browserPanel) {
 		p.Do(withoutCodecs("H26"))
 		p.Click("#browser-start")
 		p.records(2)
 		p.finish(`^av1,.*\nopus,`)
 	})
-	run("bit rate ramps up", browser.Look{}, origin, nil, func(p browserPanel) {
+	run("bit rate ramps up", browser.Emulation{}, origin, nil, func(p browserPanel) {
 		p.Click("#browser-start")
 		p.shows("status", "You are live")
 		p.Do(`setInterval(async () => (await pc.getStats()).forEach((s) => { if (s.availableOutgoingBitrate) window.available = s.availableOutgoingBitrate; }), 200)`)
 		p.Wait(patience, `window.available > 2.2e6`)
 		p.finish(`^h264,1280,`)
 	})
-	run("no reconnect after the server ends it", browser.Look{}, origin, map[string]any{"permanentLive": true}, func(p browserPanel) {
+	run("no reconnect after the server ends it", browser.Emulation{}, origin, map[string]any{"permanentLive": true}, func(p browserPanel) {
 		p.Click("#browser-start")
 		p.records(1)
 		p.h.does("POST", "/api/v1/shoal/studio/"+p.stream.UUID+"/end", nil, nil)
 		p.shows("problem", "The server ended this broadcast")
 	})
-	run("no usable codec", browser.Look{}, origin, nil, func(p browserPanel) {
+	run("no usable codec", browser.Emulation{}, origin, nil, func(p browserPanel) {
 		p.Do(withoutCodecs("H26|AV1"))
 		p.Click("#browser-start")
 		p.shows("problem", "cannot encode H.264")
 	})
-	run("insecure origin", browser.Look{}, strings.Replace(origin, "127.0.0.1", "shoal.example", 1), nil, func(p browserPanel) {
+	run("insecure origin", browser.Emulation{}, strings.Replace(origin, "127.0.0.1", "shoal.example", 1), nil, func(p browserPanel) {
 		p.shows("setup", "This page reopens over HTTPS")
 	})
 	t.Run("permission denied", func(t *testing.T) {
 		b := browser.Start(t, browser.WithoutMDNS, "use-fake-device-for-media-stream", "use-fake-ui-for-media-stream=deny")
-		p := enter(t, n).openBrowserPanel(b, browser.Look{Width: 360, Height: 740, Phone: true}, origin, nil)
+		p := enter(t, n).openBrowserPanel(b, browser.Emulation{Width: 360, Height: 740, Phone: true}, origin, nil)
 		p.Click("#browser-start")
 		p.shows("problem", "was denied")
 		keepScreenshot(t, "browser-denied.png", p.Page)

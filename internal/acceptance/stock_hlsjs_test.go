@@ -64,7 +64,7 @@ func TestStockHLSJS(t *testing.T) {
 		}
 	}
 	sendThenLeave()
-	p := browser.StartLight(t).Open(t, smallWindow)
+	p := browser.StartLowCPU(t).Open(t, smallWindow)
 	p.Goto(server.URL + "/modules/")
 	p.Do(stockPlayers)
 	p.Wait(patience, `window.all !== undefined`)

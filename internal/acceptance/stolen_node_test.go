@@ -147,7 +147,7 @@ func TestRevokeWithCrashes(t *testing.T) {
 			if step.size == 3 {
 				c.unite()
 			} else {
-				c.nodes[revoker].Joins(soon(t), c.nodes[stolen], "media")
+				c.nodes[revoker].Join(soon(t), c.nodes[stolen], "media")
 			}
 			fatalIf(t, c.renames(stolen, "before the theft"))
 			c.same()
@@ -161,7 +161,7 @@ func TestRevokeWithCrashes(t *testing.T) {
 				return nil
 			})
 			oldCA, before := c.clusterFile(stolen, "ca.pem"), c.clusterFile(step.at, step.file)
-			request := control.Revoke{Nodes: []string{c.status(stolen).Node}}
+			request := control.RevokeRequest{Nodes: []string{c.status(stolen).Node}}
 			ctx, cancel := context.WithCancelCause(soon(t))
 			var calling sync.WaitGroup
 			calling.Go(func() {
@@ -194,7 +194,7 @@ func TestRevokeWithCrashes(t *testing.T) {
 			c.back(revoker, "--cluster.listen", c.nodes[revoker].Cluster)
 			c.awaitRevoked(oldCA, kept...)
 			c.nodes[stolen] = node.Start(t, node.Options{})
-			c.nodes[stolen].Joins(soon(t), c.nodes[revoker], "media")
+			c.nodes[stolen].Join(soon(t), c.nodes[revoker], "media")
 			c.same()
 			if got := c.called(stolen); got != "before the theft" {
 				t.Errorf("a new node got the name %q", got)

@@ -70,7 +70,7 @@ func broadcasts(t *testing.T, n *node.Node, names []string) (gone <-chan struct{
 	var all sync.WaitGroup
 	for _, name := range names {
 		all.Go(func() {
-			p := &encoder.Publisher{URL: n.Publish(name), Source: clip(t, "25").Loop()}
+			p := &encoder.Publisher{URL: n.PublishURL(name), Source: clip(t, "25").Loop()}
 			if err := p.Run(ctx); err == nil && ctx.Err() == nil {
 				t.Errorf("the encoder of %s ended by itself", name)
 			}

@@ -12,7 +12,7 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-func (h *house) openStudio(uuid string, look browser.Look) *browser.Page {
+func (h *house) openStudio(uuid string, look browser.Emulation) *browser.Page {
 	p := browser.Shared(h.T).Open(h.T, look)
 	p.Goto(h.node.URL("/login"))
 	p.Wait(patience, `document.querySelector('#login-form button')`)
@@ -34,7 +34,7 @@ func TestStudioProtocolsAndRestream(t *testing.T) {
 	parallelHeavy(t, 5*time.Second)
 	h := newHouse(t, node.Options{Args: []string{"--srt", "127.0.0.1:0"}})
 	v, in := h.makes("Concert", nil)
-	p := h.openStudio(v.UUID, browser.Look{Width: 360, Height: 900})
+	p := h.openStudio(v.UUID, browser.Emulation{Width: 360, Height: 900})
 	shows := func(selector, text string) {
 		t.Helper()
 		p.Wait(patience, fmt.Sprintf(`document.querySelector(%q).innerText.includes(%q)`, selector, text))
@@ -84,7 +84,7 @@ func TestStudioLayout(t *testing.T) {
 	r := newRestreamer(h, restreamTarget{URL: h.node.Server(), Key: "wrong-key"})
 	runPublisher(t, &encoder.Publisher{URL: r.publishURL, Source: clip(t, "25").Loop()})
 	r.await(0, "retrying", "rejected")
-	for name, look := range map[string]browser.Look{
+	for name, look := range map[string]browser.Emulation{
 		"phone-fr":   {Width: 360, Height: 3200, Language: "fr"},
 		"desktop-en": {Width: 1280, Height: 1800},
 	} {

@@ -37,7 +37,7 @@ func newVenue(t *testing.T, clip *encoder.Clip, binaries ...string) *venue {
 	a.ids["stage"] = founder.ID("stage")
 	for _, n := range a.nodes {
 		if n != founder {
-			n.Joins(ctx, founder, "media")
+			n.Join(ctx, founder, "media")
 		}
 	}
 	if len(binaries) >= 3 { // so that any public node may fail

@@ -16,7 +16,7 @@ func TestUnattendedPages(t *testing.T) {
 	h := newHouse(t, node.Options{})
 	v, in := h.makes("Radio", map[string]any{"permanentLive": true})
 	upload := h.privateUpload()
-	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 900, Phone: true})
+	p := browser.Shared(t).Open(t, browser.Emulation{Width: 360, Height: 900, Phone: true})
 	p.Goto(h.node.URL("/login?next=/my/playlists"))
 	p.Wait(patience, `document.querySelector("#login-form button")`)
 	for field, text := range map[string]string{"#username": "root", "#password": node.RootPassword} {

@@ -98,7 +98,7 @@ func checkUpdatesBesideRelease(t *testing.T, released *node.Node) {
 	board.Boot()
 	sum := board.Store(bundle)
 	n := startOnBoard(t, board, "")
-	n.Joins(soon(t), released, "media")
+	n.Join(soon(t), released, "media")
 	root := n.Root(soon(t))
 	fatalIf(t, node.Await(soon(t), "the rollout is refused because of the old node", func() error {
 		err := root.Call(soon(t), "POST", "/api/v1/shoal/appliance/updates/rollout", map[string]string{"sha256": sum}, nil)
@@ -126,7 +126,7 @@ func testTrialHoldsMigration(t *testing.T, r release) {
 	followerBoard.StartHelper()
 	leader := startOnBoard(t, leaderBoard, filepath.Join(dir, "data"))
 	follower := startOnBoard(t, followerBoard, "")
-	follower.Joins(soon(t), leader, "media")
+	follower.Join(soon(t), leader, "media")
 	announced := func(s control.Status, n *node.Node) int {
 		self, err := n.ClusterStatus(soon(t))
 		fatalIf(t, err)

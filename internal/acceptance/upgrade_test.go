@@ -199,7 +199,7 @@ func (u *upgrading) tooOld() {
 	u.t.Helper()
 	i := u.other(u.leader())
 	u.ends(i)
-	said := node.Refused(u.t, node.Options{Data: u.data[i], Args: []string{"--cluster.name", fmt.Sprint("n", i)}})
+	said := node.StartExpectingFailure(u.t, node.Options{Data: u.data[i], Args: []string{"--cluster.name", fmt.Sprint("n", i)}})
 	if !strings.Contains(said, "Install Shoal "+nextVersion+" or later") {
 		u.t.Errorf("the old program says %s", said)
 	}

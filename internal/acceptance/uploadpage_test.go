@@ -14,7 +14,7 @@ import (
 func TestUploadPage(t *testing.T) {
 	parallelHeavy(t, 10*time.Second)
 	h := newHouse(t, node.Options{})
-	p := browser.Shared(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Emulation{})
 	p.Goto(h.node.URL("/my/upload"))
 	p.Wait(patience, `document.querySelector("#login-form button")`)
 	for field, text := range map[string]string{"#username": "root", "#password": node.RootPassword} {

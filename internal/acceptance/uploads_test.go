@@ -142,7 +142,7 @@ func (h *house) plays(v video) {
 func TestUploads(t *testing.T) {
 	parallelHeavy(t, 10*time.Second)
 	h, second := newHouse(t, node.Options{}), node.Start(t, node.Options{})
-	second.Joins(soon(t), h.node, "media")
+	second.Join(soon(t), h.node, "media")
 	there := &house{T: t, Account: h.At(second), node: second, channel: h.channel}
 	file := film(t, "film.mp4", "-c:v libx264 -preset ultrafast -pix_fmt yuv420p -g 50 -c:a aac")
 	to, half := h.begins("A film", len(file)), len(file)/2

@@ -199,7 +199,7 @@ func TestViewerFailoverOnLAN(t *testing.T) {
 	c := newEthernetCluster(t, 3, node.Options{Lives: []string{"stage"}, Args: []string{"--moq.max-connections", "50"}})
 	c.encodeInLoop("flv", "rtmp://"+c.hosts[0].Addr.String()+"/live/"+c.keys["stage"])
 	c.crowdAllBut(2)
-	p := browser.StartIn(t, c.client.Namespace(), "no-proxy-server").Open(t, smallWindow)
+	p := browser.StartInNamespace(t, c.client.Namespace(), "no-proxy-server").Open(t, smallWindow)
 	p.Goto(c.url(2, "/w/"+c.id("stage")))
 	p.Wait(patience, playsAnything)
 	c.awaitViewer(p, 2)
@@ -218,7 +218,7 @@ func (c *cluster) awaitViewer(p *browser.Page, among ...int) {
 				return nil
 			}
 		}
-		return fmt.Errorf("not on nodes %v: %q", among, p.Complaints())
+		return fmt.Errorf("not on nodes %v: %q", among, p.Errors())
 	})
 }
 
@@ -248,7 +248,7 @@ func checkStall(t *testing.T, p *browser.Page, limit time.Duration) {
 	awaitPlayback(p, `performance.now() - meter.drainedAt > 4000`)
 	stall := time.Duration(browser.Eval[float64](p, `meter.longest`) * float64(time.Millisecond))
 	testenv.Within(t, "the longest stall", ms(stall), limit)
-	for _, complaint := range p.Complaints() {
+	for _, complaint := range p.Errors() {
 		if strings.Contains(complaint, "Content Security Policy") || strings.Contains(complaint, "CORS") {
 			t.Error(complaint)
 		}
@@ -257,7 +257,7 @@ func checkStall(t *testing.T, p *browser.Page, limit time.Duration) {
 
 func (tt failoverCase) open(p *browser.Page, n *node.Node, uuid string) {
 	if tt.radio { // Safari's vendor string makes the player use /listen
-		p.OnEveryPage(`Object.defineProperty(navigator, 'vendor', {value: 'Apple Computer, Inc.'})`)
+		p.AddInitScript(`Object.defineProperty(navigator, 'vendor', {value: 'Apple Computer, Inc.'})`)
 	}
 	if tt.privacy == 3 {
 		p.Goto(n.URL("/login"))
@@ -281,7 +281,7 @@ const crowd = 10
 
 // ignoreSwarms has a page assigned to a node like one that does not share, so that crowdAllBut applies.
 func ignoreSwarms(p *browser.Page) {
-	p.OnEveryPage(`{
+	p.AddInitScript(`{
 		const plain = window.fetch;
 		window.fetch = (url, init) => plain(typeof url === 'string' ? url.replace('sharing=true', 'sharing=false') : url, init);
 	}`)

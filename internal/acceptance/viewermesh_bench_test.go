@@ -95,7 +95,7 @@ func TestMeshBrowsersBehindNAT(t *testing.T) {
 	n, sent := shareFrom(t, server, clip)
 	var pages []*browser.Page
 	for _, h := range hosts {
-		pages = append(pages, sharingPage(t, browser.StartIn(t, h.Namespace(), "no-proxy-server"), n))
+		pages = append(pages, sharingPage(t, browser.StartInNamespace(t, h.Namespace(), "no-proxy-server"), n))
 	}
 	for _, p := range pages {
 		p.Goto(n.URL("/w/stage"))
@@ -140,10 +140,10 @@ func TestMeshBrowsersOnThreeNodes(t *testing.T) {
 			if a.same(); count > 1 {
 				a.awaitServers()
 			}
-			sent := publishFrom(t, servers[0], a.nodes[0].Publish("stage"), clip)
+			sent := publishFrom(t, servers[0], a.nodes[0].PublishURL("stage"), clip)
 			var pages []*browser.Page
 			for _, h := range homes {
-				b := browser.StartIn(t, h.Namespace(), "no-proxy-server", browser.WithoutMDNS)
+				b := browser.StartInNamespace(t, h.Namespace(), "no-proxy-server", browser.WithoutMDNS)
 				for range 2 {
 					n := a.nodes[len(pages)%count]
 					p := sharingPage(t, b, n)
@@ -187,7 +187,7 @@ func shareFrom(t *testing.T, h *testnet.Host, clip *encoder.Clip, args ...string
 		t.Fatalf("start the node: %v", err)
 	}
 	enter(t, n).viewersShare()
-	return n, publishFrom(t, h, n.Publish("stage"), clip)
+	return n, publishFrom(t, h, n.PublishURL("stage"), clip)
 }
 
 // publishFrom runs an encoder on a host until the test ends.

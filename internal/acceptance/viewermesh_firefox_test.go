@@ -27,7 +27,7 @@ func TestFirefoxMesh(t *testing.T) {
 		awaitPlaybackMode(p, "Low-latency HLS with P2P")
 	}
 	keepScreenshot(t, "firefox-mesh.png", firefox)
-	for _, c := range firefox.Complaints() {
+	for _, c := range firefox.Errors() {
 		t.Errorf("page error: %s", c)
 	}
 }
@@ -46,7 +46,7 @@ func TestFirefoxReplaySharing(t *testing.T) {
 func TestFirefoxWHEP(t *testing.T) {
 	testenv.SoakOnly(t)
 	p, h := browser.Firefox(t), newHouse(t, whepOptions())
-	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop()})
+	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "25 small").Loop()})
 	url := insecure(h.node.URL("/w/stage"))
 	p.Goto(url)
 	p.Wait(patience, playsAnything)

@@ -36,7 +36,7 @@ func newSharedReplay(t *testing.T) *sharedReplay {
 	}
 	h.over(p)
 	v, _ = h.becomes(v.UUID, "a replay", replayed)
-	return &sharedReplay{&swarm{h, browser.StartLight(t, peerFlags...), remote.URL}, v}
+	return &sharedReplay{&swarm{h, browser.StartLowCPU(t, peerFlags...), remote.URL}, v}
 }
 
 // insecure returns a node's URL on a plain-HTTP origin that is not localhost.
@@ -61,7 +61,7 @@ func (s *sharedReplay) watchOnPeerTube() watcher {
 	return w
 }
 
-var statsWindow = browser.Look{Width: 640, Height: 400}
+var statsWindow = browser.Emulation{Width: 640, Height: 400}
 
 func TestReplaySharing(t *testing.T) {
 	parallelHeavy(t, 15*time.Second)
@@ -94,7 +94,7 @@ func TestReplaySharing(t *testing.T) {
 	ours.Click(".sharing")
 	awaitSharing(ours, false)
 	awaitMetric(s.house, "shoal_tracker_peers", func(n float64) bool { return n == 1 })
-	for _, c := range ours.Complaints() {
+	for _, c := range ours.Errors() {
 		t.Errorf("page error: %s", c)
 	}
 

@@ -28,7 +28,7 @@ type meshSite struct {
 var peerFlags = []string{"host-resolver-rules=MAP shoal.test 127.0.0.1", "no-proxy-server", "allow-loopback-in-peer-connection", browser.WithoutMDNS}
 
 func newMeshSite(t *testing.T, clip *encoder.Clip) *meshSite {
-	m := &meshSite{browser: browser.StartLight(t, peerFlags...)}
+	m := &meshSite{browser: browser.StartLowCPU(t, peerFlags...)}
 	m.stage, m.sent = showClip(t, clip)
 	(&house{T: t, node: m.node, Account: m.node.Root(soon(t))}).viewersShare()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -41,7 +41,7 @@ func newMeshSite(t *testing.T, clip *encoder.Clip) *meshSite {
 	return m
 }
 
-func (m *meshSite) watch(look browser.Look) *browser.Page {
+func (m *meshSite) watch(look browser.Emulation) *browser.Page {
 	p := m.browser.Open(m.T, look)
 	p.Goto(m.url)
 	awaitSharing(p, true)
@@ -64,7 +64,7 @@ func statistic(name string) string {
 func TestMeshTwoTabs(t *testing.T) {
 	parallelHeavy(t, 20*time.Second)
 	m := newMeshSite(t, paint.Clip(t, 4*time.Second, 10, 20))
-	first, second := m.watch(smallWindow), m.watch(browser.Look{Width: 640, Height: 400})
+	first, second := m.watch(smallWindow), m.watch(browser.Emulation{Width: 640, Height: 400})
 	if browser.Eval[bool](second, `isSecureContext`) {
 		t.Fatal("the origin is secure, so crypto.subtle is available")
 	}
@@ -80,7 +80,7 @@ func TestMeshTwoTabs(t *testing.T) {
 	first.Reload()
 	awaitSharing(first, false)
 	awaitProgress(second, 3)
-	for _, c := range second.Complaints() {
+	for _, c := range second.Errors() {
 		t.Errorf("page error: %s", c)
 	}
 }

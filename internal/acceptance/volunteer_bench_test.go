@@ -70,9 +70,9 @@ func (s *relaySite) startRelay() (relay *node.Node) {
 // watch opens the viewers' pages, and waits until the relay feeds all of them.
 func (s *relaySite) watch() {
 	for _, h := range s.viewers {
-		p := browser.StartIn(s.t, h.Namespace(), "no-proxy-server", "ignore-certificate-errors").Open(s.t, smallWindow)
+		p := browser.StartInNamespace(s.t, h.Namespace(), "no-proxy-server", "ignore-certificate-errors").Open(s.t, smallWindow)
 		// The routers have private addresses, so sharing is off until the viewer turns it on.
-		p.OnEveryPage(`localStorage.setItem('shoal.sharing', 'on'); Object.defineProperty(navigator, 'connection', {value: {type: 'cellular'}})`)
+		p.AddInitScript(`localStorage.setItem('shoal.sharing', 'on'); Object.defineProperty(navigator, 'connection', {value: {type: 'cellular'}})`)
 		s.pages = append(s.pages, p)
 	}
 	for _, p := range s.pages {

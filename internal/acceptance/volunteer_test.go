@@ -86,8 +86,8 @@ func TestRelayCommand(t *testing.T) {
 func TestRelayPages(t *testing.T) {
 	parallelHeavy(t, 15*time.Second)
 	s, _ := showClip(t, paint.Clip(t, 4*time.Second, 10, 20))
-	b := browser.StartLight(t)
-	open := func(n *node.Node, path string, look browser.Look) *browser.Page {
+	b := browser.StartLowCPU(t)
+	open := func(n *node.Node, path string, look browser.Emulation) *browser.Page {
 		p := b.Open(t, look)
 		p.Goto(n.URL("/healthz"))
 		p.Do(fmt.Sprintf(`fetch('/api/v1/shoal/session', {method: 'POST', headers: {'Content-Type': 'application/json'},
@@ -103,14 +103,14 @@ func TestRelayPages(t *testing.T) {
 		p.Wait(unhurried, fmt.Sprintf(`document.querySelector(%q)?.textContent.includes(%q)`, selector, text))
 	}
 
-	admin := open(s.node, "/admin/nodes", browser.Look{})
+	admin := open(s.node, "/admin/nodes", browser.Emulation{})
 	enter(admin, "#relays-name", "<Ada>")
 	admin.Click("#relays-invite")
 	shows(admin, "#relays-list", "<Ada>Offline")
 	invitation := browser.Eval[string](admin, `document.querySelector('#relays-invitation code').textContent`)
 
 	board := node.Start(t, node.Options{})
-	p := open(board, "/setup", browser.Look{Width: 390, Height: 800})
+	p := open(board, "/setup", browser.Emulation{Width: 390, Height: 800})
 	p.Wait(patience, `document.querySelector('#purpose-relay')?.checkVisibility()`)
 	p.Click("#purpose-relay")
 	enter(p, "#relay-invitation", invitation[:80])
@@ -161,7 +161,7 @@ func dialAsRelay(t *testing.T, socket net.PacketConn, i link.Invitation, address
 	}
 	report()
 	return conn, report, func() {
-		conn.Close(link.CodeBye, "")
+		conn.Close(link.CodeNoError, "")
 		_ = transport.Close()
 		_ = socket.Close()
 	}

@@ -16,7 +16,7 @@ func TestPlaysInWebKit(t *testing.T) {
 	for transport, name := range map[string]string{"websocket": "WebSocket", "hls": "HLS"} {
 		t.Run(transport, func(t *testing.T) {
 			h := newHouse(t, moqOptions())
-			publisher := &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop(), Abort: true}
+			publisher := &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "25 small").Loop(), Abort: true}
 			drop := runPublisher(t, publisher)
 			id := h.node.ID("stage")
 			h.watchable(id)

@@ -46,7 +46,7 @@ func TestWHEPPainted(t *testing.T) {
 	for name, clip := range map[string]*encoder.Clip{"with audio": numbered, "video only": numbered.Only(encoder.Video)} {
 		t.Run(name, func(t *testing.T) {
 			h, sent := newHouse(t, whepOptions()), &sendTimes{at: map[int]time.Time{}}
-			runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip.Loop(), Sent: sent.note})
+			runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip.Loop(), Sent: sent.note})
 			p := b.Open(t, smallWindow)
 			openWHEP(t, p, h.node.URL("/w/stage"))
 			h.passes(settle)
@@ -91,7 +91,7 @@ func TestWHEPCost(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			idle := anonMemory(t, n.PID())
 			t.Logf("idle RssAnon %.1f MB", idle/1e6)
-			runPublisher(t, &encoder.Publisher{URL: n.Publish("stage"), Source: clip.Loop()})
+			runPublisher(t, &encoder.Publisher{URL: n.PublishURL("stage"), Source: clip.Loop()})
 			cpu, memory := measureWHEP(t, n.PID(), n.URL("/whep/"+n.ID("stage")), audio)
 			if ours = cpu; idle > 25e6 || memory > 1.5 {
 				t.Error("want at most 25 MB when idle and 1.5 MiB per viewer")
@@ -177,7 +177,7 @@ paths:
 		t.Fatal(err)
 	}
 	cmd := exec.Command(program, config)
-	m.Program = foreign.Start(t, cmd, foreign.Listens(m.http), patience)
+	m.Program = foreign.Start(t, cmd, foreign.ListeningProbe(m.http), patience)
 	m.pid = cmd.Process.Pid
 	return m
 }
@@ -187,7 +187,7 @@ func TestWHEPMediaMTX(t *testing.T) {
 	testenv.SoakOnly(t)
 	h := newHouse(t, whepOptions())
 	id := h.node.ID("stage")
-	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop()})
+	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "25 small").Loop()})
 	h.watchable(id)
 	m := startMediaMTX(t, "whep://"+h.node.HTTP+"/whep/"+id)
 	defer func() { t.Log(m.Log()) }()

@@ -78,7 +78,7 @@ func awaitDelivery(h *house, id string, hls, whep int) {
 func TestWHEPFallback(t *testing.T) {
 	parallelHeavy(t, 15*time.Second)
 	h := newHouse(t, whepOptions())
-	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop()})
+	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "25 small").Loop()})
 	firewall := newICEFirewall(t, h.node)
 	url := "http://shoal.test" + firewall.url[len("http://127.0.0.1"):] + "/w/stage"
 	p := browser.Start(t, browser.WithoutMDNS, "no-proxy-server", "host-resolver-rules=MAP shoal.test 127.0.0.1").Open(t, smallWindow)
@@ -108,9 +108,9 @@ func TestWHEPControls(t *testing.T) {
 	testenv.SoakOnly(t)
 	h := newHouse(t, whepOptions())
 	id, reordered := h.node.ID("stage"), clip(t, "24 B")
-	publisher := &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25").Loop(), Abort: true}
+	publisher := &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "25").Loop(), Abort: true}
 	drop := runPublisher(t, publisher)
-	p := browser.Start(t, browser.WithoutMDNS).Open(t, browser.Look{Width: 800, Height: 700})
+	p := browser.Start(t, browser.WithoutMDNS).Open(t, browser.Emulation{Width: 800, Height: 700})
 	openWHEP(t, p, h.node.URL("/w/stage"))
 	awaitDelivery(h, id, 0, 1)
 	p.Do(`{

@@ -19,7 +19,7 @@ func (c *Call) authenticate() error {
 	if c.Op.SkipAuth {
 		return nil
 	}
-	token := auth.FromRequest(c.Request)
+	token := auth.AccessTokenFromRequest(c.Request)
 	if token == "" {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (c *Call) authenticate() error {
 	case err == nil:
 		c.User = &u
 		return nil
-	case !errors.Is(err, auth.ErrToken) && !errors.Is(err, auth.ErrBlocked):
+	case !errors.Is(err, auth.ErrInvalidToken) && !errors.Is(err, auth.ErrBlocked):
 		return err
 	case c.Request.Header.Get("Authorization") != "":
 		return InvalidToken()
@@ -78,7 +78,7 @@ func (c *Call) Caller() catalog.User {
 }
 
 // ConvertNotFound converts catalog.ErrNotFound to a 404 with the given text.
-func NotFound(err error, text string) error {
+func ConvertNotFound(err error, text string) error {
 	if errors.Is(err, catalog.ErrNotFound) {
 		return Errorf(http.StatusNotFound, text)
 	}
@@ -98,7 +98,7 @@ func (c *Call) LocalName(handle string) string {
 func (c *Call) CanManage(v *catalog.Video) bool { return auth.CanEdit(c.Caller(), v) }
 
 // CanHoldKey reports whether the caller may see and reset v's stream key.
-func (c *Call) CanHoldKey(v *catalog.Video) bool { return auth.CanHoldKey(c.Caller(), v) }
+func (c *Call) CanHoldKey(v *catalog.Video) bool { return auth.CanManageStreamKey(c.Caller(), v) }
 
 // HeaderVideoPassword is the header in which PeerTube's clients send a video's password.
 const HeaderVideoPassword = "X-Peertube-Video-Password"
@@ -107,7 +107,7 @@ const HeaderVideoPassword = "X-Peertube-Video-Password"
 // that the request used for the video.
 func (c *Call) VideoAccess(v *catalog.Video, ref string) auth.Access {
 	if v.Privacy == catalog.Unlisted && isNumericID(ref) && !c.CanManage(v) {
-		return auth.Closed // numeric IDs can be guessed
+		return auth.Denied // numeric IDs can be guessed
 	}
 	return auth.CanWatch(c.Caller(), v)
 }
@@ -120,7 +120,7 @@ func (c *Call) CheckVideo(v *catalog.Video, ref string) error {
 	if access == auth.Open {
 		return nil
 	}
-	if token := c.RequestToken(); token != "" && auth.NeedsToken(v) {
+	if token := c.UnverifiedMediaToken(); token != "" && auth.NeedsToken(v) {
 		if err := c.Server.Auth.CheckMediaToken(c.Context(), v, token); err != nil {
 			return err
 		}
@@ -142,7 +142,7 @@ func (c *Call) CheckVideo(v *catalog.Video, ref string) error {
 }
 
 // UnverifiedMediaToken returns the request's unverified media token, or "".
-func (c *Call) RequestToken() string { return c.Request.URL.Query().Get(media.TokenKey) }
+func (c *Call) UnverifiedMediaToken() string { return c.Request.URL.Query().Get(media.TokenKey) }
 
 // MediaToken returns a media token for a video that the caller may see. A caller who was admitted
 // by a token gets the same token back, so that a token cannot be exchanged for one that expires

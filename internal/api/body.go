@@ -37,12 +37,12 @@ func (c *Call) ReadQuery(dst any) error {
 	if err == nil {
 		err = schema.Decode(tree, dst, schema.Mode{Lenient: true, Form: true})
 	}
-	return DecodeError(err, "query")
+	return ConvertDecodeError(err, "query")
 }
 
 // ConvertDecodeError converts validation errors to an Error, and returns other errors unchanged.
 // The location argument is "body" or "query".
-func DecodeError(err error, location string) error {
+func ConvertDecodeError(err error, location string) error {
 	var fields schema.FieldErrors
 	if errors.As(err, &fields) {
 		return InvalidFields(fields, location)
@@ -59,11 +59,11 @@ func (c *Call) readBody(dst any) (done func(), err error) {
 	}
 	contentType, params, err := mime.ParseMediaType(c.Request.Header.Get("Content-Type"))
 	if err != nil && c.Request.ContentLength != 0 {
-		return done, c.UnsupportedType()
+		return done, c.UnsupportedMediaType()
 	}
 	limit := c.Op.maxText()
 	if c.Op.Images {
-		limit += 2 * MaxImage
+		limit += 2 * MaxImageBytes
 	}
 	// Unlike the limits on single fields, this limit also counts the form parts that are discarded.
 	c.Request.Body = http.MaxBytesReader(c.Writer, c.Request.Body, limit+FormOverhead)
@@ -84,7 +84,7 @@ func (c *Call) readBody(dst any) (done func(), err error) {
 	}
 	if err != nil {
 		done()
-		return func() {}, DecodeError(err, "body")
+		return func() {}, ConvertDecodeError(err, "body")
 	}
 	return done, nil
 }
@@ -99,7 +99,7 @@ func (c *Call) setReadDeadline(at time.Time) {
 }
 
 // UnsupportedMediaType returns the 415 error for a body of the wrong content type.
-func (c *Call) UnsupportedType() error {
+func (c *Call) UnsupportedMediaType() error {
 	return Errorf(http.StatusUnsupportedMediaType, "Content-Type must be %s.", strings.Join(c.Op.BodyTypes, " or "))
 }
 
@@ -108,9 +108,9 @@ func (c *Call) UnsupportedType() error {
 func (c *Call) decodeBody(contentType, boundary string, dst any) error {
 	if image, ok := dst.(*ImageBody); ok {
 		if !slices.Contains(imageTypes, contentType) {
-			return c.UnsupportedType()
+			return c.UnsupportedMediaType()
 		}
-		data, err := ReadAtMost(c.Request.Body, MaxImage)
+		data, err := ReadAtMost(c.Request.Body, MaxImageBytes)
 		*image = data
 		return err
 	}
@@ -126,7 +126,7 @@ func (c *Call) decodeBody(contentType, boundary string, dst any) error {
 			tree, err = schema.FromJSON(data)
 		}
 	case c.Op.Native:
-		return c.UnsupportedType()
+		return c.UnsupportedMediaType()
 	case contentType == TypeForm:
 		mode.Form = true
 		tree, err = readForm(c.Request.Body, c.Op.maxText())
@@ -134,7 +134,7 @@ func (c *Call) decodeBody(contentType, boundary string, dst any) error {
 		mode.Form = true
 		tree, err = readMultipart(multipart.NewReader(c.Request.Body, boundary), c.Op.maxText(), c.Op.Images)
 	default:
-		return c.UnsupportedType()
+		return c.UnsupportedMediaType()
 	}
 	if err != nil {
 		return err
@@ -146,7 +146,7 @@ func (c *Call) decodeBody(contentType, boundary string, dst any) error {
 func ReadAtMost(r io.Reader, limit int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, limit+1))
 	if err != nil {
-		return nil, ReadError(err)
+		return nil, ConvertReadError(err)
 	}
 	if int64(len(data)) > limit {
 		return nil, &http.MaxBytesError{Limit: limit}
@@ -156,7 +156,7 @@ func ReadAtMost(r io.Reader, limit int64) ([]byte, error) {
 
 // ConvertReadError converts an error from reading a body to an Error. A timeout becomes 408, so
 // that the client may retry. A size limit error is returned unchanged.
-func ReadError(err error) error {
+func ConvertReadError(err error) error {
 	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
 		return err
 	}
@@ -192,7 +192,7 @@ func readMultipart(r *multipart.Reader, limit int64, keepImages bool) (any, erro
 			break
 		}
 		if err != nil {
-			return nil, ReadError(err)
+			return nil, ConvertReadError(err)
 		}
 		if n == MaxParts {
 			return nil, Errorf(http.StatusBadRequest, "The form has more than %d parts.", MaxParts)
@@ -211,12 +211,12 @@ func readMultipart(r *multipart.Reader, limit int64, keepImages bool) (any, erro
 			continue
 		}
 		if !keepImages || !ImageFields[name] {
-			if _, err := io.Copy(io.Discard, io.LimitReader(part, MaxImage)); err != nil {
-				return nil, ReadError(err)
+			if _, err := io.Copy(io.Discard, io.LimitReader(part, MaxImageBytes)); err != nil {
+				return nil, ConvertReadError(err)
 			}
 			continue
 		}
-		data, err := ReadAtMost(part, MaxImage)
+		data, err := ReadAtMost(part, MaxImageBytes)
 		if err != nil {
 			return nil, err
 		}

@@ -20,9 +20,9 @@ func FuzzMultipart(f *testing.F) {
 	f.Add([]byte("--b\r\nContent-Disposition: form-data; name=\"tags[0]\"\r\n\r\naa\r\n--b\r\nContent-Disposition: form-data; name=\"tags[]\"\r\n\r\nbb\r\n--b--"), false)
 	f.Add([]byte("--b\r\n\r\n\r\n--b--"), false)
 	f.Fuzz(func(t *testing.T, data []byte, images bool) {
-		tree, err := readMultipart(multipart.NewReader(bytes.NewReader(data), "b"), MaxText, images)
+		tree, err := readMultipart(multipart.NewReader(bytes.NewReader(data), "b"), MaxTextBytes, images)
 		if err != nil {
-			if s := new(ErrorMap).Convert(DecodeError(err, "body")).Status; s < 400 || s > 499 {
+			if s := new(ErrorMap).Convert(ConvertDecodeError(err, "body")).Status; s < 400 || s > 499 {
 				t.Errorf("%q: %v is the node's fault", data, err)
 			}
 			return

@@ -94,7 +94,7 @@ func (m ErrorMap) Convert(err error) *Error {
 		refusal  *state.Refusal
 		tooLarge *http.MaxBytesError
 		httpErr  *httpd.Error
-		throttle *auth.ErrThrottled
+		throttle *auth.ThrottledError
 	)
 	switch {
 	case errors.As(err, &apiErr):

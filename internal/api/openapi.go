@@ -14,7 +14,7 @@ import (
 )
 
 // OpenAPIDocument returns the OpenAPI 3.1 document for ops. The output is deterministic.
-func Describe(ops []Operation, version string) ([]byte, error) {
+func OpenAPIDocument(ops []Operation, version string) ([]byte, error) {
 	gen := schema.Generator{RefPrefix: "#/components/schemas/"}
 	problem := gen.Reply(reflect.TypeFor[Problem]())
 	paths := schema.Object{}
@@ -99,7 +99,7 @@ func describeOperation(o *Operation, gen *schema.Generator) schema.Object {
 
 func bodySchema(o *Operation, gen *schema.Generator) schema.Object {
 	if o.Body == reflect.TypeFor[ImageBody]() {
-		return schema.Object{"type": "string", "contentMediaType": "image/*", "maxLength": MaxImage}
+		return schema.Object{"type": "string", "contentMediaType": "image/*", "maxLength": MaxImageBytes}
 	}
 	if o.Body == reflect.TypeFor[FileBody]() {
 		return schema.Object{"type": "string", "contentMediaType": TypeBinary}

@@ -43,9 +43,9 @@ var imageTypes = []string{TypeJPEG, TypePNG, TypeWebP, TypeGIF}
 
 // Size limits for request bodies, in bytes. "Text" is the JSON or the form fields other than files.
 const (
-	MaxText          = 1 << 20
-	MaxAnonymousText = 64 << 10 // for operations that need no login
-	MaxImage         = 4 << 20
+	MaxTextBytes          = 1 << 20
+	MaxAnonymousTextBytes = 64 << 10 // for operations that need no login
+	MaxImageBytes         = 4 << 20
 )
 
 // Operation describes one API endpoint.
@@ -88,9 +88,9 @@ type Operation struct {
 // maxText returns the limit in bytes on the text in the body.
 func (o *Operation) maxText() int64 {
 	if o.Access == Anyone {
-		return MaxAnonymousText
+		return MaxAnonymousTextBytes
 	}
-	return MaxText
+	return MaxTextBytes
 }
 
 // None is a placeholder type for an operation that has no query, no body or no reply.
@@ -177,7 +177,7 @@ func HandleJSON(o Operation, limit int64, run func(*Call, json.RawMessage) error
 	o.Body, o.BodyTypes, o.Status = TypeOf[JSONBody](), []string{TypeJSON}, http.StatusNoContent
 	o.Run = func(c *Call) error {
 		if contentType, _, _ := mime.ParseMediaType(c.Request.Header.Get("Content-Type")); contentType != TypeJSON {
-			return c.UnsupportedType()
+			return c.UnsupportedMediaType()
 		}
 		data, err := ReadAtMost(c.Request.Body, limit)
 		if err != nil {
@@ -204,7 +204,7 @@ func OptionalTime(t time.Time) *time.Time {
 }
 
 // EmptyIfNil replaces a nil slice with an empty slice, so that a reply has [] instead of null.
-func NotNil[T any](list []T) []T {
+func EmptyIfNil[T any](list []T) []T {
 	if list == nil {
 		return []T{}
 	}

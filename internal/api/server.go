@@ -71,7 +71,7 @@ func New(o Options) (s *Server, err error) {
 	}
 	s.mux.HandleFunc("/", s.notFound)
 	s.livesMux.HandleFunc("/", s.notFound)
-	s.Document = sync.OnceValues(func() ([]byte, error) { return Describe(s.operations, o.Version) })
+	s.Document = sync.OnceValues(func() ([]byte, error) { return OpenAPIDocument(s.operations, o.Version) })
 	return s, nil
 }
 

@@ -40,7 +40,7 @@ func (c *Call) loadVideo(id string, mustBeLive bool) (err error) {
 	c.Video, err = c.Server.Catalog.Video(c.Context(), id)
 	switch {
 	case err != nil:
-		return NotFound(err, "Video not found")
+		return ConvertNotFound(err, "Video not found")
 	case mustBeLive && !c.Video.IsLive:
 		return Errorf(http.StatusNotFound, "Live video not found")
 	case c.Op.SkipVideoCheck:
@@ -53,14 +53,14 @@ func (c *Call) loadVideo(id string, mustBeLive bool) (err error) {
 
 func (c *Call) loadChannel(id string) (err error) {
 	if c.Channel, err = c.Server.Catalog.Channel(c.Context(), c.LocalName(id)); err != nil {
-		return NotFound(err, "Video channel not found")
+		return ConvertNotFound(err, "Video channel not found")
 	}
 	return c.CheckOwner(auth.CanEditChannel(c.Caller(), &c.Channel))
 }
 
 func (c *Call) loadAccount(id string) (err error) {
 	if c.Account, err = c.Server.Catalog.Account(c.Context(), c.LocalName(id)); err != nil {
-		return NotFound(err, "Account not found")
+		return ConvertNotFound(err, "Account not found")
 	}
 	// No caller may manage an account through an operation that requires Owner access.
 	return c.CheckOwner(false)
@@ -72,7 +72,7 @@ func (c *Call) loadUser(id string) error {
 		return Errorf(http.StatusNotFound, "User not found")
 	}
 	if c.TargetUser, err = c.Server.Catalog.User(c.Context(), n); err != nil {
-		return NotFound(err, "User not found")
+		return ConvertNotFound(err, "User not found")
 	}
 	if !auth.CanManage(c.Caller(), c.TargetUser) {
 		return CodeErrorf(http.StatusForbidden, CodeAdminRequired, "Only administrators can manage moderators and other administrators.")

@@ -20,7 +20,7 @@ func (n *services) attachAlerts(deadAir *deadair.Monitor) {
 		NetworkFailures: n.networkFailures,
 	}
 	o := alerts.Options{
-		Self: n.agent.ID(), Name: n.agent.Name, Open: n.agent.Open, Detect: detector.Detect, Log: n.log,
+		Self: n.agent.ID(), NodeName: n.agent.Name, Open: n.agent.Open, Detect: detector.Detect, Log: n.log,
 		Peers: func() []string {
 			if !n.agent.Several() { // there are no other nodes
 				return nil

@@ -33,7 +33,7 @@ func (n *features) mountAPI() (*rest.API, error) {
 		Settings: n.settings, SiteConfig: n.siteConfig,
 
 		Posters: n.gallery, Storage: clusterStore{n.store, n.replicas}, Uploads: n.uploads, Trims: n.trims,
-		Downloads: federation.Downloads{Movies: replica.NewMovies(n.replicas)},
+		Downloads: federation.Downloads{Movies: replica.NewMediaInfo(n.replicas)},
 
 		Node: nodeStatus{n.cluster, n.started}, Isolated: n.cluster.Isolated, Nodes: n.statusBoard, Ways: nodeAddresses(n.statusBoard),
 		FloatingIP: n.floating.Held, Hosts: listen.Hosts,
@@ -62,7 +62,7 @@ func (n *features) mountAPI() (*rest.API, error) {
 		o.Updates = rollout.API{Service: n.updates}
 	}
 	n.federation.ConfigureAPI(&o)
-	hardware := machine.Machine{Helper: n.helper, Streams: n.runningStreams, OnClockSet: n.dates.ClockSet}
+	hardware := machine.Machine{Helper: n.helper, Streams: n.runningStreams, OnClockSet: n.dates.NotifyClockSet}
 	if o.Board = hardware; n.helper != nil {
 		o.BoardControl = hardware
 	}
@@ -75,10 +75,10 @@ func (n *features) mountAPI() (*rest.API, error) {
 		n.mux.Handle(prefix, api)
 	}
 	// Forward the requests that concern another node's hardware, or an upload on another node.
-	machineHandler := machine.Forward(api, n.proxy, n.agent.ID(), n.agent.Knows)
+	machineHandler := machine.Forward(api, n.proxy, n.agent.ID(), n.agent.MayBeMember)
 	n.mux.Handle(appliance.BoardPath, machineHandler)
 	n.mux.Handle(appliance.BoardPath+"/", machineHandler)
-	uploadHandler := n.uploads.ForwardToOwner(api, n.proxy, n.agent.Knows)
+	uploadHandler := n.uploads.ForwardToOwner(api, n.proxy, n.agent.MayBeMember)
 	for _, path := range []string{rest.ResumablePath, rest.MakingPath} { // upload, transcoding
 		n.mux.Handle(path, uploadHandler)
 		n.mux.Handle(path+"/{$}", uploadHandler)
@@ -131,9 +131,9 @@ func (n *outputs) isFullFor(v *catalog.Video) bool {
 		return s.Full // without an uplink limit, the video's bit rate is not needed
 	}
 	if stream, ok := n.hub.Stream(v.LiveID()); ok && v.IsLive {
-		return !n.capacity.Fits(relay.BitRate(stream))
+		return !n.capacity.CanAdmitViewer(relay.BitRate(stream))
 	}
-	return !n.capacity.Fits(n.replays.BitRate(v.UUID))
+	return !n.capacity.CanAdmitViewer(n.replays.BitRate(v.UUID))
 }
 
 // whepEndpoint returns the path for playing a stream over WebRTC. If WebRTC playback is

@@ -14,12 +14,12 @@ import (
 func (n *outputs) attachCDN() (servers func(*http.Request) []string) {
 	proxy := cdn.New(n.siteConfig)
 	n.mount(cdn.Routes)
-	n.mux.Handle(cdn.Prefix, proxy.Origin(n.hls, hls.Prefix, func(uuid string) bool {
+	n.mux.Handle(cdn.Prefix, proxy.OriginHandler(n.hls, hls.Prefix, func(uuid string) bool {
 		return n.source.Gate.Admit(media.LiveID(uuid), "") == relay.Open
 	}))
 	return func(r *http.Request) []string {
 		all := n.statusBoard.URLsFor(r)
-		if url := proxy.Reachable(r); url != "" {
+		if url := proxy.ReachableURL(r); url != "" {
 			all = append(all, url)
 		}
 		return all

@@ -63,7 +63,7 @@ func TestWrongClock(t *testing.T) {
 			began := time.Now().Add(-2 * time.Minute)
 			s.connect()
 			s.send(10 * time.Second)
-			s.session.Close(broadcast.Goodbye)
+			s.session.Close(broadcast.CleanStop)
 			s.await("the replay", func() bool { return replay() != nil })
 			awaitDate := func(what string, offset time.Duration) {
 				t.Helper()
@@ -127,7 +127,7 @@ func TestClocksDisagree(t *testing.T) {
 	limitAge(30 * day)
 	s.connect()
 	s.send(10 * time.Second)
-	s.session.Close(broadcast.Goodbye)
+	s.session.Close(broadcast.CleanStop)
 	s.await("the replay", func() bool { return replays(b) == 1 })
 
 	b.clock.set(100 * day)

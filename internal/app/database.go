@@ -82,7 +82,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	n.auth.CatchUpWith(db.CatchUp)
 	// Command version 7 means that all nodes run 0.3.0 or later.
 	n.auth.BindMediaTokensWhen(func() bool { return db.Versions().Commands >= 7 })
-	if err := n.reportProgress(n.agent.StartActivity, func() error { return n.setUpState(ctx) }); err != nil {
+	if err := n.reportProgress(n.agent.StartupStatus, func() error { return n.setUpState(ctx) }); err != nil {
 		return nil, err
 	}
 
@@ -94,7 +94,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	}
 	n.claims = session.New(claims)
 	// The true time cannot be earlier than the last change to the replicated state.
-	earliest := db.StoredTime()
+	earliest := db.LastChangeAtOpen()
 	if len(db.Servers()) > 1 { // the stored state may be empty or stale
 		earliest = db.Now()
 	}
@@ -106,7 +106,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 // wall clock. If the file is new, the age of an existing item is measured up to the last change of
 // the replicated state.
 func (n *database) openAges(name string) *clock.Ages {
-	return clock.OpenAges(filepath.Join(n.cfg.Data, name), n.clock, n.cluster.StoredTime())
+	return clock.OpenAges(filepath.Join(n.cfg.Data, name), n.clock, n.cluster.LastChangeAtOpen())
 }
 
 // expireRecords deletes old notifications and moderation records until ctx ends.

@@ -12,11 +12,11 @@ import (
 // attachEdge sets up edge mode, in which the node is a caching proxy for other instances' streams.
 // It is idle until an administrator adds an origin.
 func (n *services) attachEdge() (*edge.Proxy, error) {
-	roots, err := n.cfg.Federation.Pool()
+	roots, err := n.cfg.Federation.CertPool()
 	if err != nil {
 		return nil, err
 	}
-	private := n.cfg.Federation.Private
+	private := n.cfg.Federation.PrivateNetworks
 	proxy := edge.NewProxy(edge.ProxyOptions{
 		Setting: siteconfig.Cached[edge.Setting](n.siteConfig, edge.SettingName),
 		Fetch:   fetch.Options{UserAgent: "Shoal/" + n.opts.Version, Roots: roots, Private: private},

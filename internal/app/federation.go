@@ -15,23 +15,23 @@ import (
 // newFederation builds the service that federates with other instances over ActivityPub. If the
 // node has no federation URL, the service is built with federation turned off.
 func (n *services) newFederation(ctx context.Context) (_ *federation.Service, err error) {
-	downloads := federation.Downloads{Movies: replica.NewMovies(n.replicas)}
+	downloads := federation.Downloads{Movies: replica.NewMediaInfo(n.replicas)}
 	o := federation.Options{
-		BaseURL: n.cfg.FederationURL(), OnTrial: n.urlOnTrial, Version: n.opts.Version, Private: n.cfg.Federation.Private,
+		BaseURL: n.cfg.FederationURL(), URLIsProvisional: n.urlOnTrial, Version: n.opts.Version, Private: n.cfg.Federation.PrivateNetworks,
 		State: n.cluster, Catalog: n.catalog, Faces: n.avatars, EarliestTime: n.agent.Now,
 		Busy:    func() bool { return len(n.hub.Streams()) > 0 },
 		Viewers: n.viewerCount, AddViews: n.audience.Add, NewEdge: n.newEdge, EdgePrefix: edge.Prefix,
-		FileSizes:      downloads.FileSizes,
-		Qualities:      downloads.Qualities,
-		IsMP3:          downloads.IsMP3,
-		NotEpisodes:    n.stations.BetweenShows,
-		ListedSegments: n.listedSegments,
-		Log:            n.log, Metrics: n.metrics,
+		FileSizes:         downloads.FileSizes,
+		Qualities:         downloads.Qualities,
+		IsMP3:             downloads.IsMP3,
+		PodcastExclusions: n.stations.ReplaysBetweenShows,
+		ListedSegments:    n.listedSegments,
+		Log:               n.log, Metrics: n.metrics,
 	}
 	if o.BaseURL == "" {
 		err = n.warnIfNotFederating(ctx)
 	} else {
-		o.Roots, err = n.cfg.Federation.Pool()
+		o.Roots, err = n.cfg.Federation.CertPool()
 	}
 	if err != nil {
 		return nil, err

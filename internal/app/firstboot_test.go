@@ -276,7 +276,7 @@ func TestWelcomePage(t *testing.T) {
 	b := flash(t, "")
 	b.start()
 	chromium := browser.Start(t)
-	p := chromium.Open(t, browser.Look{Width: 320, Height: 640, Phone: true, Language: "fr-FR"})
+	p := chromium.Open(t, browser.Emulation{Width: 320, Height: 640, Phone: true, Language: "fr-FR"})
 	p.Goto(b.url)
 	p.Wait(time.Minute, `location.pathname === '/welcome' && document.activeElement.id === 'password'`)
 	p.Press("mon mot de passe\r")

@@ -25,7 +25,7 @@ func TestOwnerRecoversFromFullDisk(t *testing.T) {
 		s.send(10 * time.Second)
 		recorded := s.status().Session
 		s.must(s.Lives.End(t.Context(), s.id))
-		s.session.Close(broadcast.Goodbye)
+		s.session.Close(broadcast.CleanStop)
 		s.connect()
 		running := s.status().Session
 
@@ -66,6 +66,6 @@ func TestOwnerRecoversFromFullDisk(t *testing.T) {
 			return err != nil
 		})
 		s.must(s.Lives.End(t.Context(), s.id))
-		s.session.Close(broadcast.Goodbye)
+		s.session.Close(broadcast.CleanStop)
 	})
 }

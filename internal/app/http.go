@@ -80,9 +80,9 @@ func (n *outputs) serveHTTP() {
 	}
 	server := httpd.New(httpd.Options{
 		Handler: n.handler(), Log: n.log, Metrics: n.metrics, Direct: n.hls, DirectPrefix: hls.Prefix,
-		MoreDirect: map[string]httpd.Direct{edge.ProxyPrefix: n.edge},
-		MaxBody:    rest.MaxBody, IsLongRequest: isUpload, HTTP3Port: n.port("http3"), Proxies: n.cfg.Listen.Proxies,
-		Sent: &n.capacity.Sent,
+		DirectByPrefix: map[string]httpd.Direct{edge.ProxyPrefix: n.edge},
+		MaxBody:        rest.MaxBody, IsLongRequest: isUpload, HTTP3Port: n.port("http3"), Proxies: n.cfg.Listen.TrustedProxies,
+		BytesSent: &n.capacity.Sent,
 	})
 	shutdown := func(ctx context.Context) error {
 		n.hls.Close() // releases blocked playlist requests
@@ -110,7 +110,7 @@ func (n *identity) handler() http.Handler {
 		h = portal.Redirect(n.cfg.PublicURL, machine.PortalPage(n.catalog), h)
 	}
 	if n.acme != nil {
-		return n.acme.Challenges(h)
+		return n.acme.HTTPChallengeHandler(h)
 	}
 	return h
 }

@@ -40,7 +40,7 @@ func (n *site) newIcecastServer(limiter *limit.Limiter) *icecast.Server {
 	}
 	return icecast.New(icecast.Options{
 		Limiter: limiter, MaxBitRate: n.cfg.Ingest.MaxBitRate,
-		Converter: n.converter, Lookup: n.station.StreamOf, Listeners: radioHandler, Log: n.log,
+		Converter: n.converter, Lookup: n.station.StreamByPassword, Listeners: radioHandler, Log: n.log,
 		Format: n.station.Format, Sandbox: n.sandbox,
 		SetTitle: func(id media.LiveID, title string) bool {
 			n.titles.Set(id, title)

@@ -54,9 +54,9 @@ func (n moqNode) refusesAll(status int) {
 
 func (n moqNode) closes(c *moqclient.Client, reason string) {
 	n.Helper()
-	n.await("the session to close", func() bool { return c.Reason() != "" })
-	if !strings.Contains(c.Reason(), reason) {
-		n.Errorf("closed with %q, want %q", c.Reason(), reason)
+	n.await("the session to close", func() bool { return c.CloseReason() != "" })
+	if !strings.Contains(c.CloseReason(), reason) {
+		n.Errorf("closed with %q, want %q", c.CloseReason(), reason)
 	}
 }
 

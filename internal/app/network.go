@@ -12,8 +12,8 @@ import (
 // attachNetworkSettings lets administrators change the node's network settings from the browser.
 func (n *site) attachNetworkSettings(store *netconfig.Store) {
 	node := netconfig.Node{
-		ID: n.agent.ID(), Boot: n.bootID, Config: n.cfg, Port: n.port, Streams: n.runningStreams, Restart: n.requestRestart,
-		Suspended: n.federation.Suspended(), Confirmed: n.federation.ConfirmDomain,
+		ID: n.agent.ID(), BootID: n.bootID, Config: n.cfg, Port: n.port, Streams: n.runningStreams, Restart: n.requestRestart,
+		FederationSuspended: n.federation.Suspended(), OnConfirmed: n.federation.ConfirmDomain,
 		Domain: func(ctx context.Context) (string, error) {
 			host, _, err := follows.New(n.cluster, n.cluster).Domain(ctx)
 			return host, err
@@ -24,14 +24,14 @@ func (n *site) attachNetworkSettings(store *netconfig.Store) {
 		},
 	}
 	if n.acme != nil {
-		node.Certificate = n.acme.Problem
+		node.Certificate = n.acme.Diagnose
 	}
 	if n.opts.DemoStream != "" { // a demo does not restart
-		node.Fixed = "shoal demo"
+		node.LockedBy = "shoal demo"
 	}
 	n.network = netconfig.NewService(store, node)
 	n.mount(n.network)
-	routes := machine.Forward(n.api, n.proxy, n.agent.ID(), n.agent.Knows)
+	routes := machine.Forward(n.api, n.proxy, n.agent.ID(), n.agent.MayBeMember)
 	n.mux.Handle(netconfig.Path, routes)
 	n.mux.Handle(netconfig.Path+"/", routes)
 }

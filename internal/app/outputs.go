@@ -113,7 +113,7 @@ func (n *streams) attachMoQ() (*moq.Server, *webtransport.Server) {
 		return server, nil
 	}
 	limit := int(min(int64(n.cfg.MoQ.MaxConnections), n.cfg.Limits.MemoryBytes()/memoryPerQUICConnection)) + spareQUICConnections
-	o := webtransport.Options{Conn: n.webtransportUDP, Sessions: server, Places: n.listenMetrics.Places("webtransport", limit, limit)}
+	o := webtransport.Options{Conn: n.webtransportUDP, Sessions: server, Places: n.listenMetrics.NewConnLimiter("webtransport", limit, limit)}
 	if !n.cfg.TLS.LocalCA { // Chromium's QUIC accepts only public certificate authorities
 		o.TLS = n.tls
 	}

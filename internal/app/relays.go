@@ -43,7 +43,7 @@ func (n *database) nodesForRelays() (all []link.Peer) {
 	if n.agent.Carries() { // this node serves media
 		self := link.Peer{ID: n.agent.ID(), Addresses: n.cfg.Cluster.Advertise}
 		if len(self.Addresses) == 0 { // a single node is not in the list of members
-			self.Addresses = listen.Reachable(n.agent.Addr().IP, n.agent.Addr().Port)
+			self.Addresses = listen.ReachableAddrs(n.agent.Addr().IP, n.agent.Addr().Port)
 		}
 		all = append(all, self)
 	}

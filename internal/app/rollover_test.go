@@ -226,7 +226,7 @@ func TestContinuousRadio(t *testing.T) {
 	if len(segments) < int(min(length, 30*time.Minute)/(2200*time.Millisecond)) || s.get(segments[0]) == "" {
 		t.Errorf("the rewind playlist has only %d segments", len(segments))
 	}
-	s.session.Close(broadcast.Goodbye)
+	s.session.Close(broadcast.CleanStop)
 	s.await("the last replay", func() bool { _, err := s.Catalog.Recording(t.Context(), session); return err == nil })
 	if next = s.check(session, next); next != s.frames {
 		t.Errorf("recorded %d of %d frames", next, s.frames)
@@ -254,7 +254,7 @@ func TestRolloverAtSizeLimit(t *testing.T) {
 	for range 15 {
 		s.send(20 * time.Second)
 	}
-	s.session.Close(broadcast.Goodbye)
+	s.session.Close(broadcast.CleanStop)
 	s.await("recent replays within the limit", func() bool {
 		stored, replays, err := s.Catalog.ReplayUsage(t.Context())
 		return err == nil && len(replays) > 0 && stored > 0 && s.diskUsage() <= limit
@@ -279,7 +279,7 @@ func TestInterruptedRollover(t *testing.T) {
 	s.start()
 	s.connect()
 	s.send(10 * time.Second)
-	s.session.Close(broadcast.Goodbye)
+	s.session.Close(broadcast.CleanStop)
 	s.await("the replay", func() bool { _, err := s.Catalog.Recording(t.Context(), session); return err == nil })
 	if got := s.check(session, 0); got != s.frames {
 		t.Errorf("recorded %d of %d frames", got, s.frames)

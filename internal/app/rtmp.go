@@ -44,5 +44,5 @@ func (n *core) rtmpAddresses() []string {
 		return []string{n.cfg.Cluster.RTMP}
 	}
 	addr := n.Addr("rtmp").(*net.TCPAddr)
-	return listen.Reachable(addr.IP, addr.Port)
+	return listen.ReachableAddrs(addr.IP, addr.Port)
 }

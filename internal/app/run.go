@@ -89,7 +89,7 @@ func (n *Node) Run(ctx context.Context) error {
 		healthy := func(ctx context.Context) error {
 			return obs.ProbeReady(ctx, *n.Addr("http").(*net.TCPAddr), certificatesCheck)
 		}
-		g.add(task("update trial", func(ctx context.Context) { n.updateTrial.Run(ctx, healthy, n.agent.MigrateAlone) }))
+		g.add(task("update trial", func(ctx context.Context) { n.updateTrial.Run(ctx, healthy, n.agent.MigrateIfAlone) }))
 	}
 	g.add(task("network settings", n.network.Run))
 	g.add(n.readinessActor())

@@ -20,7 +20,7 @@ type searchIndex struct {
 
 // attachSearch sets up fediverse search and the search index. Neither needs federation to be on.
 func (n *site) attachSearch() error {
-	roots, err := n.cfg.Federation.Pool()
+	roots, err := n.cfg.Federation.CertPool()
 	if err != nil {
 		return err
 	}
@@ -28,7 +28,7 @@ func (n *site) attachSearch() error {
 	if n.cfg.PublicURL != "" {
 		userAgent += " (+" + n.cfg.PublicURL + search.Prefix + ")"
 	}
-	client := fetch.New(fetch.Options{UserAgent: userAgent, Roots: roots, Private: n.cfg.Federation.Private, PerHost: 8})
+	client := fetch.New(fetch.Options{UserAgent: userAgent, Roots: roots, Private: n.cfg.Federation.PrivateNetworks, PerHost: 8})
 	n.onClose(client.Close)
 	service := search.New(search.Options{
 		Dir: filepath.Join(n.cfg.Data, "search"), Settings: n.siteConfig, Client: client,
@@ -38,7 +38,7 @@ func (n *site) attachSearch() error {
 	})
 	n.api.SearchIndex = searchIndex{service, assets.New(client)}
 	n.agent.Handle(search.PeerService, service.ServePeer)
-	handler := service.Handler(search.SiteOf(n.catalog, n.api.Origin))
+	handler := service.Handler(search.SiteResolver(n.catalog, n.api.Origin))
 	for _, pattern := range search.Patterns {
 		n.mux.Handle(pattern, handler)
 	}

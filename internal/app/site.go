@@ -38,7 +38,7 @@ func newSite(n *features) (*site, error) {
 	if n.webtransport != nil {
 		pages.AllowWebTransport(n.webtransport.Origin)
 	}
-	pages.AllowMediaOf(content.MediaOf)
+	pages.AllowRemoteMedia(content.RemoteMediaURLs)
 	pages.AddStylesheets(func(r *http.Request) []string {
 		if !web.AllowsTheme(r.URL.Path) {
 			return nil
@@ -62,8 +62,8 @@ func newSite(n *features) (*site, error) {
 	previews := cards.New(n.catalog, n.avatars, api.Origin)
 	lists := playlists.New(n.cluster, n.cluster)
 	previews.DescribePlaylists(lists, n.catalog)
-	pages.ListPlaylistsWith(lists.SharedVideos)
-	pages.DescribeWith(func(r *http.Request, kind web.Kind, ref string) string {
+	pages.UsePlaylistVideos(lists.SharedVideos)
+	pages.UseMetadata(func(r *http.Request, kind web.Kind, ref string) string {
 		switch kind {
 		case web.Video:
 			return previews.Video(r, ref)

@@ -21,7 +21,7 @@ func (n *services) attachStations() *station.Service {
 				Library: fallback.Library{Catalog: n.catalog, Playlists: playlists.New(n.cluster, n.cluster)},
 				Publish: n.publish, Fragments: n.replicas.Fragments, Sandbox: n.sandbox, Log: n.log,
 			},
-			Needed: n.lives.NeedsFallback, Deficit: n.lives.MediaDeficit, SetTitle: n.titles.Set,
+			Needed: n.lives.NeedsFallback, MediaDeficit: n.lives.MediaDeficit, SetTitle: n.titles.Set,
 			Init: func(id media.LiveID) []byte { init, _ := n.recorder.LatestInit(n.lives, id); return init },
 		},
 	})

@@ -36,7 +36,7 @@ func (n *Node) RunWithoutSockets(ctx context.Context) error {
 
 // SetTitle does what the Icecast port does with a title and a password.
 func (n *Node) SetTitle(ctx context.Context, password, title string) error {
-	id, err := n.station.StreamOf(ctx, password)
+	id, err := n.station.StreamByPassword(ctx, password)
 	n.titles.Set(id, title)
 	return err
 }

@@ -162,7 +162,7 @@ func (r *radio) newPlaylist(titles ...string) (uuid string, tracks []string) {
 		track, key := r.newStream(title, false)
 		source := r.connect(key, false)
 		source.send(title, 20*time.Second, 0)
-		source.Close(broadcast.Goodbye)
+		source.Close(broadcast.CleanStop)
 		time.Sleep(time.Second)
 		r.call("POST", "/api/v1/video-playlists/"+created.VideoPlaylist.UUID+"/videos", `{"videoId": "`+track+`"}`, nil)
 		tracks = append(tracks, track)
@@ -205,7 +205,7 @@ type heldSession struct {
 	closed  chan struct{}
 }
 
-func (s *heldSession) Close(broadcast.Departure) { close(s.closed) }
+func (s *heldSession) Close(broadcast.DisconnectReason) { close(s.closed) }
 
 func (s *heldSession) Packet(p ingest.Packet) error {
 	s.packets = append(s.packets, p)
@@ -265,7 +265,7 @@ func (s *radioSource) play(title string, length time.Duration) {
 
 func (s *radioSource) send(title string, length, pace time.Duration) {
 	const batch = 8
-	step := media.Ticks(batch*s.samples, uint32(s.rate))
+	step := media.TicksToDuration(batch*s.samples, uint32(s.rate))
 	for range length / step {
 		time.Sleep(step * pace)
 		for range batch {
@@ -307,7 +307,7 @@ func (l *radioListener) Write(p []byte) (int, error) {
 	r.maxLag = max(r.maxLag, now.Sub(l.zero))
 	for rest := p; l.Code == http.StatusOK && len(rest) > 0; {
 		h, _ := mpegaudio.ParseHeader(rest)
-		length := media.Ticks(int64(h.Samples), uint32(h.SampleRate))
+		length := media.TicksToDuration(int64(h.Samples), uint32(h.SampleRate))
 		if l.zero = l.zero.Add(length); !bytes.Contains(rest[:h.Size], []byte("<<")) {
 			r.silence += length
 		}

@@ -204,7 +204,7 @@ func TestFallbackOmitsSplitParts(t *testing.T) {
 		source.Close(broadcast.Lost)
 		source = r.connect(key, true)
 		source.send("split off", 4*time.Second, 1)
-		source.Close(broadcast.Goodbye)
+		source.Close(broadcast.CleanStop)
 		time.Sleep(5 * time.Second)
 		if list := r.call("GET", "/api/v1/users/me/videos", "", nil); !strings.Contains(list, "Two codecs (AAC)") {
 			t.Fatalf("the replay was not split: %s", list)

@@ -36,7 +36,7 @@ func openStorage(id *identity) (_ *storage, err error) {
 		return nil, err
 	}
 	o := replica.Options{
-		Self: n.agent.ID(), Config: n.cfg.Copies, Proposer: n.cluster, State: n.cluster, Catalog: n.catalog,
+		Self: n.agent.ID(), Config: n.cfg.Recordings, Proposer: n.cluster, State: n.cluster, Catalog: n.catalog,
 		Store: n.store, Sections: n.trims.Section, Nodes: n.replicaNodes, Network: n.agent, Log: n.log, Metrics: n.metrics,
 	}
 	if !n.agent.Standalone() {
@@ -46,10 +46,10 @@ func openStorage(id *identity) (_ *storage, err error) {
 		o.Forwarder = n.proxy
 	}
 	if n.cfg.S3.Endpoint != "" {
-		if o.Bucket, err = objects.Open(n.cfg.S3.Objects(), n.metrics); err != nil {
+		if o.Bucket, err = objects.Open(n.cfg.S3.ClientConfig(), n.metrics); err != nil {
 			return nil, err
 		}
-		o.Indexes = filepath.Join(n.cfg.Data, "cache", "s3")
+		o.IndexCacheDir = filepath.Join(n.cfg.Data, "cache", "s3")
 	}
 	if n.replicas, err = replica.New(o); err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func openStorage(id *identity) (_ *storage, err error) {
 		Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"),
 	}, n.log)
 	n.sandbox = sandbox.New(n.log, n.cfg.Data)
-	n.gallery = gallery.New(n.catalog, n.replicas, n.hub, replica.NewMovies(n.replicas), n.sandbox, n.log)
+	n.gallery = gallery.New(n.catalog, n.replicas, n.hub, replica.NewMediaInfo(n.replicas), n.sandbox, n.log)
 	return n, nil
 }
 

@@ -166,7 +166,7 @@ func (n *streams) buildBroadcasts() {
 		o.Cluster, o.Provisional, o.Draining = n.claims, true, n.agent.RefusesEncoders
 		o.Shadows, o.InUse, o.Folder = n.relay, n.relay.Follows, filepath.Join(n.cfg.Data, "cluster")
 		// Command version 7 means that all nodes run 0.3.0 or later.
-		o.CanFill = func() bool { return n.cluster.Versions().Commands >= 7 }
+		o.SupportsFillers = func() bool { return n.cluster.Versions().Commands >= 7 }
 		o.OnUncommittedEnd = func(ctx context.Context, id media.LiveID, session string) {
 			if err := n.offline.BroadcastEnded(ctx, string(id), session); err != nil {
 				n.log.Warn("failed to return stream to rehearsal", "video", id, "error", err)

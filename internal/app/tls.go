@@ -21,7 +21,7 @@ func (n *identity) setUpTLS() (err error) {
 		n.mux.Handle("GET /ca.pem", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			// This content type makes devices offer to trust the certificate.
 			w.Header().Set("Content-Type", "application/x-x509-ca-cert")
-			http.ServeFile(w, r, filepath.Join(n.cfg.Data, listen.AuthorityFile))
+			http.ServeFile(w, r, filepath.Join(n.cfg.Data, listen.CAFile))
 		}))
 	}
 	switch {
@@ -40,7 +40,7 @@ func (n *identity) setUpTLS() (err error) {
 	}
 	n.onClose(n.acme.Close)
 	n.health.Ready(certificatesCheck, n.acme.Ready)
-	n.tls = n.acme.TLS()
+	n.tls = n.acme.TLSConfig()
 	return nil
 }
 

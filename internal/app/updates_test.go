@@ -85,7 +85,7 @@ func (n *rolloutNode) start() {
 func (n *rolloutNode) join(founder *rolloutNode) {
 	token, err := control.Dial(founder.cfg.Data).Token(n.t.Context(), control.TokenRequest{})
 	n.must(err)
-	n.must(control.Dial(n.cfg.Data).Join(n.t.Context(), control.Join{Token: token.Token, Addresses: token.Addresses}))
+	n.must(control.Dial(n.cfg.Data).Join(n.t.Context(), control.JoinRequest{Token: token.Token, Addresses: token.Addresses}))
 	n.stop()
 	n.start()
 }

@@ -28,7 +28,7 @@ func (n *services) newUploads() (*uploads.Uploads, error) {
 		Busy:       func() bool { return len(n.hub.Streams()) > 0 && n.statusBoard.Overloaded() },
 		FreeMemory: n.statusBoard.Memory,
 		ReplicaCandidates: func() []string {
-			if n.cfg.Copies.Copies < 2 {
+			if n.cfg.Recordings.Copies < 2 {
 				return nil
 			}
 			return n.statusBoard.PeersByLoad()
@@ -68,7 +68,7 @@ func packageUpload(hasSpace func() bool) func(context.Context, io.Reader, string
 		segmenter := cutter.New(fileRecorder.Live(), epoch, fileRecorder.Position(), fileRecorder, cutter.DefaultConfig())
 		err = file.Play(ctx, r, progress, normalize.New(segmenter, normalize.Config{}))
 		if uneven, ok := errors.AsType[*file.UnevenError](err); ok {
-			err = &uploads.UnevenError{End: uneven.End}
+			err = &uploads.DiscontinuityError{End: uneven.End}
 		}
 		err = errors.Join(err, segmenter.Close())
 		summary, closeErr := fileRecorder.Close()

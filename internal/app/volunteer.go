@@ -24,9 +24,9 @@ type RelayOptions struct {
 	Settings volunteer.RelaySettings
 	// UseDataDir means that the settings come from the data directory, where the relay's page and
 	// an appliance's setup file can change them. Otherwise the relay does not use the directory.
-	Stored  bool
-	Version string
-	Log     *slog.Logger
+	UseDataDir bool
+	Version    string
+	Log        *slog.Logger
 }
 
 // Relay is a volunteer's machine that forwards a cluster's public streams to viewers. It runs
@@ -39,8 +39,8 @@ func NewRelay(ctx context.Context, cfg *config.Config, o RelayOptions) (_ *Relay
 	if err != nil {
 		return nil, err
 	}
-	if o.Stored {
-		cfg = netconfig.Saved(cfg) // keep serving the page at the node's former address
+	if o.UseDataDir {
+		cfg = netconfig.ConfirmedConfig(cfg) // keep serving the page at the node's former address
 	}
 	n := &Relay{newCore(cfg, Options{Version: o.Version, Log: o.Log})}
 	defer func() {
@@ -49,7 +49,7 @@ func NewRelay(ctx context.Context, cfg *config.Config, o RelayOptions) (_ *Relay
 		}
 	}()
 	var store *volunteer.Store
-	if o.Stored {
+	if o.UseDataDir {
 		unlock, err := lockData(cfg.Data)
 		if err != nil {
 			return nil, err
@@ -99,7 +99,7 @@ func (n *Relay) serveHTTP(ctx context.Context, relay *volunteer.Relay, store *vo
 	n.mux.Handle("/healthz", http.HandlerFunc(n.health.HandleAlive))
 	n.mux.Handle("/readyz", http.HandlerFunc(n.health.HandleReady))
 	n.mux.Handle("/metrics", httpd.RestrictToNetworks(n.cfg.Metrics.Allow, obs.MetricsHandler(n.metrics, n.log)))
-	server := httpd.New(httpd.Options{Handler: &n.mux.handler, Log: n.log, Metrics: n.metrics, Sent: &relay.LocalBytes})
+	server := httpd.New(httpd.Options{Handler: &n.mux.handler, Log: n.log, Metrics: n.metrics, BytesSent: &relay.LocalBytes})
 	n.serve(actor{"http", func() error { return server.Serve(listener) }, func(ctx context.Context) error {
 		streams.Close() // releases blocked playlist requests
 		return server.Shutdown(ctx)
@@ -137,7 +137,7 @@ func (n *Relay) attachServeTasks(store *volunteer.Store) {
 	}
 	n.serve(task("setup file", func(ctx context.Context) {
 		runner := setupfile.TaskRunner{Helper: n.helper, Relay: relayTaskStore{store}, Log: n.log}
-		if tasks, err := runner.Fetch(ctx); err == nil && runner.RunRelay(ctx, tasks) {
+		if tasks, err := runner.Fetch(ctx); err == nil && runner.RunRelayTask(ctx, tasks) {
 			n.requestRestart()
 		}
 	}))

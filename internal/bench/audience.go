@@ -35,7 +35,7 @@ func (o *observation) note() string {
 		float64(o.counts.Requests.Load())/wall, float64(o.counts.Bytes.Load())*8/1e6/wall,
 		100*o.server.Cores(), 100*o.generator.Cores(), 100*o.server.OtherCPU)
 	if n := o.counts.Errors.Load(); n > 0 {
-		text += fmt.Sprintf(", %d errors %v", n, o.counts.Causes())
+		text += fmt.Sprintf(", %d errors %v", n, o.counts.ErrorCauses())
 	}
 	return text
 }
@@ -51,7 +51,7 @@ const (
 func (b *bench) measureViewers(ctx context.Context, n *node, l live, viewers int, onBody func(bool, []byte)) (*observation, error) {
 	awaitCtx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
-	if _, err := viewer.Await(awaitCtx, n.http, l.playlist()); err != nil {
+	if _, err := viewer.WaitForMedia(awaitCtx, n.http, l.playlist()); err != nil {
 		return nil, err
 	}
 	result := &observation{counts: &viewer.Counters{}}
@@ -61,7 +61,7 @@ func (b *bench) measureViewers(ctx context.Context, n *node, l live, viewers int
 	defer stopViewers()
 	start := time.Now()
 	for i := range viewers {
-		o := viewer.Options{Addr: n.http, Playlist: l.playlist(), Hint: b.opt.hint, ReadMarks: i%max(1, viewers/timingViewers) == 0}
+		o := viewer.Options{Addr: n.http, Playlist: l.playlist(), UsePreloadHint: b.opt.hint, ReadMarks: i%max(1, viewers/timingViewers) == 0}
 		if i == 0 {
 			o.OnBody = onBody
 		}
@@ -84,7 +84,7 @@ func (b *bench) measureViewers(ctx context.Context, n *node, l live, viewers int
 	}
 	stopViewers()
 	wg.Wait()
-	result.frameLatency, result.playerLatency = result.counts.Frame.Summary(), result.counts.Player.Summary()
+	result.frameLatency, result.playerLatency = result.counts.FrameLatency.Summary(), result.counts.PlayerLatency.Summary()
 	if result.counts.Requests.Load() == 0 {
 		return nil, errors.New("the viewers made no request")
 	}

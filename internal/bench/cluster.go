@@ -86,7 +86,7 @@ func (c *testCluster) join(ctx context.Context, n *node, role string) error {
 		return err
 	}
 	before := n.addresses()
-	if err := n.control().Join(ctx, control.Join{Token: token.Token, Addresses: []string{c.nodes[0].cluster}}); err != nil {
+	if err := n.control().Join(ctx, control.JoinRequest{Token: token.Token, Addresses: []string{c.nodes[0].cluster}}); err != nil {
 		return err
 	}
 	return n.awaitListening(ctx, before, time.Minute) // it listens once it has replicated the state

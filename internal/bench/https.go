@@ -104,7 +104,7 @@ func (b *bench) watchHTTPS(ctx context.Context, n *node, playlist string, client
 			if err := sleep(ctx, firstViewerDelay+time.Duration(i)*time.Second/joinRate); err != nil {
 				return err
 			}
-			o := viewer.Options{Addr: n.https, Playlist: playlist, Hint: b.opt.hint, ReadMarks: i%max(1, viewers/timingViewers) == 0}
+			o := viewer.Options{Addr: n.https, Playlist: playlist, UsePreloadHint: b.opt.hint, ReadMarks: i%max(1, viewers/timingViewers) == 0}
 			return viewer.RunHTTPS(ctx, o, client, result.counts)
 		})
 	}
@@ -120,9 +120,9 @@ func (b *bench) watchHTTPS(ctx context.Context, n *node, playlist string, client
 		return nil, err
 	}
 	if result.counts.Requests.Load() == 0 {
-		return nil, fmt.Errorf("no request succeeded: %v", result.counts.Causes())
+		return nil, fmt.Errorf("no request succeeded: %v", result.counts.ErrorCauses())
 	}
-	result.frameLatency = result.counts.Frame.Summary()
+	result.frameLatency = result.counts.FrameLatency.Summary()
 	return result, nil
 }
 

@@ -109,7 +109,7 @@ type activity struct {
 
 func (c *testCluster) activity(ctx context.Context) (a activity, err error) {
 	for _, n := range c.nodes {
-		written, diskErr := proc.ReadWritten(n.pid)
+		written, diskErr := proc.ReadBytesWritten(n.pid)
 		sent, netErr := n.metric(ctx, "shoal_transport_peer_sent_bytes_total")
 		if err := errors.Join(diskErr, netErr); err != nil {
 			return a, err

@@ -92,7 +92,7 @@ func (b *bench) replayWithNginx(ctx context.Context, responses *responseLog, cli
 			}
 			wg.Go(func() {
 				defer c.Close()
-				result.counts.Cycle(clientCtx, c, responses.turns, start, interval)
+				result.counts.FetchLoop(clientCtx, c, responses.turns, start, interval)
 			})
 		}
 		if err := sleep(ctx, warmupDelay); err != nil {
@@ -102,7 +102,7 @@ func (b *bench) replayWithNginx(ctx context.Context, responses *responseLog, cli
 		return err
 	})
 	if err == nil && (result.counts.Requests.Load() == 0 || result.counts.Errors.Load() > 0) {
-		err = fmt.Errorf("nginx: %d requests succeeded, %d failed: %v", result.counts.Requests.Load(), result.counts.Errors.Load(), result.counts.Causes())
+		err = fmt.Errorf("nginx: %d requests succeeded, %d failed: %v", result.counts.Requests.Load(), result.counts.Errors.Load(), result.counts.ErrorCauses())
 	}
 	return result, err
 }

@@ -34,7 +34,7 @@ func (b *bench) observeParts(ctx context.Context, l live, nodes ...*node) (*obse
 	awaitCtx, cancelWait := context.WithTimeout(ctx, nodeTimeout)
 	defer cancelWait()
 	for _, n := range nodes {
-		if _, err := viewer.Await(awaitCtx, n.http, l.playlist()); err != nil {
+		if _, err := viewer.WaitForMedia(awaitCtx, n.http, l.playlist()); err != nil {
 			return nil, err
 		}
 	}

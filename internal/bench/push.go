@@ -226,7 +226,7 @@ func (r *pushRun) measureNode(ctx context.Context, c pushCase) (result *observat
 		defer func() { err = errors.Join(err, pub.stop()) }()
 		awaitCtx, cancel := context.WithTimeout(ctx, nodeTimeout)
 		defer cancel()
-		if _, err := viewer.Await(awaitCtx, n.http, n.lives[0].playlist()); err != nil {
+		if _, err := viewer.WaitForMedia(awaitCtx, n.http, n.lives[0].playlist()); err != nil {
 			return err
 		}
 		if err := sleep(ctx, r.opt.settle); err != nil {
@@ -285,6 +285,6 @@ func (r *pushRun) watchPush(ctx context.Context, n *node, url string) (*observat
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	result.frameLatency = result.counts.Frame.Summary()
+	result.frameLatency = result.counts.FrameLatency.Summary()
 	return result, nil
 }

@@ -88,7 +88,7 @@ func (c *testCluster) measureStreamWrites(ctx context.Context, clip *encoder.Cli
 		if err := sleep(ctx, d); err != nil {
 			return writeCost{}, err
 		}
-		written, diskErr := proc.ReadWritten(c.nodes[len(c.nodes)-1].pid)
+		written, diskErr := proc.ReadBytesWritten(c.nodes[len(c.nodes)-1].pid)
 		s, err := c.nodes[0].control().Status(ctx, false)
 		if err := errors.Join(diskErr, err); err != nil {
 			return writeCost{}, err

@@ -88,7 +88,7 @@ func (b *bench) firstPart(ctx context.Context, n *node, l live) (ms float64, err
 	defer cancel()
 	pub := b.publish(ctx, n, l)
 	defer func() { err = errors.Join(err, pub.stop()) }()
-	at, err := viewer.Await(ctx, n.http, l.playlist())
+	at, err := viewer.WaitForMedia(ctx, n.http, l.playlist())
 	if err != nil {
 		return 0, err
 	}
@@ -110,7 +110,7 @@ func (b *bench) frameLatency(ctx context.Context) error {
 
 func (o *observation) stallNote() string {
 	return fmt.Sprintf("%d stalls totalling %v, %d skips", o.counts.Stalls.Load(),
-		time.Duration(o.counts.Stalled.Load()).Round(time.Millisecond), o.counts.Skips.Load())
+		time.Duration(o.counts.StallTime.Load()).Round(time.Millisecond), o.counts.Skips.Load())
 }
 
 // requestCost measures CPU time per request.

@@ -19,7 +19,7 @@ func BenchmarkRead(b *testing.B) {
 	for name, f := range map[string]func(i int) error{
 		"nothing": func(int) error { return c.reader.Read(ctx, func(state.Querier) error { return nil }) },
 		"1": func(int) error {
-			_, err := state.Get(ctx, c.reader, func(q state.Querier) (int, error) { return queryOne(ctx, q, "1", state.Column[int], `SELECT 1`) })
+			_, err := state.Get(ctx, c.reader, func(q state.Querier) (int, error) { return queryOne(ctx, q, "1", state.ScanColumn[int], `SELECT 1`) })
 			return err
 		},
 		"video": func(i int) error {
@@ -67,7 +67,7 @@ func BenchmarkElsewhere(b *testing.B) {
 	if _, err := m.Propose(b.Context(), fillElsewhere{100_000, 50}); err != nil {
 		b.Fatal(err)
 	}
-	for name, whose := range map[string]Locality{"ours": LocalOnly, "others": RemoteOnly, "all": All} {
+	for name, whose := range map[string]Locality{"ours": LocalOnly, "others": RemoteOnly, "all": LocalAndRemote} {
 		run("after/"+name, VideoFilter{Locality: whose})
 		run("after/by-views/"+name, VideoFilter{Locality: whose, Sort: "-views"})
 		run("after/words/"+name, VideoFilter{Locality: whose, Search: "town 97"})
@@ -105,18 +105,18 @@ func BenchmarkSearch(b *testing.B) {
 	}
 	fr := []string{"fr"}
 	for name, f := range map[string]VideoFilter{
-		"rare":              {Search: "12345", Locality: All, Sort: "-match"},
-		"two":               {Search: "town 97", Locality: All, Sort: "-match"},
-		"beginning":         {Search: "h", Locality: All, Sort: "-match"},
-		"description":       {Search: "thanks evening", Locality: All, Sort: "-match"},
-		"common":            {Search: "town", Locality: All, Sort: "-match"},
-		"by-views":          {Search: "town", Locality: All, Sort: "-views"},
+		"rare":              {Search: "12345", Locality: LocalAndRemote, Sort: "-match"},
+		"two":               {Search: "town 97", Locality: LocalAndRemote, Sort: "-match"},
+		"beginning":         {Search: "h", Locality: LocalAndRemote, Sort: "-match"},
+		"description":       {Search: "thanks evening", Locality: LocalAndRemote, Sort: "-match"},
+		"common":            {Search: "town", Locality: LocalAndRemote, Sort: "-match"},
+		"by-views":          {Search: "town", Locality: LocalAndRemote, Sort: "-views"},
 		"ours":              {Search: "town", Locality: LocalOnly, Sort: "-match"},
-		"deep":              {Search: "town", Locality: All, Sort: "-match", Start: 5000},
-		"filtered":          {Search: "town", Locality: All, Sort: "-match", Languages: fr, MinDuration: time.Minute, Published: Span{From: time.UnixMilli(1700000000000)}},
-		"no-words":          {Locality: All, Languages: fr, MinDuration: time.Minute},
-		"no-words-by-views": {Locality: All, Languages: fr, MinDuration: time.Minute, Sort: "-views"},
-		"duration":          {Locality: All, MinDuration: time.Minute},
+		"deep":              {Search: "town", Locality: LocalAndRemote, Sort: "-match", Start: 5000},
+		"filtered":          {Search: "town", Locality: LocalAndRemote, Sort: "-match", Languages: fr, MinDuration: time.Minute, Published: TimeRange{From: time.UnixMilli(1700000000000)}},
+		"no-words":          {Locality: LocalAndRemote, Languages: fr, MinDuration: time.Minute},
+		"no-words-by-views": {Locality: LocalAndRemote, Languages: fr, MinDuration: time.Minute, Sort: "-views"},
+		"duration":          {Locality: LocalAndRemote, MinDuration: time.Minute},
 	} {
 		b.Run(name, func(b *testing.B) {
 			f.Count = 20

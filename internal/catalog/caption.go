@@ -15,7 +15,7 @@ import (
 const (
 	// MaxCaptionBytes is the maximum size of a compressed caption file, in bytes. Every node stores
 	// it, and it must pass through the Raft log.
-	MaxCaption = 256 << 10
+	MaxCaptionBytes = 256 << 10
 	// maxCaptions limits the caption languages per video.
 	maxCaptions = 30
 	// maxCaptionBytes limits the total size of an account's captions. It is enough for 500 hours.
@@ -73,7 +73,7 @@ func (c *Catalog) PutCaption(ctx context.Context, uuid, language string, body []
 	if language == "" {
 		check.fail("Select a language for the captions.")
 	}
-	if len(body) > MaxCaption {
+	if len(body) > MaxCaptionBytes {
 		check.fail("The caption file is too large. Upload a smaller one.")
 	}
 	if err := check.err(); err != nil {
@@ -162,7 +162,7 @@ func (c *Catalog) Captions(ctx context.Context, uuid string) ([]Caption, error) 
 // Caption returns the body that PutCaption stored, or ErrNotFound.
 func (c *Catalog) Caption(ctx context.Context, uuid, language string) ([]byte, error) {
 	return state.Find(ctx, state.TableReader(c.reader, "caption"), ErrNotFound, func(q state.Querier) ([]byte, error) {
-		return queryOne(ctx, q, "captions", state.Column[[]byte],
+		return queryOne(ctx, q, "captions", state.ScanColumn[[]byte],
 			`SELECT p.body FROM caption p JOIN video v ON v.id = p.video_id WHERE v.uuid = ? AND p.language = ?`, uuid, language)
 	})
 }

@@ -125,7 +125,7 @@ func (c *Catalog) LastNews(ctx context.Context) (int64, error) {
 		if ok, err := hasChangeLog(ctx, q); err != nil || !ok {
 			return 0, err
 		}
-		return queryOne(ctx, q, "latest video activity", state.Column[int64], `SELECT coalesce(max(seq), 0) FROM news`)
+		return queryOne(ctx, q, "latest video activity", state.ScanColumn[int64], `SELECT coalesce(max(seq), 0) FROM news`)
 	})
 }
 
@@ -139,6 +139,6 @@ func (c *Catalog) Withdrawn(ctx context.Context, uuid string) (bool, error) {
 		if ok, err := hasChangeLog(ctx, q); err != nil || !ok {
 			return false, err
 		}
-		return queryOne(ctx, q, "video activity", state.Column[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? AND gone <> 0)`, uuid)
+		return queryOne(ctx, q, "video activity", state.ScanColumn[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? AND gone <> 0)`, uuid)
 	})
 }

@@ -119,7 +119,7 @@ func broadcasts(t *testing.T, s *fsmtest.State) {
 	ch := firstChannel(t, c, "bob")
 	short := makeLive(t, c, NewLive{
 		UUID: "5b0f3c1e-0000-4000-8000-000000000003", ChannelID: ch.ID, Name: "Éclair 東京 🐟", Description: "d", Tags: []string{"one", "two"}, Category: 2, Language: "fr",
-		Key: "key-3", SaveReplay: true, Privacy: Protected, PasswordHashes: []string{"p"}, Latency: SmallLatency, Takeover: NewestWins,
+		Key: "key-3", SaveReplay: true, Privacy: PasswordProtected, PasswordHashes: []string{"p"}, Latency: SmallLatency, Takeover: NewestWins,
 	})
 	refused(t, "the key", second(c.CreateLive(ctx, NewLive{ChannelID: ch.ID, Name: "Same", Key: "key-3"})), ErrKeyTaken)
 	ok(second(c.UpdateLive(ctx, short.UUID, LiveChange{ReplayPrivacy: ptr(Unlisted)})))

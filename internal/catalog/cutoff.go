@@ -131,7 +131,7 @@ func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]repla
 	scan := func(s scanner) (r replayStatus, err error) {
 		var privacy Privacy // 0 without a replay
 		err = s.Scan(&r.nextSegment, &r.deleted, &r.trimmed, &privacy, &r.accessChanged)
-		passwordsChanged := r.accessChanged && privacy == Protected && stream.Privacy == Protected
+		passwordsChanged := r.accessChanged && privacy == PasswordProtected && stream.Privacy == PasswordProtected
 		r.restricted = privacy != 0 && stream.Privacy.MorePublicThan(privacy) || passwordsChanged
 		return r, err
 	}

@@ -65,7 +65,7 @@ func (c *Catalog) HasDeparted(ctx context.Context, name string) (bool, error) {
 		if ok, err := hasChangeLog(ctx, q); err != nil || !ok {
 			return false, err
 		}
-		return queryOne(ctx, q, "actor activities", state.Column[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? || lower(?) AND gone <> 0)`, actorKeyPrefix, name)
+		return queryOne(ctx, q, "actor activities", state.ScanColumn[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? || lower(?) AND gone <> 0)`, actorKeyPrefix, name)
 	})
 }
 
@@ -73,6 +73,6 @@ func (c *Catalog) HasDeparted(ctx context.Context, name string) (bool, error) {
 // no longer public (see Withdrawn).
 func (c *Catalog) WithdrawnBroadcasts(ctx context.Context, uuid string) ([]string, error) {
 	return state.Get(ctx, state.TableReader(c.reader, "withdrawn_broadcast"), func(q state.Querier) ([]string, error) {
-		return list(ctx, q, "broadcasts of deleted video", state.Column[string], `SELECT session FROM withdrawn_broadcast WHERE video = ? ORDER BY session`, uuid)
+		return list(ctx, q, "broadcasts of deleted video", state.ScanColumn[string], `SELECT session FROM withdrawn_broadcast WHERE video = ? ORDER BY session`, uuid)
 	})
 }

@@ -14,7 +14,7 @@ var (
 	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "Invalid value."}
 	// ErrNameRetired rejects the name of a deleted account or channel, because remote instances
 	// would mistake the name's new owner for its previous owner.
-	ErrNameUsed    = &state.Refusal{Code: "name_used", Text: "This name belonged to a deleted account or channel. Choose another name or ask an administrator."}
+	ErrNameRetired = &state.Refusal{Code: "name_used", Text: "This name belonged to a deleted account or channel. Choose another name or ask an administrator."}
 	ErrNameTaken   = &state.Refusal{Code: "name_taken", Text: "An account or channel with this name already exists. Choose another name."}
 	ErrEmailTaken  = &state.Refusal{Code: "email_taken", Text: "This email address is already in use. Enter another one or leave it empty."}
 	ErrUUIDTaken   = &state.Refusal{Code: "uuid_taken", Text: "A video with this UUID already exists. Omit the UUID to generate one."}

@@ -136,7 +136,7 @@ func (c *Catalog) Event(ctx context.Context, uuid string) (Event, error) {
 			return Event{}, ignoreNotFound(err)
 		}
 		e.lastEnd = state.Time(lastEnd)
-		starts, err := list(ctx, q, "start times", state.Column[int64], `SELECT start_at FROM live_schedule WHERE video_id = ? ORDER BY 1`, id)
+		starts, err := list(ctx, q, "start times", state.ScanColumn[int64], `SELECT start_at FROM live_schedule WHERE video_id = ? ORDER BY 1`, id)
 		for _, ms := range starts {
 			e.Schedules = append(e.Schedules, time.UnixMilli(ms).UTC())
 		}
@@ -181,7 +181,7 @@ func (e EventChange) Validate() error {
 		return invalid("A stream can have at most %d start times.", MaxSchedules)
 	}
 	for _, t := range *e.Schedules {
-		if !ValidStart(t) {
+		if !ValidStartTime(t) {
 			return invalid("A start time must be between the years 1970 and 9998.")
 		}
 	}
@@ -190,7 +190,7 @@ func (e EventChange) Validate() error {
 
 // ValidStartTime reports whether t can be a scheduled start time (see Event.Schedules). JSON and
 // iCalendar need a four-digit year.
-func ValidStart(t time.Time) bool { return t.UnixMilli() > 0 && t.UTC().Year() < 9999 }
+func ValidStartTime(t time.Time) bool { return t.UnixMilli() > 0 && t.UTC().Year() < 9999 }
 
 // UpdateEvent changes a stream's Event. It returns ErrInvalid, ErrNotFound, or state.ErrNotYet
 // until every node is upgraded.
@@ -297,7 +297,7 @@ func (c *Catalog) putRemoteSchedules(ctx context.Context, videos []Video) error 
 		if !videos[i].IsLive || videos[i].Remote == nil {
 			continue
 		}
-		starts := slices.DeleteFunc(slices.Clone(videos[i].Remote.Schedules), func(t time.Time) bool { return !ValidStart(t) })
+		starts := slices.DeleteFunc(slices.Clone(videos[i].Remote.Schedules), func(t time.Time) bool { return !ValidStartTime(t) })
 		slices.SortFunc(starts, time.Time.Compare)
 		same := func(a, b time.Time) bool { return a.UnixMilli() == b.UnixMilli() }
 		starts = slices.CompactFunc(starts, same)

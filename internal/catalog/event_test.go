@@ -87,7 +87,7 @@ func eventScript(t *testing.T, db *fsmtest.State) {
 	rehearsing("after the end", true)
 
 	setOnly := func(name, value string) {
-		must(db.Propose(ctx, catalogtest.Rows{SQL: fmt.Sprintf(
+		must(db.Propose(ctx, catalogtest.SQLCommand{SQL: fmt.Sprintf(
 			`DELETE FROM stream_config; INSERT INTO stream_config VALUES (%d, '%s', '%s', 0, '')`, weekly.ID, name, value)}))
 	}
 	setOnly("deadair", `{"always":true}`)

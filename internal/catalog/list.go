@@ -64,7 +64,7 @@ type VideoFilter struct {
 	UUIDs      []string
 	Except     []int64 // IDs of videos to omit
 	// Published and Original filter by publication date and by original publication date.
-	Published, Original Span
+	Published, Original TimeRange
 	MinDuration         time.Duration
 	MaxDuration         time.Duration // 0 for no limit
 
@@ -84,7 +84,7 @@ type Muted struct {
 }
 
 // TimeRange is an inclusive time range. A zero time leaves that end open.
-type Span struct{ From, Until time.Time }
+type TimeRange struct{ From, Until time.Time }
 
 // videoSort describes a sort key.
 type videoSort struct {
@@ -257,7 +257,7 @@ func (l *lister) channelScope() (listScope *scope, isOwner bool, err error) {
 	if err != nil {
 		return nil, false, fmt.Errorf("look up owner of video list: %w", err)
 	}
-	ids, err := list(l.ctx, l.q, "owner of video list", state.Column[int64],
+	ids, err := list(l.ctx, l.q, "owner of video list", state.ScanColumn[int64],
 		`SELECT id FROM channel WHERE name IN (SELECT value FROM json_each(?)) AND account_id NOT IN (`+sqlIntList(muted)+`) ORDER BY id`, string(names))
 	if err != nil || len(ids) == 0 {
 		return nil, false, err
@@ -281,7 +281,7 @@ func (l *lister) classes(listScope scope, isOwner bool) ([]class, error) {
 	if len(privacies) == 0 {
 		privacies = listable
 		if isOwner {
-			privacies = []Privacy{Public, Unlisted, Private, Internal, Protected}
+			privacies = []Privacy{Public, Unlisted, Private, Internal, PasswordProtected}
 		}
 	}
 	owners := listScope.channelIDs
@@ -326,7 +326,7 @@ func (l *lister) mutedAccounts() ([]int64, error) {
 		query += ` UNION SELECT v.account_id FROM elsewhere_video e CROSS JOIN video v ON v.id = e.video_id WHERE e.host IN (` + placeholders(len(m.Hosts)) + `)`
 		args = append(args, toArgs(m.Hosts)...)
 	}
-	return list(l.ctx, l.q, "muted accounts", state.Column[int64], query+` ORDER BY 1`, args...)
+	return list(l.ctx, l.q, "muted accounts", state.ScanColumn[int64], query+` ORDER BY 1`, args...)
 }
 
 // notMutedCondition returns the SQL condition that omits the videos of muted accounts.
@@ -351,7 +351,7 @@ func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, er
 		total += int(c.count)
 	}
 	if len(l.mutedAccountIDs) > 0 {
-		n, err := queryOne(l.ctx, l.q, "video IDs", state.Column[int], `SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = ? AND of IN (`+sqlIntList(l.mutedAccountIDs)+`)
+		n, err := queryOne(l.ctx, l.q, "video IDs", state.ScanColumn[int], `SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = ? AND of IN (`+sqlIntList(l.mutedAccountIDs)+`)
 			AND class IN (`+sqlClassList(classes)+`)`, tallyAccount)
 		if err != nil {
 			return nil, 0, err
@@ -381,7 +381,7 @@ func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, er
 	from := ` FROM video v INDEXED BY ` + index + ` WHERE v.class`
 	limitClause := fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset)
 	if !indexIsOrdered {
-		ids, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], `SELECT v.id`+from+` IN (`+sqlClassList(classes)+`)`+condition+l.order()+limitClause)
+		ids, err := list(l.ctx, l.q, "a list of videos", state.ScanColumn[int64], `SELECT v.id`+from+` IN (`+sqlClassList(classes)+`)`+condition+l.order()+limitClause)
 		return ids, total, err
 	}
 	// SQLite merges the ordered index scans of the classes, and stops at the end of the page.
@@ -404,7 +404,7 @@ func (l *lister) order() string {
 
 // countAll counts all videos in the classes, ignoring the scope.
 func (l *lister) countAll(classes []class) (n int64, err error) {
-	return queryOne(l.ctx, l.q, "video IDs", state.Column[int64],
+	return queryOne(l.ctx, l.q, "video IDs", state.ScanColumn[int64],
 		`SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = 0 AND of = 0 AND class IN (`+sqlClassList(classes)+`)`)
 }
 
@@ -442,7 +442,7 @@ func (l *lister) listMatching(listScope scope, classes []class, extra conditions
 		order = ` ORDER BY found.named DESC, v.published DESC, v.id DESC`
 	}
 	if extra.bounded { // with few matches, reading all IDs is cheaper than a window function
-		all, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], `SELECT v.id`+from+order, extra.args...)
+		all, err := list(l.ctx, l.q, "a list of videos", state.ScanColumn[int64], `SELECT v.id`+from+order, extra.args...)
 		return all[min(offset, len(all)):min(offset+limit, len(all))], len(all), err
 	}
 	// Count the matches in the same query, because running the search twice would double the cost.
@@ -455,7 +455,7 @@ func (l *lister) listMatching(listScope scope, classes []class, extra conditions
 		return found, total, err
 	}
 	// The page is past the end of the list, so no row carried the count.
-	total, err = queryOne(l.ctx, l.q, "the number of videos", state.Column[int], `SELECT count(*)`+from, extra.args...)
+	total, err = queryOne(l.ctx, l.q, "the number of videos", state.ScanColumn[int], `SELECT count(*)`+from, extra.args...)
 	return nil, total, err
 }
 
@@ -465,7 +465,7 @@ func (l *lister) listMatching(listScope scope, classes []class, extra conditions
 // index then fills the page after a few rows.
 func (l *lister) listFiltered(classes []class, whereClause string, args []any) ([]int64, int, error) {
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
-	total, err := queryOne(l.ctx, l.q, "the number of videos", state.Column[int], `SELECT count(*) FROM video v`+whereClause, args...)
+	total, err := queryOne(l.ctx, l.q, "the number of videos", state.ScanColumn[int], `SELECT count(*) FROM video v`+whereClause, args...)
 	if err != nil || offset >= total {
 		return nil, total, err
 	}
@@ -477,7 +477,7 @@ func (l *lister) listFiltered(classes []class, whereClause string, args []any) (
 	if int64(total)*indexScanRatio >= videosInClasses {
 		query += ` INDEXED BY ` + l.sort.index
 	}
-	found, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], query+whereClause+l.order()+fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset), args...)
+	found, err := list(l.ctx, l.q, "a list of videos", state.ScanColumn[int64], query+whereClause+l.order()+fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset), args...)
 	return found, total, err
 }
 

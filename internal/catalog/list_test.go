@@ -187,7 +187,7 @@ func TestVideos(t *testing.T) {
 	random := rand.New(rand.NewPCG(testenv.Seed(t, 3), 4))
 	rounds, seen := testenv.Scale(60, 3000), 0
 	everyState := []VideoState{Published, WaitingForLive, LiveEnded}
-	everyPrivacy := []Privacy{Public, Unlisted, Private, Internal, Protected}
+	everyPrivacy := []Privacy{Public, Unlisted, Private, Internal, PasswordProtected}
 	sorts := []string{""}
 	for s := range videoSorts {
 		if s != "comments" {

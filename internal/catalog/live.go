@@ -172,7 +172,7 @@ func (cmd createLive) Apply(tx *state.Tx) (any, error) {
 		UUID: cmd.UUID, Name: cmd.Name, Description: cmd.Description, Support: cmd.Support, Category: cmd.Category, Licence: cmd.Licence,
 		Language: cmd.Language, Tags: cmd.Tags, NSFW: cmd.NSFW, Privacy: cmd.Privacy, Comments: cmd.Comments, Download: cmd.Download,
 		Channel: channel,
-		Live:    &Live{cmd.Key, cmd.Permanent, cmd.SaveReplay, cmd.ReplayPrivacy, cmd.Latency, cmd.Takeover, false, cmd.ReplayPrivacy != FollowStream},
+		Live:    &Live{cmd.Key, cmd.Permanent, cmd.SaveReplay, cmd.ReplayPrivacy, cmd.Latency, cmd.Takeover, false, cmd.ReplayPrivacy != InheritPrivacy},
 	}
 	if err := insertLive(tx, &v); err != nil {
 		return nil, err
@@ -267,7 +267,7 @@ func (updateLive) Kind() string { return "catalog.live.update/1" }
 // as CreateLive does.
 func (c *Catalog) UpdateLive(ctx context.Context, uuid string, change LiveChange) (Video, error) {
 	var check checker
-	if change.ReplayPrivacy != nil && *change.ReplayPrivacy != FollowStream {
+	if change.ReplayPrivacy != nil && *change.ReplayPrivacy != InheritPrivacy {
 		check.privacy("replay privacy", change.ReplayPrivacy)
 	}
 	check.latency(change.Latency)
@@ -351,7 +351,7 @@ func (c *Catalog) RotateKey(ctx context.Context, uuid string) (Video, error) {
 // RotateAllKeys replaces every stream key that does not come from a configuration file.
 func (c *Catalog) RotateAllKeys(ctx context.Context) error {
 	uuids, err := state.Get(ctx, c.reader, func(q state.Querier) ([]string, error) {
-		return state.List(ctx, q, "streams", state.Column[string],
+		return state.List(ctx, q, "streams", state.ScanColumn[string],
 			`SELECT v.uuid FROM live l JOIN video v ON v.id = l.video_id WHERE l.key <> '' AND l.declared = '' ORDER BY v.id`)
 	})
 	for _, uuid := range uuids {
@@ -389,7 +389,7 @@ func (c *Catalog) LiveByKey(ctx context.Context, key string) (Video, error) {
 	// Look up only the UUID, so that rejecting a wrong key is cheap. For a valid key, the stream's
 	// other fields come from the cache of Catalog.Video.
 	uuid, err := state.Get(ctx, c.reader, func(q state.Querier) (string, error) {
-		return queryOne(ctx, q, "stream by key", state.Column[string],
+		return queryOne(ctx, q, "stream by key", state.ScanColumn[string],
 			`SELECT v.uuid FROM live l JOIN video v ON v.id = l.video_id WHERE l.key_hash = ?`, keyHash(key))
 	})
 	if err != nil {

@@ -28,13 +28,13 @@ func TestCreateLive(t *testing.T) {
 	}
 	full := NewLive{
 		UUID: newUUID(), ChannelID: ch.ID, Name: "Full", Description: "d", Support: "s", Category: 1, Licence: 2, Language: "en", Tags: []string{"tt"}, NSFW: true,
-		Privacy: Protected, PasswordHashes: []string{"p", "q"}, Comments: 3, NoDownload: true,
+		Privacy: PasswordProtected, PasswordHashes: []string{"p", "q"}, Comments: 3, NoDownload: true,
 		Key: "My.Key~1", Permanent: true, SaveReplay: true, ReplayPrivacy: Private, Latency: SmallLatency, Takeover: NewestWins,
 	}
 	got := makeLive(t, c, full)
 	want = Video{
 		ID: 2, UUID: full.UUID, Name: "Full", Description: "d", Support: "s", Category: 1, Licence: 2, Language: "en", Tags: []string{"tt"}, NSFW: true,
-		Privacy: Protected, Comments: 3, State: WaitingForLive, IsLive: true, Channel: ch,
+		Privacy: PasswordProtected, Comments: 3, State: WaitingForLive, IsLive: true, Channel: ch,
 		Live:    &Live{"My.Key~1", true, true, Private, SmallLatency, NewestWins, false, true},
 		Created: got.Created, Updated: got.Created, Published: got.Created,
 	}

@@ -220,7 +220,7 @@ var moderator = Viewer{LoggedIn: true, Role: Moderator}
 func count(t testing.TB, c *Catalog, table string) int {
 	t.Helper()
 	n, err := state.Get(t.Context(), c.reader, func(q state.Querier) (int, error) {
-		return queryOne(t.Context(), q, table, state.Column[int], `SELECT count(*) FROM `+table)
+		return queryOne(t.Context(), q, table, state.ScanColumn[int], `SELECT count(*) FROM `+table)
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -24,7 +24,7 @@ func TestWithout(t *testing.T) {
 		{Muted{Accounts: []string{"bob@tube.example"}, Hosts: []string{"other.example", "tube.example"}}, "0 "},
 	} {
 		for _, f := range []VideoFilter{{}, {Search: "harbour"}, {Sort: "-name"}} {
-			f.Locality, f.Muted = All, tc.mute
+			f.Locality, f.Muted = LocalAndRemote, tc.mute
 			all, total, err := c.Videos(t.Context(), f)
 			if err != nil {
 				t.Fatal(err)
@@ -38,7 +38,7 @@ func TestWithout(t *testing.T) {
 			}
 		}
 	}
-	if _, total, err := c.Videos(t.Context(), VideoFilter{Locality: All, Account: "alice@tube.example", Muted: Muted{Hosts: []string{"tube.example"}}}); err != nil || total != 1 {
+	if _, total, err := c.Videos(t.Context(), VideoFilter{Locality: LocalAndRemote, Account: "alice@tube.example", Muted: Muted{Hosts: []string{"tube.example"}}}); err != nil || total != 1 {
 		t.Errorf("whoever looks at a muted account sees %d of its videos, %v", total, err)
 	}
 }

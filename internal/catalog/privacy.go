@@ -9,7 +9,7 @@ import (
 
 // InheritPrivacy is the replay privacy setting that gives a replay the privacy and passwords that
 // its stream has when the broadcast ends.
-const FollowStream Privacy = 0
+const InheritPrivacy Privacy = 0
 
 // MorePublicThan reports whether p admits any viewer that the other setting excludes. From most to
 // least public, the order is Public, then Unlisted, then Internal and PasswordProtected, then
@@ -30,7 +30,7 @@ func (v *Video) ReplayMorePublic() bool {
 	// A PasswordProtected replay shares the stream's passwords, or is Private if the stream has
 	// none.
 	l := v.Live
-	return l != nil && l.SaveReplay && l.ReplayPrivacy != Protected && l.ReplayPrivacy.MorePublicThan(v.Privacy)
+	return l != nil && l.SaveReplay && l.ReplayPrivacy != PasswordProtected && l.ReplayPrivacy.MorePublicThan(v.Privacy)
 }
 
 // AllowsFrameCapture reports whether a frame of v may become its thumbnail automatically. Frames of
@@ -50,7 +50,7 @@ func tightenReplay(v *Video, next Privacy) (updateLive, bool) {
 	setting := next
 	switch {
 	case l.ReplayPrivacy == Public:
-		setting = FollowStream
+		setting = InheritPrivacy
 	case next.MorePublicThan(l.ReplayPrivacy):
 		setting = Private
 	}

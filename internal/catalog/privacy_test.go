@@ -29,17 +29,17 @@ func TestReplayFollowsStream(t *testing.T) {
 		want           Privacy
 		warning        bool
 	}{
-		{Private, FollowStream, nil, Private, false},
-		{Private, FollowStream, []Privacy{Public}, Public, false},
-		{Public, FollowStream, []Privacy{Protected}, Protected, false},
+		{Private, InheritPrivacy, nil, Private, false},
+		{Private, InheritPrivacy, []Privacy{Public}, Public, false},
+		{Public, InheritPrivacy, []Privacy{PasswordProtected}, PasswordProtected, false},
 		{Private, Public, []Privacy{Private}, Public, true},
 		{Private, Public, []Privacy{Unlisted}, Public, true},
 		{Public, Public, []Privacy{Private}, Private, false},
 		{Public, Public, []Privacy{Private, Public}, Public, false},
-		{Unlisted, Public, []Privacy{Protected}, Protected, false},
+		{Unlisted, Public, []Privacy{PasswordProtected}, PasswordProtected, false},
 		{Public, Unlisted, []Privacy{Internal, Public}, Internal, false},
 		{Public, Internal, []Privacy{Unlisted}, Internal, false},
-		{Internal, Internal, []Privacy{Protected}, Private, false},
+		{Internal, Internal, []Privacy{PasswordProtected}, Private, false},
 		{Public, Private, []Privacy{Unlisted}, Private, false},
 	}
 	for name, s := range map[string]*fsmtest.State{"upgraded": fsmtest.New(t, Register), "upgrading": upgradingState(t)} {
@@ -62,7 +62,7 @@ func TestReplayFollowsStream(t *testing.T) {
 					t.Errorf("replay privacy = %d, want %d", replay.Privacy, tt.want)
 				}
 				hashes, err := c.PasswordHashes(t.Context(), replay.UUID)
-				if err != nil || slices.Contains(hashes, "hash") != (tt.want == Protected) {
+				if err != nil || slices.Contains(hashes, "hash") != (tt.want == PasswordProtected) {
 					t.Errorf("replay passwords = %q, %v", hashes, err)
 				}
 			})
@@ -94,7 +94,7 @@ func cutoffScript(t *testing.T, s *fsmtest.State) {
 		}
 	}
 
-	refused(t, "no password", second(c.UpdateVideo(t.Context(), v.UUID, VideoChange{Privacy: new(Protected)})), ErrInvalid)
+	refused(t, "no password", second(c.UpdateVideo(t.Context(), v.UUID, VideoChange{Privacy: new(PasswordProtected)})), ErrInvalid)
 	if !video(t, c, v.UUID).Live.ReplayExplicit {
 		t.Error("a rejected update changed the replay privacy")
 	}

@@ -84,7 +84,7 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 // nothing else about them. The nodes argument lists the nodes that still exist.
 func (c *Catalog) UndeclareOrphans(ctx context.Context, nodes []string) error {
 	noOrphans, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
-		return queryOne(ctx, q, "streams configured on other nodes", state.Column[bool], `SELECT NOT EXISTS (SELECT 1 FROM live WHERE `+declaredByOtherNodes(nodes)+`)`, toArgs(nodes)...)
+		return queryOne(ctx, q, "streams configured on other nodes", state.ScanColumn[bool], `SELECT NOT EXISTS (SELECT 1 FROM live WHERE `+declaredByOtherNodes(nodes)+`)`, toArgs(nodes)...)
 	})
 	if err != nil || noOrphans {
 		return err
@@ -184,7 +184,7 @@ func isProvisioned(ctx context.Context, q state.Querier, node string, configured
 // firstAdminChannel returns the ID of the first administrator's first channel, or 0 if there is
 // none.
 func firstAdminChannel(ctx context.Context, q state.Querier) (channel int64, err error) {
-	channel, err = queryOne(ctx, q, "the first admin's channel", state.Column[int64], `SELECT c.id FROM user u JOIN account a ON a.user_id = u.id
+	channel, err = queryOne(ctx, q, "the first admin's channel", state.ScanColumn[int64], `SELECT c.id FROM user u JOIN account a ON a.user_id = u.id
 		JOIN channel c ON c.account_id = a.id WHERE u.role = ? ORDER BY u.id, c.id LIMIT 1`, Admin)
 	if isNotFound(err) {
 		return 0, nil
@@ -269,7 +269,7 @@ func (d declaredData) create(tx *state.Tx, channel int64) (err error) {
 
 // systemChannel returns the channel of the instance's own account, creating both on first use.
 func systemChannel(tx *state.Tx) (id int64, err error) {
-	id, err = queryOne(context.Background(), tx, "the instance's channel", state.Column[int64],
+	id, err = queryOne(context.Background(), tx, "the instance's channel", state.ScanColumn[int64],
 		`SELECT c.id FROM account a JOIN channel c ON c.account_id = a.id WHERE a.name = ? ORDER BY c.id LIMIT 1`, systemAccount)
 	if isNotFound(err) {
 		return insertAccount(tx, systemAccount, "Shoal", "", nil)

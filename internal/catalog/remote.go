@@ -90,7 +90,7 @@ func localChannel(tx *state.Tx, id int64) (Channel, error) {
 // evictRemoteUUID deletes any remote video that has the UUID of a new local one, so that a remote
 // instance cannot block a UUID.
 func evictRemoteUUID(tx *state.Tx, uuid string) error {
-	id, err := queryOne(context.Background(), tx, "owner of UUID", state.Column[int64], `SELECT id FROM video WHERE uuid = ? AND privacy = ?`, uuid, RemotePublic)
+	id, err := queryOne(context.Background(), tx, "owner of UUID", state.ScanColumn[int64], `SELECT id FROM video WHERE uuid = ? AND privacy = ?`, uuid, RemotePublic)
 	if isNotFound(err) {
 		return nil
 	}
@@ -227,7 +227,7 @@ func (c *Catalog) VideoOfElsewhere(ctx context.Context, actor string) (Video, er
 // hasRemoteVideos reports whether there are any remote videos. If there are none, the remote tables
 // may not exist yet, so callers check this before they query those tables.
 func hasRemoteVideos(ctx context.Context, q state.Querier) (exists bool, err error) {
-	return queryOne(ctx, q, "video IDs", state.Column[bool], `SELECT EXISTS (SELECT 1 FROM tally WHERE kind = 0 AND of = 0 AND class >= ?)`, RemotePublic*256)
+	return queryOne(ctx, q, "video IDs", state.ScanColumn[bool], `SELECT EXISTS (SELECT 1 FROM tally WHERE kind = 0 AND of = 0 AND class >= ?)`, RemotePublic*256)
 }
 
 func remoteVideoByURL(ctx context.Context, q state.Querier, url string) (Video, error) {

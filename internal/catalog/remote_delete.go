@@ -85,7 +85,7 @@ func (cmd dropRemote) Apply(tx *state.Tx) (any, error) {
 	if len(cmd.URLs) == 0 {
 		return 0, nil
 	}
-	ids, err := list(context.Background(), tx, "videos to delete", state.Column[int64],
+	ids, err := list(context.Background(), tx, "videos to delete", state.ScanColumn[int64],
 		`SELECT video_id FROM elsewhere_video WHERE url IN (`+placeholders(len(cmd.URLs))+`) ORDER BY video_id`, toArgs(cmd.URLs)...)
 	if err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func (cmd pruneRemote) selectIDs(ctx context.Context, q state.Querier) ([]int64,
 	// The exceptions occur twice in the query, just before the LIMIT argument.
 	last := len(args) - 1
 	args = slices.Concat(args[:last], toArgs(cmd.But), toArgs(cmd.But), args[last:])
-	return list(ctx, q, "videos to delete", state.Column[int64], query, args...)
+	return list(ctx, q, "videos to delete", state.ScanColumn[int64], query, args...)
 }
 
 func (pruneRemote) Kind() string { return "catalog.elsewhere.forget/1" }

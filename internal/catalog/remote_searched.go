@@ -28,7 +28,7 @@ func isFromSearch(ctx context.Context, q state.Querier, id int64) (bool, error) 
 	if ok, err := state.HasTable(ctx, q, "elsewhere_found"); err != nil || !ok {
 		return false, err
 	}
-	return queryOne(ctx, q, "source of remote video", state.Column[bool], `SELECT EXISTS (SELECT 1 FROM elsewhere_found WHERE video_id = ?)`, id)
+	return queryOne(ctx, q, "source of remote video", state.ScanColumn[bool], `SELECT EXISTS (SELECT 1 FROM elsewhere_found WHERE video_id = ?)`, id)
 }
 
 // markSearchOrigin records why a video is stored. A video that also arrives through a follow loses
@@ -47,7 +47,7 @@ func (d *remoteVideoData) markSearchOrigin(tx *state.Tx, id int64, isNew bool) e
 	if _, err := tx.Exec(`INSERT INTO elsewhere_found (video_id) VALUES (?)`, id); err != nil {
 		return err
 	}
-	excessIDs, err := list(context.Background(), tx, "expired search results", state.Column[int64],
+	excessIDs, err := list(context.Background(), tx, "expired search results", state.ScanColumn[int64],
 		`SELECT video_id FROM elsewhere_found ORDER BY video_id DESC LIMIT -1 OFFSET ?`, maxSearchedVideos)
 	if err != nil {
 		return err

@@ -201,7 +201,7 @@ func TestElsewhereStays(t *testing.T) {
 	if _, n, err := c.Accounts(ctx, Page{}); err != nil || n != 1 {
 		t.Errorf("%d accounts, %v", n, err)
 	}
-	for whose, want := range map[Locality]int{LocalOnly: 1, RemoteOnly: 1, All: 2} {
+	for whose, want := range map[Locality]int{LocalOnly: 1, RemoteOnly: 1, LocalAndRemote: 2} {
 		channels, n, err := c.Channels(ctx, ChannelFilter{Locality: whose})
 		if err != nil || n != want || len(channels) != want {
 			t.Errorf("%d: %d channels, %v", whose, n, err)
@@ -245,22 +245,22 @@ func TestElsewhereListed(t *testing.T) {
 	}{
 		"ours":            {VideoFilter{}, "ours"},
 		"others'":         {VideoFilter{Locality: RemoteOnly}, "3 2 1"},
-		"all":             {VideoFilter{Locality: All}, "3 2 ours 1"},
-		"by name":         {VideoFilter{Locality: All, Sort: "name"}, "1 2 3 ours"},
-		"lives":           {VideoFilter{Locality: All, IsLive: ptr(true)}, "2 ours"},
-		"by words":        {VideoFilter{Locality: All, Search: "harb"}, "3 2 ours 1"},
+		"all":             {VideoFilter{Locality: LocalAndRemote}, "3 2 ours 1"},
+		"by name":         {VideoFilter{Locality: LocalAndRemote, Sort: "name"}, "1 2 3 ours"},
+		"lives":           {VideoFilter{Locality: LocalAndRemote, IsLive: ptr(true)}, "2 ours"},
+		"by words":        {VideoFilter{Locality: LocalAndRemote, Search: "harb"}, "3 2 ours 1"},
 		"ours by words":   {VideoFilter{Search: "harb"}, "ours"},
-		"by tag":          {VideoFilter{Locality: All, Tags: []string{"boats"}}, "3 2 1"},
-		"a channel":       {VideoFilter{Locality: All, Channel: "boats@tube.example"}, "2 1"},
-		"an account":      {VideoFilter{Locality: All, Account: "alice@other.example"}, "3"},
-		"one's own":       {VideoFilter{Locality: All, OwnedBy: alice.ID, Viewer: own1}, "ours"},
-		"a moderator's":   {VideoFilter{Locality: All, Viewer: moderator, Privacies: []Privacy{Private}}, ""},
-		"public ones":     {VideoFilter{Locality: All, Viewer: moderator, Privacies: []Privacy{Public}}, "3 2 ours 1"},
-		"of a host":       {VideoFilter{Locality: All, Host: "tube.example"}, "2 1"},
-		"of a host, by":   {VideoFilter{Locality: All, Host: "tube.example", Search: "harbour", Sort: "name"}, "1 2"},
+		"by tag":          {VideoFilter{Locality: LocalAndRemote, Tags: []string{"boats"}}, "3 2 1"},
+		"a channel":       {VideoFilter{Locality: LocalAndRemote, Channel: "boats@tube.example"}, "2 1"},
+		"an account":      {VideoFilter{Locality: LocalAndRemote, Account: "alice@other.example"}, "3"},
+		"one's own":       {VideoFilter{Locality: LocalAndRemote, OwnedBy: alice.ID, Viewer: own1}, "ours"},
+		"a moderator's":   {VideoFilter{Locality: LocalAndRemote, Viewer: moderator, Privacies: []Privacy{Private}}, ""},
+		"public ones":     {VideoFilter{Locality: LocalAndRemote, Viewer: moderator, Privacies: []Privacy{Public}}, "3 2 ours 1"},
+		"of a host":       {VideoFilter{Locality: LocalAndRemote, Host: "tube.example"}, "2 1"},
+		"of a host, by":   {VideoFilter{Locality: LocalAndRemote, Host: "tube.example", Search: "harbour", Sort: "name"}, "1 2"},
 		"ours of a host":  {VideoFilter{Host: "tube.example"}, ""},
-		"a page of them":  {VideoFilter{Locality: All, Start: 1, Count: 2}, "2 ours"},
-		"of no such kind": {VideoFilter{Locality: All, Viewer: moderator, Privacies: []Privacy{RemotePublic}}, ""},
+		"a page of them":  {VideoFilter{Locality: LocalAndRemote, Start: 1, Count: 2}, "2 ours"},
+		"of no such kind": {VideoFilter{Locality: LocalAndRemote, Viewer: moderator, Privacies: []Privacy{RemotePublic}}, ""},
 	} {
 		videos, total, err := c.Videos(ctx, tc.f)
 		got := []string{}
@@ -309,7 +309,7 @@ func TestElsewhereNotYet(t *testing.T) {
 	refused(t, "read", second(c.VideoElsewhere(ctx, "https://tube.example/1")), ErrNotFound)
 	for what, err := range map[string]error{
 		"drop": second(c.DropElsewhere(ctx, "https://tube.example/1")), "forget": second(c.ForgetElsewhere(ctx, "tube.example")),
-		"list": third(c.Videos(ctx, VideoFilter{Locality: All})), "channels": third(c.Channels(ctx, ChannelFilter{Locality: All})), "delete": second(c.DeleteVideo(ctx, v.UUID)),
+		"list": third(c.Videos(ctx, VideoFilter{Locality: LocalAndRemote})), "channels": third(c.Channels(ctx, ChannelFilter{Locality: LocalAndRemote})), "delete": second(c.DeleteVideo(ctx, v.UUID)),
 	} {
 		if err != nil {
 			t.Errorf("%s: %v", what, err)
@@ -329,7 +329,7 @@ func (f fillElsewhere) Apply(tx *state.Tx) (any, error) {
 			return nil, fmt.Errorf("%v, %w", ok, err)
 		}
 	}
-	first, err := queryOne(context.Background(), tx, "the last", state.Column[int64], `SELECT max(id) FROM video`)
+	first, err := queryOne(context.Background(), tx, "the last", state.ScanColumn[int64], `SELECT max(id) FROM video`)
 	if err != nil {
 		return nil, err
 	}

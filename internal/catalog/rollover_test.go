@@ -78,9 +78,9 @@ func TestCutoffAfterRollover(t *testing.T) {
 		buffered, recorded uint64
 	}{
 		"unchanged":              {stream: Public},
-		"made private":           {Public, FollowStream, setPrivacy(Private), rolled, rolled},
-		"made public":            {Internal, FollowStream, setPrivacy(Public), 0, 0},
-		"deleted":                {Public, FollowStream, remove, rolled, rolled},
+		"made private":           {Public, InheritPrivacy, setPrivacy(Private), rolled, rolled},
+		"made public":            {Internal, InheritPrivacy, setPrivacy(Public), 0, 0},
+		"deleted":                {Public, InheritPrivacy, remove, rolled, rolled},
 		"private from the start": {Public, Private, nil, 0, rolled},
 	} {
 		t.Run(name, func(t *testing.T) {

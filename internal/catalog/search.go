@@ -74,7 +74,7 @@ const maxSearchMatches = 5000
 // It recognizes each version by the name of its update trigger. During a rolling upgrade, a schema
 // step is not applied until every node supports it.
 func indexFeatures(ctx context.Context, q state.Querier) (indexesAllFields, isFolded bool, err error) {
-	trigger, err := queryOne(ctx, q, "search index", state.Column[string],
+	trigger, err := queryOne(ctx, q, "search index", state.ScanColumn[string],
 		`SELECT coalesce(max(name), '') FROM sqlite_schema WHERE name IN ('video_rewritten', 'video_text_update')`)
 	return trigger != "", trigger == "video_text_update", err
 }

@@ -29,7 +29,7 @@ func matchPrefix(ctx context.Context, q state.Querier, prefix string) (string, e
 	// gives the lower bound for the next word.
 	var completions []string
 	for lowerBound := prefix; len(completions) <= maxCompletions; {
-		next, err := list(ctx, q, "search terms", state.Column[string], `SELECT term FROM video_term WHERE term >= ? LIMIT 1`, lowerBound)
+		next, err := list(ctx, q, "search terms", state.ScanColumn[string], `SELECT term FROM video_term WHERE term >= ? LIMIT 1`, lowerBound)
 		if err != nil {
 			return "", err
 		}

@@ -68,9 +68,9 @@ func (c *Catalog) SecretNames(ctx context.Context) ([]string, error) {
 }
 
 func secretNames(ctx context.Context, q state.Querier) ([]string, error) {
-	return state.List(ctx, q, "secrets", state.Column[string], `SELECT name FROM secret ORDER BY name`)
+	return state.List(ctx, q, "secrets", state.ScanColumn[string], `SELECT name FROM secret ORDER BY name`)
 }
 
 func readSecret(ctx context.Context, q state.Querier, name string) (string, error) {
-	return queryOne(ctx, q, "a secret", state.Column[string], `SELECT value FROM secret WHERE name = ?`, name)
+	return queryOne(ctx, q, "a secret", state.ScanColumn[string], `SELECT value FROM secret WHERE name = ?`, name)
 }

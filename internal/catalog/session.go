@@ -322,10 +322,10 @@ func (e endSession) publishReplay(tx *state.Tx, v *Video, s Session) {
 // replayPasswords returns the stream's password hashes if its replay is PasswordProtected. If there
 // are none, it makes the replay Private, so that it is not exposed.
 func replayPasswords(tx *state.Tx, replay *Video, streamID int64) ([]string, error) {
-	if replay.Privacy != Protected {
+	if replay.Privacy != PasswordProtected {
 		return nil, nil
 	}
-	hashes, err := list(context.Background(), tx, "stream passwords", state.Column[string],
+	hashes, err := list(context.Background(), tx, "stream passwords", state.ScanColumn[string],
 		`SELECT hash FROM video_password WHERE video_id = ? ORDER BY position`, streamID)
 	if len(hashes) == 0 {
 		replay.Privacy = Private

@@ -35,7 +35,7 @@ func DefaultSettings() Settings {
 func (c *Catalog) Settings(ctx context.Context) (Settings, error) {
 	return readCached(ctx, c, &c.settings, struct{}{}, func(q state.Querier) (Settings, error) {
 		s := DefaultSettings()
-		body, err := queryOne(ctx, q, "the settings", state.Column[string], `SELECT body FROM settings WHERE id = 1`)
+		body, err := queryOne(ctx, q, "the settings", state.ScanColumn[string], `SELECT body FROM settings WHERE id = 1`)
 		if isNotFound(err) {
 			return s, nil
 		}

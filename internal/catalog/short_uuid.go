@@ -10,7 +10,7 @@ import (
 )
 
 // ErrInvalidShortUUID means that a string is not a short UUID.
-var ErrShortUUID = errors.New("not a short UUID such as gmm9Yb95Vh3tckPU6ZMY5H")
+var ErrInvalidShortUUID = errors.New("not a short UUID such as gmm9Yb95Vh3tckPU6ZMY5H")
 
 // base58Alphabet is Flickr's base 58, as used by the npm module short-uuid.
 const base58Alphabet = "123456789abcdefghijkmnopqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ"
@@ -40,14 +40,14 @@ func ShortUUID(id string) string {
 // ParseShortUUID converts a short UUID to canonical form, or returns ErrInvalidShortUUID.
 func ParseShortUUID(text string) (string, error) {
 	if len(text) != shortUUIDLength {
-		return "", ErrShortUUID
+		return "", ErrInvalidShortUUID
 	}
 	// For each digit, multiply the 128-bit value (high, low) by 58 and add the digit.
 	var high, low uint64
 	for _, r := range []byte(text) {
 		digit := strings.IndexByte(base58Alphabet, r)
 		if digit < 0 {
-			return "", ErrShortUUID
+			return "", ErrInvalidShortUUID
 		}
 		overflow, newHigh := bits.Mul64(high, 58)
 		carry, newLow := bits.Mul64(low, 58)
@@ -56,7 +56,7 @@ func ParseShortUUID(text string) (string, error) {
 		carry += c // at most 58
 		newHigh, c = bits.Add64(newHigh, carry, 0)
 		if overflow+c > 0 {
-			return "", ErrShortUUID // more than 128 bits
+			return "", ErrInvalidShortUUID // more than 128 bits
 		}
 		high, low = newHigh, newLow
 	}

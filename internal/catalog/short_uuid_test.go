@@ -37,7 +37,7 @@ func TestShortUUID(t *testing.T) {
 		"03QVTevYY7zRiiYE5f4QMH", "13QVTevYY7zRiiYE5f4QMI", "13QVTevYY7zRiiYE5f4QM\x00", "é3QVTevYY7zRiiYE5f4QM", // the alphabet
 		"xBuEXKpA6iqZQK5Kf2TnkW", "zBuEXKpA6iqZQK5Kf2TnkV", "ZZZZZZZZZZZZZZZZZZZZZZ", // more than 128 bits
 	} {
-		if got, err := ParseShortUUID(wrong); !errors.Is(err, ErrShortUUID) {
+		if got, err := ParseShortUUID(wrong); !errors.Is(err, ErrInvalidShortUUID) {
 			t.Errorf("ParseShortUUID(%q) = %q, %v", wrong, got, err)
 		}
 	}

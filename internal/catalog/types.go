@@ -23,11 +23,11 @@ type Privacy int
 
 // The privacy settings.
 const (
-	Public    Privacy = 1
-	Unlisted  Privacy = 2 // anyone with the link
-	Private   Privacy = 3 // its owner, moderators and admins
-	Internal  Privacy = 4 // anyone logged in to this instance
-	Protected Privacy = 5 // anyone with one of its passwords
+	Public            Privacy = 1
+	Unlisted          Privacy = 2 // anyone with the link
+	Private           Privacy = 3 // its owner, moderators and admins
+	Internal          Privacy = 4 // anyone logged in to this instance
+	PasswordProtected Privacy = 5 // anyone with one of its passwords
 	// RemotePublic marks a public video of a remote instance. It is a separate value so that no
 	// rule for local public videos applies to it.
 	RemotePublic Privacy = 9
@@ -40,7 +40,7 @@ type Locality int
 const (
 	LocalOnly  Locality = iota // the default
 	RemoteOnly                 // videos and channels of other instances
-	All
+	LocalAndRemote
 )
 
 // VideoState is a video's lifecycle state. The values are those of PeerTube's API

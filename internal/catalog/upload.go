@@ -203,7 +203,7 @@ func exceedsQuota(ctx context.Context, q state.Querier, userID, bytes int64, now
 	if ok, err := state.HasTable(ctx, q, "upload"); err != nil {
 		return false, err
 	} else if ok {
-		processingBytes, err := queryOne(ctx, q, "uploads being processed", state.Column[int64], `SELECT COALESCE(SUM(u.bytes), 0) FROM upload u JOIN video v ON v.id = u.video_id
+		processingBytes, err := queryOne(ctx, q, "uploads being processed", state.ScanColumn[int64], `SELECT COALESCE(SUM(u.bytes), 0) FROM upload u JOIN video v ON v.id = u.video_id
 			JOIN account a ON a.id = v.account_id WHERE u.made = 0 AND u.error = '' AND a.user_id = ?`, userID)
 		if err != nil {
 			return false, err

@@ -29,7 +29,7 @@ func uploads(t *testing.T, s *fsmtest.State) {
 	refused(t, "too large", second(c.CreateUpload(ctx, NewUpload{Bytes: 901, ChannelID: ch.ID, Name: "Film"})), ErrQuota)
 	refused(t, "too large", c.CheckQuota(ctx, ch.Account.UserID, 901, s.Now()), ErrQuota)
 	ok(c.CheckQuota(ctx, ch.Account.UserID, 900, s.Now()))
-	refused(t, "no password", second(c.CreateUpload(ctx, NewUpload{ChannelID: ch.ID, Name: "Film", Privacy: Protected})), ErrInvalid)
+	refused(t, "no password", second(c.CreateUpload(ctx, NewUpload{ChannelID: ch.ID, Name: "Film", Privacy: PasswordProtected})), ErrInvalid)
 	for range 2 {
 		v, err := c.CreateUpload(ctx, film)
 		ok(err)
@@ -80,7 +80,7 @@ func uploads(t *testing.T, s *fsmtest.State) {
 		t.Error("captions are no news")
 	}
 	refused(t, "no language", c.PutCaption(ctx, film.UUID, "", nil), ErrInvalid)
-	refused(t, "too long", c.PutCaption(ctx, film.UUID, "fr", make([]byte, MaxCaption+1)), ErrInvalid)
+	refused(t, "too long", c.PutCaption(ctx, film.UUID, "fr", make([]byte, MaxCaptionBytes+1)), ErrInvalid)
 	refused(t, "no video", c.PutCaption(ctx, film.Session, "fr", nil), ErrNotFound)
 	all, err := c.Captions(ctx, film.UUID)
 	if err != nil || len(all) != 2 || all[0].Language != "en" || all[1].Language != "fr" || all[0].Updated.IsZero() {

@@ -345,10 +345,10 @@ func listRemoved(tx *state.Tx, column string, id int64) (removed Removed, err er
 		return removed, ErrDeclared
 	}
 	ctx := context.Background()
-	if removed.Videos, err = list(ctx, tx, "videos to delete", state.Column[string], `SELECT uuid FROM video WHERE `+column+` = ? ORDER BY id`, id); err != nil {
+	if removed.Videos, err = list(ctx, tx, "videos to delete", state.ScanColumn[string], `SELECT uuid FROM video WHERE `+column+` = ? ORDER BY id`, id); err != nil {
 		return removed, err
 	}
-	removed.Recordings, err = list(ctx, tx, "recordings to delete", state.Column[string],
+	removed.Recordings, err = list(ctx, tx, "recordings to delete", state.ScanColumn[string],
 		`SELECT r.session FROM recording r JOIN video v ON v.id = r.video_id WHERE v.`+column+` = ? ORDER BY v.id, r.position`, id)
 	return removed, err
 }

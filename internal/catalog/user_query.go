@@ -111,7 +111,7 @@ func (c *Catalog) Users(ctx context.Context, f UserFilter) (users []User, total 
 // the FROM and WHERE clauses, and args holds their arguments. orderClause is the ORDER BY clause.
 func readPage[T any](ctx context.Context, c *Catalog, label string, scan func(scanner) (T, error), columns, fromClause string, args []any, orderClause string, limit, offset int) (all []T, total int, err error) {
 	all, err = state.Get(ctx, c.reader, func(q state.Querier) ([]T, error) {
-		if total, err = queryOne(ctx, q, label, state.Column[int], `SELECT count(*)`+fromClause, args...); err != nil {
+		if total, err = queryOne(ctx, q, label, state.ScanColumn[int], `SELECT count(*)`+fromClause, args...); err != nil {
 			return nil, err
 		}
 		return list(ctx, q, label, scan, `SELECT `+columns+fromClause+orderClause+` LIMIT ? OFFSET ?`, append(args[:len(args):len(args)], limit, offset)...)

@@ -228,7 +228,7 @@ func TestDeleteUser(t *testing.T) {
 	bob := user(t, c, "bob")
 	ch := firstChannel(t, c, "bob")
 	others := makeLive(t, c, NewLive{ChannelID: firstChannel(t, c, "alice").ID, Name: "Other", Tags: []string{"both"}})
-	live := makeLive(t, c, NewLive{ChannelID: ch.ID, Name: "Live", Tags: []string{"both"}, Privacy: Protected, PasswordHashes: []string{"p"}, Permanent: true, SaveReplay: true})
+	live := makeLive(t, c, NewLive{ChannelID: ch.ID, Name: "Live", Tags: []string{"both"}, Privacy: PasswordProtected, PasswordHashes: []string{"p"}, Permanent: true, SaveReplay: true})
 	now := s.Now()
 	session := begin(t, c, live.UUID, now)
 	refused(t, "while it runs", second(c.DeleteUser(ctx, bob.ID)), ErrLiveRunning)

@@ -199,7 +199,7 @@ func (c *checker) quota(label string, n *int64) {
 }
 
 func (c *checker) privacy(label string, p *Privacy) {
-	if p != nil && (*p < Public || *p > Protected) {
+	if p != nil && (*p < Public || *p > PasswordProtected) {
 		c.fail("Invalid %s %d: use 1 (public), 2 (unlisted), 3 (private), 4 (internal) or 5 (password protected).", label, *p)
 	}
 }
@@ -332,7 +332,7 @@ func (c *checker) newVideo(v newVideo) {
 	c.privacy("privacy", v.privacy)
 	c.passwords(*v.passwords)
 	c.comments(v.comments)
-	if *v.privacy != Protected {
+	if *v.privacy != PasswordProtected {
 		*v.passwords = nil
 	} else if len(*v.passwords) == 0 {
 		c.fail(noPasswordMessage)

@@ -88,7 +88,7 @@ func TestInvalid(t *testing.T) {
 		"tag long":              {change(VideoChange{Tags: &[]string{text(31)}}), "30"},
 		"privacy":               {change(VideoChange{Privacy: ptr(Privacy(6))}), "privacy"},
 		"comments":              {change(VideoChange{Comments: ptr(0)}), "comments"},
-		"protected by nothing":  {change(VideoChange{Privacy: ptr(Protected)}), "at least one password"},
+		"protected by nothing":  {change(VideoChange{Privacy: ptr(PasswordProtected)}), "at least one password"},
 		"passwords many":        {change(VideoChange{PasswordHashes: ptr(make([]string, 101))}), "at most 100"},
 
 		"live UUID":           {newLive(NewLive{UUID: "x"}), "UUID"},
@@ -99,7 +99,7 @@ func TestInvalid(t *testing.T) {
 		"live replay privacy": {newLive(NewLive{ReplayPrivacy: 9}), "replay privacy"},
 		"live latency":        {newLive(NewLive{Latency: 4}), "latency"},
 		"live takeover":       {newLive(NewLive{Takeover: 2}), "second encoder"},
-		"live without secret": {newLive(NewLive{Privacy: Protected}), "at least one password"},
+		"live without secret": {newLive(NewLive{Privacy: PasswordProtected}), "at least one password"},
 		"change latency":      {second(c.UpdateLive(ctx, live.UUID, LiveChange{Latency: ptr(Latency(0))})), "latency"},
 		"change replay":       {second(c.UpdateLive(ctx, live.UUID, LiveChange{ReplayPrivacy: ptr(Privacy(9))})), "replay privacy"},
 		"change takeover":     {second(c.UpdateLive(ctx, live.UUID, LiveChange{Takeover: ptr(Takeover(-1))})), "second encoder"},

@@ -150,14 +150,14 @@ func (u updateVideo) Apply(tx *state.Tx) (any, error) {
 
 // applyPasswords applies the update to the video's passwords, and reports whether they changed.
 func (u updateVideo) applyPasswords(tx *state.Tx, v *Video) (changed bool, err error) {
-	previous, err := list(context.Background(), tx, "the passwords of a video", state.Column[string],
+	previous, err := list(context.Background(), tx, "the passwords of a video", state.ScanColumn[string],
 		`SELECT hash FROM video_password WHERE video_id = ? ORDER BY position`, v.ID)
 	if err != nil {
 		return false, err
 	}
 	want := previous
 	setIfPresent(&want, u.Passwords)
-	if v.Privacy != Protected {
+	if v.Privacy != PasswordProtected {
 		want = nil
 	} else if len(want) == 0 {
 		return false, invalid(noPasswordMessage)

@@ -47,7 +47,7 @@ func scanVideo(s scanner) (v Video, err error) {
 		}
 	}
 	if key != nil {
-		v.Live = &Live{*key, *permanent, *saveReplay, *replayPrivacy, *latency, *takeover, *declared, *replayPrivacy != FollowStream}
+		v.Live = &Live{*key, *permanent, *saveReplay, *replayPrivacy, *latency, *takeover, *declared, *replayPrivacy != InheritPrivacy}
 		if v.Live.ReplayPrivacy == 0 {
 			v.Live.ReplayPrivacy = v.Privacy
 		}
@@ -163,7 +163,7 @@ func (c *Catalog) Video(ctx context.Context, ref string) (Video, error) {
 // PasswordHashes returns the hashes of a video's passwords. An unknown video is not an error.
 func (c *Catalog) PasswordHashes(ctx context.Context, uuid string) ([]string, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]string, error) {
-		return list(ctx, q, "the passwords of a video", state.Column[string],
+		return list(ctx, q, "the passwords of a video", state.ScanColumn[string],
 			`SELECT p.hash FROM video_password p JOIN video v ON v.id = p.video_id WHERE v.uuid = ? ORDER BY p.position`, uuid)
 	})
 }
@@ -200,11 +200,11 @@ func (c *Catalog) ReplayUsage(ctx context.Context) (bytes int64, oldest []Video,
 			query += ` WHERE session NOT IN (SELECT session FROM upload)`
 			notUploadSQL = ` AND NOT EXISTS (SELECT 1 FROM upload u WHERE u.session = r.session)`
 		}
-		if bytes, err = queryOne(ctx, q, "the size of recordings", state.Column[int64], query); err != nil {
+		if bytes, err = queryOne(ctx, q, "the size of recordings", state.ScanColumn[int64], query); err != nil {
 			return nil, err
 		}
 		// A replay with several recordings has the age of its last recording.
-		ids, err := list(ctx, q, "the oldest replays", state.Column[int64], `SELECT r.video_id FROM recording r
+		ids, err := list(ctx, q, "the oldest replays", state.ScanColumn[int64], `SELECT r.video_id FROM recording r
 			WHERE NOT EXISTS (SELECT 1 FROM recording o WHERE o.video_id = r.video_id AND o.position > r.position)`+notUploadSQL+`
 			ORDER BY r.made, r.video_id LIMIT 20`)
 		if err != nil {

@@ -120,8 +120,8 @@ func TestAccess(t *testing.T) {
 		{VideoChange{Name: ptr("Two")}, 0, []string{}, published},
 		{VideoChange{Privacy: ptr(Public)}, 0, []string{}, published},
 		{VideoChange{PasswordHashes: &[]string{"a"}}, 0, []string{}, published}, // a public video has none
-		{VideoChange{Privacy: ptr(Protected), PasswordHashes: &[]string{"a", "b"}}, 1, []string{"a", "b"}, published},
-		{VideoChange{Privacy: ptr(Protected)}, 1, []string{"a", "b"}, published},
+		{VideoChange{Privacy: ptr(PasswordProtected), PasswordHashes: &[]string{"a", "b"}}, 1, []string{"a", "b"}, published},
+		{VideoChange{Privacy: ptr(PasswordProtected)}, 1, []string{"a", "b"}, published},
 		{VideoChange{PasswordHashes: &[]string{"a", "b"}}, 1, []string{"a", "b"}, published},
 		{VideoChange{PasswordHashes: &[]string{"c"}}, 2, []string{"c"}, published},
 		{VideoChange{Privacy: ptr(Private)}, 3, []string{}, published},
@@ -139,7 +139,7 @@ func TestAccess(t *testing.T) {
 			t.Errorf("step %d: passwords %q, %v; want %q", i, hashes, err, step.passwords)
 		}
 	}
-	refused(t, "the last password", second(c.UpdateVideo(ctx, v.UUID, VideoChange{Privacy: ptr(Protected), PasswordHashes: &[]string{}})), ErrInvalid)
+	refused(t, "the last password", second(c.UpdateVideo(ctx, v.UUID, VideoChange{Privacy: ptr(PasswordProtected), PasswordHashes: &[]string{}})), ErrInvalid)
 	if hashes, err := c.PasswordHashes(ctx, newUUID()); len(hashes) != 0 || err != nil {
 		t.Errorf("%q, %v", hashes, err)
 	}

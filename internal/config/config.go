@@ -65,7 +65,7 @@ type Config struct {
 	Radio      icecast.Config   `yaml:"radio"`
 	Auth       auth.Config      `yaml:"auth"`
 	Storage    blob.Config      `yaml:"storage"`
-	Copies     replica.Config   `yaml:"recordings"` // replicas of recordings
+	Recordings replica.Config   `yaml:"recordings"` // replicas of recordings
 	S3         S3               `yaml:"s3"`
 	Cluster    Cluster          `yaml:"cluster"`
 	Federation Federation       `yaml:"federation"`
@@ -97,7 +97,7 @@ func (c *Config) IsSet(key string) bool {
 // Listen configures the HTTP listeners.
 type Listen struct {
 	MaxConnections int            `yaml:"max_connections"` // applies to HTTP and HTTPS separately
-	Proxies        []netip.Prefix `yaml:"proxies"`         // trusted to set X-Forwarded-For
+	TrustedProxies []netip.Prefix `yaml:"proxies"`         // trusted to set X-Forwarded-For
 }
 
 // Metrics restricts access to /metrics to clients in the Allow networks.
@@ -111,7 +111,7 @@ func Default() *Config {
 		HTTP: ":8080",
 		RTMP: ":1935",
 		TLS:  listen.TLSConfig{Hosts: []string{}},
-		Listen: Listen{MaxConnections: 10_000, Proxies: []netip.Prefix{
+		Listen: Listen{MaxConnections: 10_000, TrustedProxies: []netip.Prefix{
 			netip.MustParsePrefix("127.0.0.0/8"),
 			netip.MustParsePrefix("::1/128"),
 		}},
@@ -135,10 +135,10 @@ func Default() *Config {
 		ICE:        webrtc.Config{Advertise: []string{}},
 		Auth:       auth.DefaultConfig(),
 		Storage:    blob.DefaultConfig(),
-		Copies:     replica.DefaultConfig(),
+		Recordings: replica.DefaultConfig(),
 		S3:         S3{PathStyle: true},
 		Cluster:    Cluster{Listen: ":4433", Timing: "lan", Advertise: []string{}},
-		Federation: Federation{Enabled: true, Private: []netip.Prefix{}},
+		Federation: Federation{Enabled: true, PrivateNetworks: []netip.Prefix{}},
 		Lives:      []Live{},
 
 		RTSPPlayback: rtsp.DefaultConfig(),

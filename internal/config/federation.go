@@ -16,29 +16,29 @@ type Federation struct {
 	Enabled bool `yaml:"enabled"`
 	// PrivateNetworks lists internal networks in which other instances may be reached, even without
 	// TLS.
-	Private []netip.Prefix `yaml:"private"`
+	PrivateNetworks []netip.Prefix `yaml:"private"`
 	// RootCAFile is a PEM file of CAs for verifying other instances; "" means the system's CAs.
-	Roots string `yaml:"roots"`
+	RootCAFile string `yaml:"roots"`
 }
 
 // Validate checks that RootCAFile can be loaded.
 func (f Federation) Validate() error {
-	_, err := f.Pool()
+	_, err := f.CertPool()
 	return err
 }
 
 // CertPool loads RootCAFile. It returns nil for the system's CAs.
-func (f Federation) Pool() (*x509.CertPool, error) {
-	if f.Roots == "" {
+func (f Federation) CertPool() (*x509.CertPool, error) {
+	if f.RootCAFile == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(f.Roots)
+	text, err := os.ReadFile(f.RootCAFile)
 	if err != nil {
 		return nil, fmt.Errorf("roots cannot be read: %w", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("roots is %s: must be a PEM file with at least one certificate", f.Roots)
+		return nil, fmt.Errorf("roots is %s: must be a PEM file with at least one certificate", f.RootCAFile)
 	}
 	return pool, nil
 }
@@ -53,9 +53,9 @@ func (c *Config) FederationURL() string {
 	}
 	name := strings.ToLower(u.Hostname())
 	switch address, err := netip.ParseAddr(name); {
-	case err == nil && !slices.ContainsFunc(c.Federation.Private, func(p netip.Prefix) bool { return p.Contains(address) }):
+	case err == nil && !slices.ContainsFunc(c.Federation.PrivateNetworks, func(p netip.Prefix) bool { return p.Contains(address) }):
 		return ""
-	case err != nil && !strings.Contains(strings.Trim(name, "."), ".") && len(c.Federation.Private) == 0:
+	case err != nil && !strings.Contains(strings.Trim(name, "."), ".") && len(c.Federation.PrivateNetworks) == 0:
 		return ""
 	}
 	return "https://" + strings.ToLower(u.Host)

@@ -26,7 +26,7 @@ func TestFederated(t *testing.T) {
 		{"https://203.0.113.7", near, ""},
 	} {
 		c := Default()
-		c.PublicURL, c.Federation.Private = tc.url, tc.private
+		c.PublicURL, c.Federation.PrivateNetworks = tc.url, tc.private
 		if got := c.FederationURL(); got != tc.want {
 			t.Errorf("%s beside %v: %q, want %q", tc.url, tc.private, got, tc.want)
 		}
@@ -42,11 +42,11 @@ func TestRoots(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{empty, empty + "-not"} {
-		if (Federation{Roots: path}).Validate() == nil {
+		if (Federation{RootCAFile: path}).Validate() == nil {
 			t.Errorf("%s is taken", path)
 		}
 	}
-	if pool, err := (Federation{}).Pool(); pool != nil || err != nil {
+	if pool, err := (Federation{}).CertPool(); pool != nil || err != nil {
 		t.Errorf("%v, %v", pool, err)
 	}
 }

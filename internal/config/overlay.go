@@ -26,7 +26,7 @@ const minSampleKeys = 40
 func (c *Config) LockedBy(path string) string {
 	source := c.origins[path]
 	switch _, installed := c.installed[path]; {
-	case c.Installed(path) != "":
+	case c.InstallerValue(path) != "":
 		return ""
 	case installed, source != "" && (!c.inFile(path) || !c.isSampleCopy()):
 		return source
@@ -38,7 +38,7 @@ func (c *Config) LockedBy(path string) string {
 
 // InstallerValue returns the value that the installer gave a key, or "" if the installer did not
 // set the key or the operator has changed the value.
-func (c *Config) Installed(path string) string {
+func (c *Config) InstallerValue(path string) string {
 	if text, ok := c.installed[path]; ok && c.value(path) == text {
 		return text
 	}

@@ -14,7 +14,7 @@ type S3 struct {
 }
 
 // ClientConfig returns the client configuration, which includes the plain secret key.
-func (s S3) Objects() objects.Config {
+func (s S3) ClientConfig() objects.Config {
 	return objects.Config{
 		Endpoint: s.Endpoint, Bucket: s.Bucket, Region: s.Region, AccessKey: s.AccessKey, SecretKey: string(s.SecretKey),
 		Prefix: s.Prefix, PathStyle: s.PathStyle,
@@ -22,4 +22,4 @@ func (s S3) Objects() objects.Config {
 }
 
 // Validate reports all invalid fields at once.
-func (s S3) Validate() error { return s.Objects().Validate() }
+func (s S3) Validate() error { return s.ClientConfig().Validate() }

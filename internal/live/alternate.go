@@ -24,7 +24,7 @@ const (
 )
 
 // ErrAlternateInactive means that an alternate has been dropped or replaced, or cannot be added.
-var ErrDropped = errors.New("rendition is not active")
+var ErrAlternateInactive = errors.New("rendition is not active")
 
 // alternate is the state of a child stream.
 type alternate struct {
@@ -98,7 +98,7 @@ func (s *Stream) BeginAlternate(init *media.Init) error {
 	defer s.mu.Unlock()
 	id, mainSegment := init.Alternates[0].ID, s.main.segmentByNumber(init.Segment)
 	if mainSegment == nil || mainSegment.Init.Epoch != init.Epoch || init.Segment < s.main.listFrom {
-		return fmt.Errorf("rendition %s at segment %d: %w", id, init.Segment, ErrOrder)
+		return fmt.Errorf("rendition %s at segment %d: %w", id, init.Segment, ErrOutOfOrder)
 	}
 	init.Discontinuity = mainSegment.Discontinuity
 	// Compute the discontinuity sequence number that applied just before this init.
@@ -124,7 +124,7 @@ func (s *Stream) AppendAlternate(id media.RenditionID, chunk *media.Chunk) error
 	defer s.mu.Unlock()
 	c := s.activeChild(id)
 	if c == nil {
-		return ErrDropped
+		return ErrAlternateInactive
 	}
 	chunk.Seq = c.nextChunkSeq
 	return c.append(chunk)
@@ -156,7 +156,7 @@ func (s *Stream) RelayAlternate(id media.RenditionID, snap *Snapshot) (*Stream, 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if old := s.activeChild(id); old != nil && snap.Epoch.Compare(old.epoch) < 0 {
-		return nil, fmt.Errorf("rendition %s of epoch %v: %w", id, snap.Epoch, ErrEpoch)
+		return nil, fmt.Errorf("rendition %s of epoch %v: %w", id, snap.Epoch, ErrStaleEpoch)
 	}
 	child := s.newChild(id, media.Position{})
 	child.alt.relayed = true
@@ -218,7 +218,7 @@ func (s *Stream) attach(c *Stream) error {
 		old.drop()
 		s.children[slices.Index(s.children, old)] = c
 	case s.findRendition(c.alt.id) != nil || len(s.children) >= maxAlternateNames:
-		return fmt.Errorf("add rendition %s: %w", c.alt.id, ErrDropped)
+		return fmt.Errorf("add rendition %s: %w", c.alt.id, ErrAlternateInactive)
 	default:
 		s.children = append(s.children, c)
 		s.renditionIDs = append(s.renditionIDs, c.alt.id)
@@ -251,7 +251,7 @@ func (s *Stream) drop() {
 	}
 	s.closeRun()
 	for _, r := range s.readers {
-		r.fail(ErrDropped)
+		r.fail(ErrAlternateInactive)
 	}
 	for _, v := range s.viewers {
 		v.push(nil, Event{Ended: true}, time.Time{})

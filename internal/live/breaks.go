@@ -120,7 +120,7 @@ func FillersSince(counts media.Omitted, elapsed time.Duration) uint64 {
 
 // FillersOnReconnect returns the stream's total number of fillers if the encoder reconnects now. It
 // is the value for media.Init.Fillers.
-func (s *Stream) FillersOnReturn() uint64 {
+func (s *Stream) FillersOnReconnect() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	total, now := s.breaks.totalFillers(), time.Now()
@@ -141,7 +141,7 @@ func (s *Stream) fillable() bool {
 	init := retained[len(retained)-1].Init
 	video, audio := init.Track(media.Video), init.Track(media.Audio)
 	return init.CountsFillers && (audio == nil || audio.Codec.Silence() != nil) && (video == nil || video.Codec.Name() == "H.264") &&
-		slices.ContainsFunc(retained[max(0, len(retained)-MaxGroup):], func(segment *media.Segment) bool { return segment.Independent && segment.Init == init })
+		slices.ContainsFunc(retained[max(0, len(retained)-MaxGroupSegments):], func(segment *media.Segment) bool { return segment.Independent && segment.Init == init })
 }
 
 // hasFillerKeyframe reports whether this node has the keyframe data from which fillers are

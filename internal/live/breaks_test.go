@@ -106,7 +106,7 @@ func TestBreaks(t *testing.T) {
 		"a quick reconnect is not filled": {"H.264", func(e *pacedEncoder) {
 			e.leave(3 * time.Second)
 			e.wantEnd("9:9 10:10")
-			e.connect(e.streams[0].FillersOnReturn())
+			e.connect(e.streams[0].FillersOnReconnect())
 			e.wantEnd("9:9 10:10")
 			e.send(3)
 			e.wantEnd("10:10 | 11:11")
@@ -116,7 +116,7 @@ func TestBreaks(t *testing.T) {
 			e.wantEnd("10:10 11:10_1 12:10_2")
 			time.Sleep(15*time.Minute - 5*time.Second)
 			e.wantEnd("459:10_449")
-			e.connect(e.streams[0].FillersOnReturn())
+			e.connect(e.streams[0].FillersOnReconnect())
 			e.send(3)
 			late := newPacedStream()
 			if err := late.Seed(e.streams[0].Snapshot()); err != nil {
@@ -148,7 +148,7 @@ func TestBreaks(t *testing.T) {
 		}},
 		"without a still, playback resumes with a full buffer": {"H.265", func(e *pacedEncoder) {
 			e.leave(time.Minute)
-			e.connect(e.streams[0].FillersOnReturn())
+			e.connect(e.streams[0].FillersOnReconnect())
 			e.send(8)
 			e.wantEnd("9:9 10:10")
 			e.send(1)
@@ -180,7 +180,7 @@ func TestNodesAgreeOnFillers(t *testing.T) {
 			if s.hasFillerKeyframe() {
 				t.Error("the stream still has its bytes")
 			}
-			return max(s.Position().Omitted.Fillers, s.FillersOnReturn())
+			return max(s.Position().Omitted.Fillers, s.FillersOnReconnect())
 		}, "19:14"},
 		"the ingest node has not seen the break": {false, func(_ *Stream, o media.Omitted) uint64 { return FillersSince(o, 3900*time.Millisecond) }, "19:14"},
 	} {

@@ -13,7 +13,7 @@ const (
 	// MaxGroupSegments is the maximum number of segments in a Group: about 21 s, which covers
 	// x264's default keyframe interval down to 12 fps. If a group is full before the next keyframe
 	// arrives, each further segment forms a separate group.
-	MaxGroup = 9
+	MaxGroupSegments = 9
 
 	// A group stays in the playlist for listedTargets target durations, and in memory for
 	// keptTargets target durations.
@@ -77,7 +77,7 @@ func (g *Group) End() uint64 { return g.First + uint64(g.Count) }
 
 // Accepts reports whether a segment of the main rendition continues the group.
 func (g *Group) Accepts(s *media.Segment) bool {
-	return g.Extensible && g.Count < MaxGroup && s.Number == g.End() && s.Init.Epoch == g.Epoch &&
+	return g.Extensible && g.Count < MaxGroupSegments && s.Number == g.End() && s.Init.Epoch == g.Epoch &&
 		!s.Independent && !s.Discontinuity
 }
 

@@ -30,7 +30,7 @@ const (
 var (
 	// ErrReaderStalled means that an event has been queued for more than 10 s, or that the queue is
 	// full.
-	ErrBehind = errors.New("reader stalled for too long")
+	ErrReaderStalled = errors.New("reader stalled for too long")
 	// ErrSkipped means that the stream jumped to a later position (see Stream.Skip). The consumer
 	// must subscribe again.
 	ErrSkipped = errors.New("stream skipped to a later position")
@@ -149,7 +149,7 @@ func (r *Reader) push(e Event, isKeyframe bool, now time.Time) bool {
 		return false
 	}
 	if len(r.queue) > 0 && now.Sub(r.queue[0].at) > readerStallTimeout || len(r.queue) >= maxReaderEvents {
-		r.failLocked(ErrBehind)
+		r.failLocked(ErrReaderStalled)
 		return false
 	}
 	q := queuedEvent{Event: e, at: now}

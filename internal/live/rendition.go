@@ -205,7 +205,7 @@ func (r *rendition) openPartSpan() (start, length time.Duration) {
 	if first == nil {
 		return r.lastPartEnd, 0
 	}
-	start, length = first.Start(), media.Ticks(totalTicks, first.Timescale)
+	start, length = first.Start(), media.TicksToDuration(totalTicks, first.Timescale)
 	if hasVideo || r.video() == nil {
 		return start, length
 	}

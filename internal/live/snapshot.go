@@ -169,11 +169,11 @@ func (s *Stream) seed(snap *Snapshot) error {
 	epochOrder := snap.Epoch.Compare(s.epoch)
 	switch {
 	case snap.Live != s.id:
-		return fmt.Errorf("a snapshot of %s for %s: %w", snap.Live, s.id, ErrOrder)
+		return fmt.Errorf("a snapshot of %s for %s: %w", snap.Live, s.id, ErrOutOfOrder)
 	case len(snap.Renditions) == 0 || snap.Renditions[0].ID != media.Main:
-		return fmt.Errorf("a snapshot without a main rendition: %w", ErrOrder)
+		return fmt.Errorf("a snapshot without a main rendition: %w", ErrOutOfOrder)
 	case epochOrder < 0:
-		return fmt.Errorf("snapshot of epoch %v: %w", snap.Epoch, ErrEpoch)
+		return fmt.Errorf("snapshot of epoch %v: %w", snap.Epoch, ErrStaleEpoch)
 	case epochOrder == 0 && s.init != nil && !snap.isAheadOf(s):
 		if snap.Chunks == s.nextChunkSeq && snap.Init != nil && snap.Init.Index == s.init.Index {
 			s.applyEnd(snap)

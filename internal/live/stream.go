@@ -15,9 +15,9 @@ import (
 var (
 	// ErrStaleEpoch means that the stream has seen a higher epoch than the writer's, so the writer
 	// must stop.
-	ErrEpoch = errors.New("a newer epoch owns the stream")
+	ErrStaleEpoch = errors.New("a newer epoch owns the stream")
 	// ErrOutOfOrder means that an init or chunk does not follow the previous one.
-	ErrOrder = errors.New("out of order")
+	ErrOutOfOrder = errors.New("out of order")
 	// ErrTooLarge means that a segment exceeds Config.Bytes, because the encoder's timestamps
 	// barely advance.
 	ErrTooLarge = errors.New("segment too large: the encoder's timestamps are barely advancing")
@@ -185,7 +185,7 @@ func (s *Stream) begin(init *media.Init) error {
 	epochOrder := init.Epoch.Compare(s.epoch)
 	switch {
 	case epochOrder < 0:
-		return fmt.Errorf("init of epoch %v: %w", init.Epoch, ErrEpoch)
+		return fmt.Errorf("init of epoch %v: %w", init.Epoch, ErrStaleEpoch)
 	case epochOrder > 0:
 		s.epoch, s.nextChunkSeq = init.Epoch, 0
 	}
@@ -199,7 +199,7 @@ func (s *Stream) begin(init *media.Init) error {
 	s.endBreak(init)
 	if init.Segment < s.position.Segment {
 		if epochOrder == 0 {
-			return fmt.Errorf("init for segment %d when %d is next: %w", init.Segment, s.position.Segment, ErrOrder)
+			return fmt.Errorf("init for segment %d when %d is next: %w", init.Segment, s.position.Segment, ErrOutOfOrder)
 		}
 		for _, r := range s.renditions {
 			r.dropSegments()
@@ -257,15 +257,15 @@ func (s *Stream) Append(c *media.Chunk) error {
 func (s *Stream) append(c *media.Chunk) error {
 	switch {
 	case s.alt != nil && s.alt.dropped:
-		return ErrDropped
+		return ErrAlternateInactive
 	case c.Epoch != s.epoch:
-		return fmt.Errorf("chunk of epoch %v: %w", c.Epoch, ErrEpoch)
+		return fmt.Errorf("chunk of epoch %v: %w", c.Epoch, ErrStaleEpoch)
 	case s.init == nil || c.Seq != s.nextChunkSeq:
-		return fmt.Errorf("chunk %d when %d is next: %w", c.Seq, s.nextChunkSeq, ErrOrder)
+		return fmt.Errorf("chunk %d when %d is next: %w", c.Seq, s.nextChunkSeq, ErrOutOfOrder)
 	case !s.main.isNextChunk(c, s.position.Segment):
-		return fmt.Errorf("chunk %d for segment %d part %d: %w", c.Seq, c.Segment, c.Part, ErrOrder)
+		return fmt.Errorf("chunk %d for segment %d part %d: %w", c.Seq, c.Segment, c.Part, ErrOutOfOrder)
 	case !s.init.Carries(media.Main, c.Track) && (!s.main.hasOpenSegment() || c.Segment != s.main.segment.Number):
-		return fmt.Errorf("chunk %d opens segment %d ahead of the main rendition: %w", c.Seq, c.Segment, ErrOrder)
+		return fmt.Errorf("chunk %d opens segment %d ahead of the main rendition: %w", c.Seq, c.Segment, ErrOutOfOrder)
 	case slices.ContainsFunc(s.renditions, func(r *rendition) bool { return r.openSize()+c.Size() > s.cfg.Bytes }):
 		return fmt.Errorf("chunk %d for segment %d: %w", c.Seq, c.Segment, ErrTooLarge)
 	}

@@ -14,14 +14,14 @@ import (
 // fakeCodec has a kind and nothing else: the package must not look further.
 type fakeCodec struct{ kind media.Kind }
 
-func (c fakeCodec) Kind() media.Kind                        { return c.kind }
-func (c fakeCodec) Name() string                            { return c.kind.String() }
-func (c fakeCodec) RFC6381() string                         { return c.kind.String() }
-func (c fakeCodec) Config() []byte                          { return nil }
-func (c fakeCodec) SampleEntry() codecs.Codec               { return nil }
-func (c fakeCodec) FrameTicks(uint32) int64                 { return 0 }
-func (c fakeCodec) Access([]byte) (a media.Access, _ error) { return a, nil }
-func (c fakeCodec) Silence() []byte                         { return nil }
+func (c fakeCodec) Kind() media.Kind                            { return c.kind }
+func (c fakeCodec) Name() string                                { return c.kind.String() }
+func (c fakeCodec) RFC6381() string                             { return c.kind.String() }
+func (c fakeCodec) Config() []byte                              { return nil }
+func (c fakeCodec) SampleEntry() codecs.Codec                   { return nil }
+func (c fakeCodec) FrameTicks(uint32) int64                     { return 0 }
+func (c fakeCodec) Access([]byte) (a media.ParsedUnit, _ error) { return a, nil }
+func (c fakeCodec) Silence() []byte                             { return nil }
 
 var (
 	date   = time.Date(2026, 11, 24, 12, 0, 0, 0, time.UTC)
@@ -52,7 +52,7 @@ func (f *feed) begin(kinds ...media.Kind) error {
 	i := &media.Init{
 		Epoch: f.epoch, PartTarget: 210 * time.Millisecond, AudioPartTarget: 1050 * time.Millisecond,
 		Segment: f.seg, Discontinuity: f.s.Position().Discontinuity, Date: date,
-		Start: media.Ticks(f.v, 90000), Data: map[media.RenditionID][]byte{media.Main: []byte("main")},
+		Start: media.TicksToDuration(f.v, 90000), Data: map[media.RenditionID][]byte{media.Main: []byte("main")},
 	}
 	for _, k := range kinds {
 		i.Tracks = append(i.Tracks, media.Track{ID: uint32(k), Codec: fakeCodec{k}})
@@ -99,7 +99,7 @@ func (f *feed) parts(n int, key bool) {
 	for p := range n {
 		for i := range 5 {
 			v := f.chunk(media.Video, key && p == 0 && i == 0)
-			for f.s.init.Track(media.Audio) != nil && media.Ticks(f.a+3840, 48000) <= media.Ticks(f.v, 90000) {
+			for f.s.init.Track(media.Audio) != nil && media.TicksToDuration(f.a+3840, 48000) <= media.TicksToDuration(f.v, 90000) {
 				a := f.chunk(media.Audio, true)
 				v.Seq, a.Seq = a.Seq, v.Seq
 				f.append(a)
@@ -358,10 +358,10 @@ func TestNewEpochGoesOnBehindADiscontinuity(t *testing.T) {
 	if err := f.begin(media.Video, media.Audio); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.s.Append(late); !errors.Is(err, ErrEpoch) {
+	if err := f.s.Append(late); !errors.Is(err, ErrStaleEpoch) {
 		t.Errorf("a chunk of the old epoch: %v", err)
 	}
-	if err := f.s.Begin(&media.Init{Epoch: first, Segment: 99}); !errors.Is(err, ErrEpoch) {
+	if err := f.s.Begin(&media.Init{Epoch: first, Segment: 99}); !errors.Is(err, ErrStaleEpoch) {
 		t.Errorf("an init of the old epoch: %v", err)
 	}
 	f.parts(1, true)
@@ -413,7 +413,7 @@ func TestNumbersMustFollow(t *testing.T) {
 			f.parts(1, true)
 			c := f.chunk(media.Video, false)
 			tt.mend(c)
-			if err := f.s.Append(c); !errors.Is(err, ErrOrder) {
+			if err := f.s.Append(c); !errors.Is(err, ErrOutOfOrder) {
 				t.Errorf("got %v", err)
 			}
 		})

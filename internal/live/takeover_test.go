@@ -56,7 +56,7 @@ func (h *house) begins(i int, at media.Position) {
 	h.note("%d begins epoch %v at %+v", i, f.epoch, at)
 	i2 := &media.Init{
 		Epoch: f.epoch, PartTarget: 210e6, AudioPartTarget: 1050e6, Segment: at.Segment, Discontinuity: at.Discontinuity, Date: date,
-		Start: media.Ticks(f.v, 90000), Data: map[media.RenditionID][]byte{media.Main: []byte("m"), media.AudioOnly: []byte("a")},
+		Start: media.TicksToDuration(f.v, 90000), Data: map[media.RenditionID][]byte{media.Main: []byte("m"), media.AudioOnly: []byte("a")},
 		Tracks: []media.Track{{ID: uint32(media.Video), Codec: fakeCodec{media.Video}}, {ID: uint32(media.Audio), Codec: fakeCodec{media.Audio}}},
 	}
 	if err := n.s.Begin(i2); err != nil {

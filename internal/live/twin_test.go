@@ -204,7 +204,7 @@ func TestAReaderThatIsBehind(t *testing.T) {
 		f.parts(1, true)
 		time.Sleep(readerStallTimeout + time.Second)
 		f.parts(1, false)
-		if _, _, err := w.r.Next(); !errors.Is(err, ErrBehind) {
+		if _, _, err := w.r.Next(); !errors.Is(err, ErrReaderStalled) {
 			t.Errorf("got %v", err)
 		}
 		if len(f.s.readers) != 0 {
@@ -305,10 +305,10 @@ func TestSeedGoesForward(t *testing.T) {
 	if s := win.Last(); s.Init.Epoch != second || !s.Discontinuity {
 		t.Errorf("got %+v", s)
 	}
-	if err := v.s.Seed(f.s.Snapshot()); !errors.Is(err, ErrEpoch) {
+	if err := v.s.Seed(f.s.Snapshot()); !errors.Is(err, ErrStaleEpoch) {
 		t.Errorf("a snapshot of the epoch before: %v", err)
 	}
-	if err := v.s.Seed(&Snapshot{Live: "other"}); !errors.Is(err, ErrOrder) {
+	if err := v.s.Seed(&Snapshot{Live: "other"}); !errors.Is(err, ErrOutOfOrder) {
 		t.Errorf("another live's: %v", err)
 	}
 }

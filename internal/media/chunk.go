@@ -39,14 +39,14 @@ func (c *Chunk) Size() int { return len(c.Data) + c.Elsewhere }
 func (c *Chunk) SHA256() [sha256.Size]byte { return sha256.Sum256(c.Data) }
 
 // Start is the decode time of the first sample since the start of the epoch's clock.
-func (c *Chunk) Start() time.Duration { return Ticks(c.DTS, c.Timescale) }
+func (c *Chunk) Start() time.Duration { return TicksToDuration(c.DTS, c.Timescale) }
 
 // Length is the duration of the chunk.
-func (c *Chunk) Length() time.Duration { return Ticks(c.Duration, c.Timescale) }
+func (c *Chunk) Length() time.Duration { return TicksToDuration(c.Duration, c.Timescale) }
 
 // TicksToDuration converts n ticks of a timescale to a duration, truncated to nanoseconds. It does
 // not overflow below 2^63/10^9 seconds.
-func Ticks(n int64, timescale uint32) time.Duration {
+func TicksToDuration(n int64, timescale uint32) time.Duration {
 	ticksPerSecond := int64(timescale)
 	if ticksPerSecond == 0 {
 		return 0

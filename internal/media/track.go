@@ -39,13 +39,13 @@ type Codec interface {
 	// FrameTicks returns the declared frame duration in the given timescale, or 0 if unknown.
 	FrameTicks(timescale uint32) int64
 	// Access parses one access unit in the MP4 sample format of the codec.
-	Access(data []byte) (Access, error)
+	Access(data []byte) (ParsedUnit, error)
 	// Silence returns one silent frame, or nil for video and if none is known.
 	Silence() []byte
 }
 
 // ParsedUnit is the result of Codec.Access for one access unit: a video frame or an audio frame.
-type Access struct {
+type ParsedUnit struct {
 	// Payload is the sample data, without parameter sets and delimiters. It may alias the input.
 	Payload []byte
 	// Key reports that decoding can start here (an IDR picture or any audio frame).

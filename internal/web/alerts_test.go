@@ -25,7 +25,7 @@ func TestAlerts(t *testing.T) {
 			t.Fatalf("no email about %q", subject)
 		}
 	}
-	p := s.openAs(s.root, browser.Look{})
+	p := s.openAs(s.root, browser.Emulation{})
 	p.Goto(s.URL + "/admin/overview")
 	p.Wait(soon, `document.querySelector('[data-problem=disk_full] a[href="/admin/storage"]') && `+visible("#email-offer"))
 	auditPage(t, p, "overview-problem")

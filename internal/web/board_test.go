@@ -44,7 +44,7 @@ func TestBoardPage(t *testing.T) {
 	t.Parallel()
 	h := appliance.Start(t)
 	n := node{apptest.Start(t, apptest.Config(t, "--appliance.helper", h.Socket, "--lives", "[{name: node, key: "+nodeKey+"}]"))}
-	p := n.logIn(t, browser.Look{Width: 1280, Height: max(900, *height)})
+	p := n.logIn(t, browser.Emulation{Width: 1280, Height: max(900, *height)})
 	open := func(p *browser.Page) {
 		p.Goto(n.URL + "/admin/board")
 		p.Wait(soon, visible("#network-form"))
@@ -117,7 +117,7 @@ func TestBoardPage(t *testing.T) {
 
 	t.Run("clock", func(t *testing.T) {
 		const ahead = 40 * 24 * time.Hour
-		p.OnEveryPage(`{ const now = Date.now; Date.now = () => now() + ` + browser.Milliseconds(ahead) + ` }`)
+		p.AddInitScript(`{ const now = Date.now; Date.now = () => now() + ` + browser.Milliseconds(ahead) + ` }`)
 		p.Goto(n.URL + "/setup")
 		p.Wait(soon, visible("#clock-notice"))
 		auditPage(t, p, "clock-notice-desk-en")
@@ -125,8 +125,8 @@ func TestBoardPage(t *testing.T) {
 		agree(p, "#clock-notice button")
 		p.Wait(soon, outcome("#clock-notice", "The clock is set."))
 		saved, err := os.Stat(filepath.Join(h.Root, "data/system/clock"))
-		if err != nil || saved.ModTime().Before(before) || len(h.Ran("date --utc --set=@"+strconv.FormatInt(saved.ModTime().Unix(), 10))) != 1 {
-			t.Errorf("ran %q and saved %v (error %v), want the browser's time", h.Ran("date"), saved, err)
+		if err != nil || saved.ModTime().Before(before) || len(h.Commands("date --utc --set=@"+strconv.FormatInt(saved.ModTime().Unix(), 10))) != 1 {
+			t.Errorf("ran %q and saved %v (error %v), want the browser's time", h.Commands("date"), saved, err)
 		}
 		h.Synchronized.Store(true)
 		open(p)
@@ -144,7 +144,7 @@ func TestBoardPage(t *testing.T) {
 		h.Write("proc/uptime", "20.00 40.00")
 		refresh()
 		p.Wait(soon, contains("#power-result", "has restarted"))
-		if got := h.Ran("systemctl --no-block poweroff"); len(got) > 0 {
+		if got := h.Commands("systemctl --no-block poweroff"); len(got) > 0 {
 			t.Errorf("a canceled shutdown ran %q", got)
 		}
 
@@ -158,22 +158,22 @@ func TestBoardPage(t *testing.T) {
 			t.Errorf("no warning about the stream: %s", text)
 		}
 		p.Wait(soon, contains("#power-result", "Shutting down"))
-		if len(h.Ran("systemctl --no-block reboot")) != 1 || len(h.Ran("systemctl --no-block poweroff")) != 1 {
-			t.Errorf("ran %q, want one reboot and one shutdown", h.Ran("systemctl"))
+		if len(h.Commands("systemctl --no-block reboot")) != 1 || len(h.Commands("systemctl --no-block poweroff")) != 1 {
+			t.Errorf("ran %q, want one reboot and one shutdown", h.Commands("systemctl"))
 		}
 	})
 
 	t.Run("phone in French", func(t *testing.T) {
-		p := n.logIn(t, browser.Look{Width: 320, Height: max(640, *height), Phone: true, Dark: true, Language: "fr"})
+		p := n.logIn(t, browser.Emulation{Width: 320, Height: max(640, *height), Phone: true, Dark: true, Language: "fr"})
 		// An in-process node cannot join a cluster. TestBoardInCluster covers the forwarding.
-		p.OnEveryPage(`{ const real = fetch; window.fetch = (url, init) => url.endsWith('/shoal/nodes')
+		p.AddInitScript(`{ const real = fetch; window.fetch = (url, init) => url.endsWith('/shoal/nodes')
 			? Promise.resolve(Response.json({ self: 'a', nodes: [{ id: 'a', name: 'hall' }, { id: 'b', name: 'stage' }] }))
 			: real(url, init) }`)
 		open(p)
 		p.Wait(soon, contains("#board-nodes [aria-current]", "hall")+` && `+contains(`#board-nodes [href$="?node=b"]`, "stage"))
 		p.Wait(soon, contains("#health", "Trop basse"))
 		auditPage(t, p, "board-phone-fr")
-		for _, c := range p.Complaints() {
+		for _, c := range p.Errors() {
 			t.Errorf("browser error: %s", c)
 		}
 	})
@@ -188,7 +188,7 @@ func TestBoardPage(t *testing.T) {
 func TestBoardPageWithoutAppliance(t *testing.T) {
 	t.Parallel()
 	s := sharedSite(t)
-	p := s.openAs(s.root, browser.Look{})
+	p := s.openAs(s.root, browser.Emulation{})
 	p.Goto(s.URL + "/admin/board")
 	p.Wait(soon, contains("#health", "Temperature"))
 	if got := browser.Eval[int](p, `[...document.querySelectorAll('#content :is(a, button, input, .notice)')].filter(e => e.checkVisibility()).length`); got > 0 {

@@ -12,7 +12,7 @@ type Catalog struct{ *catalog.Catalog }
 
 // RemoteMediaURLs returns the URLs from which a remote video may load media. They include the
 // video's own URL, because its playlist may not be known yet.
-func (c Catalog) MediaOf(ctx context.Context, ref string) []string {
+func (c Catalog) RemoteMediaURLs(ctx context.Context, ref string) []string {
 	v, err := c.Video(ctx, ref)
 	if err != nil || v.Remote == nil {
 		return nil

@@ -33,7 +33,7 @@ func startCDN(t *testing.T, origin string) (url string, nginx *foreign.Program) 
 		t.Fatal(err)
 	}
 	command := exec.Command(testenv.Program(t, "nginx"), "-p", dir, "-c", "nginx.conf", "-e", "stderr")
-	return "http://" + address, foreign.Start(t, command, foreign.Listens(address), soon)
+	return "http://" + address, foreign.Start(t, command, foreign.ListeningProbe(address), soon)
 }
 
 func TestCDN(t *testing.T) {
@@ -68,7 +68,7 @@ func TestCDN(t *testing.T) {
 	replay := s.newReplay(s.root, "Recital", 4*time.Second)
 	expect(cdn+"/cdn/"+live.uuid+"/classic.m3u8", http.StatusNotFound, "private, no-store") // not set up yet
 
-	p := s.openAs(s.root, browser.Look{Width: 390, Height: max(900, *height)})
+	p := s.openAs(s.root, browser.Emulation{Width: 390, Height: max(900, *height)})
 	p.Goto(s.URL + "/admin/delivery")
 	p.Wait(soon, `document.querySelector('#cdn-form').checkVisibility() && document.querySelector('#cdn-form .form-actions .outcome')`)
 	p.Do(fill("#cdn-form", map[string]string{"url": cdn + "/video"}))

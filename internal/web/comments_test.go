@@ -30,7 +30,7 @@ func TestComments(t *testing.T) {
 	const list = `document.querySelectorAll('.threads > li')`
 
 	t.Run("a visitor reads", func(t *testing.T) {
-		p := b.Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
+		p := b.Open(t, browser.Emulation{Width: 360, Height: 740, Phone: true})
 		p.Goto(s.URL + "/w/" + replay)
 		p.Wait(soon, list+`.length === 1 && document.querySelector('#comments-heading').textContent === '3 comments'`)
 		if got := browser.Eval[string](p, `document.querySelector('`+comment(first)+` .comment-text').textContent`); got != injection {
@@ -48,7 +48,7 @@ func TestComments(t *testing.T) {
 		look(t, p, "comments-phone")
 	})
 	t.Run("somebody writes", func(t *testing.T) {
-		p := s.openAs(owner, browser.Look{})
+		p := s.openAs(owner, browser.Emulation{})
 		p.Goto(s.URL + "/w/" + replay)
 		p.Wait(soon, `document.querySelector('#comment-text-new')`)
 		p.Do(`document.querySelector('#comment-text-new').focus()`)

@@ -16,7 +16,7 @@ import (
 // The function returns HTML elements for the page's head, title first, or "" to keep the default.
 // It must escape user content. It is called for every request of such a page, so it must be cheap.
 // Call UseMetadata before the first request.
-func (h *Handler) DescribeWith(head func(r *http.Request, kind Kind, ref string) string) {
+func (h *Handler) UseMetadata(head func(r *http.Request, kind Kind, ref string) string) {
 	h.describeHead = head
 }
 

@@ -25,7 +25,7 @@ func TestDescribed(t *testing.T) {
 		t.Fatal(err)
 	}
 	told := "<title>Told</title>\n<meta name=\"description\" content=\"of it\">\n"
-	h.DescribeWith(func(_ *http.Request, kind web.Kind, ref string) string {
+	h.UseMetadata(func(_ *http.Request, kind web.Kind, ref string) string {
 		if kind == web.Account {
 			return ""
 		}
@@ -66,7 +66,7 @@ func TestDescribedInBrowser(t *testing.T) {
 	t.Parallel() // it mostly waits
 	c := sharedCommunity.get(t)
 	s := c.site(t)
-	p := s.open(browser.Look{})
+	p := s.open(browser.Emulation{})
 	p.Goto(s.URL + "/c/root_channel")
 	p.Wait(soon, `document.title === "Town channel · Harbour TV" && document.querySelector('#videos .card')`)
 	p.Goto(s.URL + "/w/" + c.replay)

@@ -45,7 +45,7 @@ func TestElsewhere(t *testing.T) {
 	t.Parallel() // it mostly waits
 	c := sharedCommunity.get(t)
 	s := c.site(t)
-	p := s.open(browser.Look{Width: 1280, Height: max(800, *height)})
+	p := s.open(browser.Emulation{Width: 1280, Height: max(800, *height)})
 	p.Goto(s.URL + "/")
 	p.Wait(soon, `document.querySelectorAll("#elsewhere-cards .card").length === 2 && document.querySelector("#elsewhere-cards .card-channel").textContent === `+quote("venue · "+c.remoteHost))
 	p.Wait(soon, `!document.querySelector("#replay-cards").textContent.includes("knots")`)

@@ -34,7 +34,7 @@ func TestReplayWithHoleEnds(t *testing.T) {
 			http.ServeFile(w, req, filepath.Join(dir, name))
 		}
 	})
-	p := s.open(browser.Look{})
+	p := s.open(browser.Emulation{})
 	p.Goto(s.URL + "/w/" + replay)
 	p.Wait(soon, video+`?.buffered.length === 2`)
 	// Too little is left to resume without an end of stream. Playback may have ended by now.

@@ -9,7 +9,7 @@ import (
 func TestServerErrorsAreTranslated(t *testing.T) {
 	t.Parallel()
 	s := sharedSite(t)
-	p := s.openAs(s.root, browser.Look{Language: "fr"})
+	p := s.openAs(s.root, browser.Emulation{Language: "fr"})
 	p.Goto(s.URL + "/my/mutes")
 	p.Wait(soon, `document.querySelector('#mute-form .outcome')`)
 	for _, tt := range []struct{ name, want string }{

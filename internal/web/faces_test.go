@@ -34,7 +34,7 @@ func TestFaces(t *testing.T) {
 	s.root.put("/video-channels/root_channel", object{"displayName": "Town channel"})
 	s.newReplay(s.root, "Regatta", 2*time.Second)
 	playlist := s.root.post("/video-playlists", object{"displayName": "Boats", "privacy": public, "videoChannelId": s.root.channelID})
-	p := s.openAs(s.root, browser.Look{Width: 360, Height: max(800, *height), Phone: true})
+	p := s.openAs(s.root, browser.Emulation{Width: 360, Height: max(800, *height), Phone: true})
 	show := func(name string) {
 		t.Helper()
 		look(t, p, name)

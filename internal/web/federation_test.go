@@ -39,7 +39,7 @@ func TestFederationPage(t *testing.T) {
 	s.root.post("/server/followers/"+alice+"/accept", nil)
 	s.root.await("/shoal/federation", "inboxes.0.host", island.Host())
 
-	p := s.openAs(s.root, browser.Look{Width: 1280, Height: 900})
+	p := s.openAs(s.root, browser.Emulation{Width: 1280, Height: 900})
 	p.Goto(s.URL + "/admin/federation")
 	// rows are what a list says, a line a follow.
 	rows := func(list string) string {

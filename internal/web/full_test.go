@@ -20,11 +20,11 @@ func TestFullServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.publish(t, nodeKey, encoder.Publisher{Source: demo.Loop()})
-	viewer := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 400})
+	viewer := browser.Shared(t).Open(t, browser.Emulation{Width: 360, Height: 400})
 	viewer.Goto(n.URL + "/w/" + liveUUID)
 	viewer.Wait(soon, playing)
 
-	admin := n.logIn(t, browser.Look{})
+	admin := n.logIn(t, browser.Emulation{})
 	setUplink := func(mbit, state string) {
 		admin.Goto(n.URL + "/admin/delivery")
 		admin.Wait(soon, `document.querySelector('#capacity-figures dd')`)
@@ -33,7 +33,7 @@ func TestFullServer(t *testing.T) {
 		admin.Wait(soon, fmt.Sprintf(`document.querySelector('#capacity-figures dd').textContent === %q`, state))
 	}
 	setUplink("0.1", "Full")
-	newcomer := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 400})
+	newcomer := browser.Shared(t).Open(t, browser.Emulation{Width: 360, Height: 400})
 	newcomer.Goto(n.URL + "/w/" + liveUUID)
 	newcomer.Wait(soon, status("The server is full"))
 
@@ -51,7 +51,7 @@ func TestFullServer(t *testing.T) {
 func TestAccessLink(t *testing.T) {
 	t.Parallel()
 	n := startNode(t)
-	owner := n.logIn(t, browser.Look{})
+	owner := n.logIn(t, browser.Emulation{})
 	api := func(method, path, body string) map[string]any {
 		return browser.Eval[map[string]any](owner, fmt.Sprintf(
 			`fetch('/api/v1' + %q, {method: %q, headers: {'Content-Type': 'application/json'}, body: %q || undefined}).then(r => r.status === 204 ? {} : r.json())`,
@@ -63,7 +63,7 @@ func TestAccessLink(t *testing.T) {
 	fragment := api("GET", "/shoal/lives/"+uuid+"/access-link", "")["fragment"].(string)
 	link := n.URL + "/w/" + uuid + fragment
 
-	guest := browser.Shared(t).Open(t, browser.Look{})
+	guest := browser.Shared(t).Open(t, browser.Emulation{})
 	guest.Goto(link)
 	guest.Wait(soon, status("This stream has not started yet")+` && location.hash === ''`)
 	guest.Reload()
@@ -73,7 +73,7 @@ func TestAccessLink(t *testing.T) {
 	}
 
 	api("PUT", "/videos/"+uuid, `{"videoPasswords":["changed"]}`)
-	late := browser.Shared(t).Open(t, browser.Look{})
+	late := browser.Shared(t).Open(t, browser.Emulation{})
 	late.Goto(link)
 	late.Wait(soon, `document.querySelector('#gate-password')`)
 }

@@ -42,7 +42,7 @@ func (h *Handler) AllowServers(urls func(*http.Request) []string) { h.servers = 
 // origins of the returned URLs. The function must return no URLs for a local video. It is called
 // for every request of such a page, so it must be cheap. Call AllowRemoteMedia before the first
 // request.
-func (h *Handler) AllowMediaOf(urls func(ctx context.Context, ref string) []string) {
+func (h *Handler) AllowRemoteMedia(urls func(ctx context.Context, ref string) []string) {
 	h.remoteOrigins = urls
 }
 

@@ -16,7 +16,7 @@ func TestAddAndRevokeNode(t *testing.T) {
 	s := setUpServer(t, board.URL(""), board.RTMP).site(t)
 	live := s.root.newStream("Concert", object{"privacy": 3})
 	oldLink := s.root.get("/shoal/lives/" + live.uuid).text("classicUrl")
-	look := browser.Look{Width: 390, Height: max(900, *height)}
+	look := browser.Emulation{Width: 390, Height: max(900, *height)}
 
 	setup := s.open(look)
 	logInAt(setup, server.URL(""), "root")

@@ -36,7 +36,7 @@ func TestMaking(t *testing.T) {
 	}
 	const processing, ready, failed = 2, 1, 7
 	simulate(failed, object{"stage": "failed", "reason": "The disk has no room for this file.", "retryUntil": time.Now().Add(20 * time.Hour)})
-	p := s.openAs(me, browser.Look{Width: 360, Height: 800, Phone: true})
+	p := s.openAs(me, browser.Emulation{Width: 360, Height: 800, Phone: true})
 	passes := func(name string) {
 		t.Helper()
 		look(t, p, name)

@@ -15,7 +15,7 @@ func TestMyVideo(t *testing.T) {
 	replay := s.newReplay(owner, "Regatta, the final race", 2*time.Second)
 	owner.newStream("Town council", nil)
 	path := "/videos/" + replay
-	p := s.openAs(owner, browser.Look{})
+	p := s.openAs(owner, browser.Emulation{})
 	p.Goto(s.URL + "/my" + path)
 	download := owner.get("/shoal/lives/" + replay).text("downloadUrl")
 	p.Wait(soon, `document.querySelector('#video-name').value === 'Regatta, the final race' && document.querySelector('#download').pathname === `+quote(download))
@@ -81,7 +81,7 @@ func TestMyAccount(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := sharedSite(t)
 	me := s.newUser(roleUser)
-	p := s.openAs(me, browser.Look{})
+	p := s.openAs(me, browser.Emulation{})
 	p.Goto(s.URL + "/my/account")
 	p.Wait(soon, `document.querySelector('#account-display').value === `+quote(me.name)+` && document.querySelectorAll('#channels li').length === 1`)
 
@@ -122,7 +122,7 @@ func TestMyAccount(t *testing.T) {
 func TestUsers(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := ownSite(t)
-	p := s.openAs(s.root, browser.Look{})
+	p := s.openAs(s.root, browser.Emulation{})
 	p.Goto(s.URL + "/admin/users")
 	p.Wait(soon, `document.querySelectorAll('#users li').length === 1 && document.querySelector('#user-role').options.length === 3`)
 	p.Do(fill("#user-form", map[string]string{"username": "Ada!", "password": "a first password", "quota": "2.5", "role": "1"}))
@@ -165,7 +165,7 @@ func TestLowDiskSpace(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := ownSite(t, "--storage.reserve-bytes", "1000000000000000")
 	live := s.root.newStream("Regatta", object{"saveReplay": true})
-	p := s.openAs(s.root, browser.Look{})
+	p := s.openAs(s.root, browser.Emulation{})
 	p.Goto(s.URL + "/admin/storage")
 	p.Wait(soon, visible("#low"))
 	look(t, p, "storage-full")
@@ -182,7 +182,7 @@ func TestAdministration(t *testing.T) {
 	s := ownSite(t)
 	s.newReplay(s.root, "Regatta", 2*time.Second)
 	s.root.changeSettings(object{"name": "Harbour TV", "terms": "Be kind.", "replays.maxBytes": int64(50_000_000_000), "replays.maxAge": 30 * 86400})
-	p := s.openAs(s.root, browser.Look{})
+	p := s.openAs(s.root, browser.Emulation{})
 
 	t.Run("limits", func(t *testing.T) {
 		p.Goto(s.URL + "/admin/limits")

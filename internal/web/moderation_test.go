@@ -14,7 +14,7 @@ func TestReport(t *testing.T) {
 	s := sharedSite(t)
 	owner, viewer := s.newUser(roleUser), s.newUser(roleUser)
 	replay := s.newReplay(owner, "Regatta", 8*time.Second)
-	p := s.open(browser.Look{Width: 360, Height: 740, Phone: true})
+	p := s.open(browser.Emulation{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/w/" + otherUUID)
 	// Registration is closed, so a visitor is offered nothing that needs an account.
 	p.Wait(soon, `document.querySelector('#actions > *') && !document.querySelector('#actions > [hidden], #report-button, #save-button') && document.querySelector('#comments-place').hidden`)
@@ -50,7 +50,7 @@ func TestModerators(t *testing.T) {
 	c := newCommunity(t)
 	s := c.site(t)
 	mod := newSession(t, s.base, "mod", password)
-	p := s.openAs(mod, browser.Look{})
+	p := s.openAs(mod, browser.Emulation{})
 	press := func(in, words string) {
 		t.Helper()
 		p.Do(`[...document.querySelectorAll('` + in + ` button')].find((b) => b.textContent === ` + quote(words) + `).click()`)
@@ -113,7 +113,7 @@ func TestModerators(t *testing.T) {
 func TestRegister(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := ownSite(t)
-	admin := s.openAs(s.root, browser.Look{})
+	admin := s.openAs(s.root, browser.Emulation{})
 	set := func(how string) {
 		t.Helper()
 		admin.Goto(s.URL + "/admin/signup")
@@ -122,7 +122,7 @@ func TestRegister(t *testing.T) {
 		submit(admin, "#rules-form")
 		admin.Wait(soon, outcome("#rules-form", "Saved."))
 	}
-	p := s.open(browser.Look{Width: 360, Height: 740, Phone: true})
+	p := s.open(browser.Emulation{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/register")
 	p.Wait(soon, `!document.querySelector('#register-closed').hidden && document.querySelector('#register-form').hidden`)
 	set("approval")

@@ -10,7 +10,7 @@ import (
 func TestNetworkPage(t *testing.T) {
 	t.Parallel()
 	s := ownSite(t, "--rtsp=")
-	p := s.openAs(s.root, browser.Look{})
+	p := s.openAs(s.root, browser.Emulation{})
 	p.Goto(s.URL + "/admin/network")
 	p.Wait(soon, visible("#protocol-srt")+` && document.querySelector('#protocol-rtsp').disabled`)
 	boot := s.root.get("/shoal/network").text("boot")

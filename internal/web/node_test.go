@@ -29,7 +29,7 @@ func startNode(t *testing.T) node {
 }
 
 // logIn opens a tab in which root is logged in.
-func (n node) logIn(t *testing.T, look browser.Look) *browser.Page {
+func (n node) logIn(t *testing.T, look browser.Emulation) *browser.Page {
 	t.Helper()
 	p := browser.Shared(t).Open(t, look)
 	logInAt(p, n.URL, "root")
@@ -47,7 +47,7 @@ func TestNode(t *testing.T) {
 	t.Parallel() // it mostly waits
 	n := startNode(t)
 	clip := paint.Clip(t, 8*time.Second, 10, 10)
-	p := browser.Shared(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Emulation{})
 	p.Goto(n.URL + "/w/" + liveUUID)
 	p.Wait(soon, status("This stream has not started yet"))
 

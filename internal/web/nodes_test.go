@@ -45,7 +45,7 @@ func startMember(t *testing.T, name, role string, first *member) *member {
 	m.proxy = newProxy(t, func() string { return address.Load().(string) })
 	m.Node = startProcess(t, []string{"PATH="}, "--cluster.name", name, "--cluster.site", "harbour", "--cluster.timing", "wifi", "--cluster.url", m.proxy.URL)
 	if first != nil {
-		m.Joins(t.Context(), first.Node, role)
+		m.Join(t.Context(), first.Node, role)
 	}
 	address.Store(m.URL(""))
 	status, err := m.ClusterStatus(t.Context())
@@ -66,7 +66,7 @@ func TestNodesPage(t *testing.T) {
 	s := setUpServer(t, hall.URL(""), hall.RTMP).site(t)
 	live := s.root.newStream("Harbour festival", nil)
 	stage, attic := startMember(t, "stage", "media", hall), startMember(t, "attic", "media", hall)
-	p := s.openAs(s.root, browser.Look{Width: 1280, Height: 900})
+	p := s.openAs(s.root, browser.Emulation{Width: 1280, Height: 900})
 	p.Goto(s.URL + "/admin/nodes")
 	action := func(m *member, name string) string { return card(m.id) + ` [data-action=` + name + `]` }
 	// state returns what the API says about a node.
@@ -192,14 +192,14 @@ func TestNodesPage(t *testing.T) {
 		p.Wait(soon, `!document.querySelector('[data-token="`+older+`"]') && document.querySelector('#tokens-said').textContent === 'Token revoked.'`)
 	})
 	t.Run("on a phone", func(t *testing.T) {
-		phone := s.openAs(s.root, browser.Look{Width: 320, Height: max(640, *height), Phone: true, Dark: true, Language: "fr"})
+		phone := s.openAs(s.root, browser.Emulation{Width: 320, Height: max(640, *height), Phone: true, Dark: true, Language: "fr"})
 		phone.Goto(s.URL + "/admin/nodes")
 		phone.Wait(soon, `document.querySelectorAll('#nodes .node-card').length === 4 && document.querySelector('#where .row') && document.querySelector('#links .row') && document.querySelector('#token-list .row')`)
 		auditPage(t, phone, "nodes-phone")
 		phone.Goto("about:blank")
 	})
 	t.Run("a viewer moves to another node", func(t *testing.T) {
-		viewer := browser.Shared(t).Open(t, browser.Look{Width: 480, Height: 400})
+		viewer := browser.Shared(t).Open(t, browser.Emulation{Width: 480, Height: 400})
 		viewer.Goto(stage.proxy.URL + "/w/" + live.uuid)
 		viewer.Wait(soon, playing)
 		advances(t, viewer, 1)

@@ -17,7 +17,7 @@ func TestNotifications(t *testing.T) {
 	report := ada.post("/abuses", object{"reason": "I regret it", "comment": object{"id": c.reply}}).number("abuse.id")
 	all := s.root.get("/users/me/notifications?count=100")
 	total := all.number("total")
-	p := s.openAs(s.root, browser.Look{Width: 360, Height: 740, Phone: true})
+	p := s.openAs(s.root, browser.Emulation{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/about")
 	unread := func(n int) string { return fmt.Sprintf("Notifications: %d unread", n) }
 	bell := func(words string) string {

@@ -16,7 +16,7 @@ func TestOrganizerPages(t *testing.T) {
 	ffmpeg := testenv.Program(t, "ffmpeg")
 	t.Parallel()
 	n := startNode(t)
-	p := n.logIn(t, browser.Look{Width: 360, Height: 740})
+	p := n.logIn(t, browser.Emulation{Width: 360, Height: 740})
 	const fits = ` && document.documentElement.scrollWidth <= innerWidth`
 
 	p.Goto(n.URL + "/admin/instance")

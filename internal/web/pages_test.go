@@ -98,7 +98,7 @@ func arrives(t *testing.T, p *browser.Page, url string, do func()) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("it does not lead to %s; asked for: %q; complaints: %q", url, asked, p.Complaints())
+			t.Fatalf("it does not lead to %s; asked for: %q; complaints: %q", url, asked, p.Errors())
 		}
 	}
 }
@@ -183,16 +183,16 @@ func TestPages(t *testing.T) {
 	community := sharedCommunity.get(t)
 	looks := []struct {
 		name string
-		look browser.Look
+		look browser.Emulation
 	}{
-		{"desk-dark-en", browser.Look{Width: 1280, Height: 860, Dark: true, Animated: testenv.Soak(), Language: "en-GB"}},
-		{"phone-light-fr", browser.Look{Width: 320, Height: 640, Phone: true, Language: "fr-CA"}},
-		{"desk-light-fr", browser.Look{Width: 1280, Height: 860, Language: "fr-FR"}},
-		{"phone-dark-en", browser.Look{Width: 360, Height: 800, Phone: true, Dark: true}},
-		{"phone-light-de", browser.Look{Width: 320, Height: 640, Phone: true, Language: "de-AT"}},
-		{"phone-light-es", browser.Look{Width: 320, Height: 640, Phone: true, Language: "es"}},
-		{"phone-light-it", browser.Look{Width: 320, Height: 640, Phone: true, Language: "it"}},
-		{"phone-light-pt", browser.Look{Width: 320, Height: 640, Phone: true, Language: "pt-BR"}},
+		{"desk-dark-en", browser.Emulation{Width: 1280, Height: 860, Dark: true, Animated: testenv.Soak(), Language: "en-GB"}},
+		{"phone-light-fr", browser.Emulation{Width: 320, Height: 640, Phone: true, Language: "fr-CA"}},
+		{"desk-light-fr", browser.Emulation{Width: 1280, Height: 860, Language: "fr-FR"}},
+		{"phone-dark-en", browser.Emulation{Width: 360, Height: 800, Phone: true, Dark: true}},
+		{"phone-light-de", browser.Emulation{Width: 320, Height: 640, Phone: true, Language: "de-AT"}},
+		{"phone-light-es", browser.Emulation{Width: 320, Height: 640, Phone: true, Language: "es"}},
+		{"phone-light-it", browser.Emulation{Width: 320, Height: 640, Phone: true, Language: "it"}},
+		{"phone-light-pt", browser.Emulation{Width: 320, Height: 640, Phone: true, Language: "pt-BR"}},
 	}
 	if !testenv.Soak() {
 		looks = looks[:2] // both screens, themes and languages
@@ -259,7 +259,7 @@ func TestHomePage(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := startServer(t, app.Options{DemoStream: "festival"}).site(t)
 	stop := s.publish(stream{liveUUID, festivalKey})
-	p := s.open(browser.Look{})
+	p := s.open(browser.Emulation{})
 	p.Goto(s.URL)
 	p.Wait(soon, `document.querySelectorAll('#live .card').length === 1 && document.querySelectorAll('#later .card').length === 1`)
 	p.Wait(soon, `document.querySelectorAll('#encoder .qr').length === 1`)
@@ -313,7 +313,7 @@ func TestHomePage(t *testing.T) {
 	t.Run("nothing declared", func(t *testing.T) {
 		n := apptest.Start(t, apptest.Config(t))
 		bare := setUpServer(t, n.URL, "").site(t)
-		p := bare.open(browser.Look{Width: 360, Height: 640, Phone: true})
+		p := bare.open(browser.Emulation{Width: 360, Height: 640, Phone: true})
 		p.Goto(bare.URL)
 		p.Wait(soon, `document.querySelector('#none-text').textContent.includes('configuration')`)
 		look(t, p, "home-empty")
@@ -329,7 +329,7 @@ func TestHomePage(t *testing.T) {
 func TestSharing(t *testing.T) {
 	t.Parallel()
 	s := sharedSite(t)
-	p := s.open(browser.Look{Width: 360, Height: 740, Phone: true})
+	p := s.open(browser.Emulation{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/w/festival")
 	p.Wait(soon, `document.querySelector('#name').textContent === 'Harbour festival' && document.title.startsWith('Harbour festival')`)
 	p.Click("#share-button")
@@ -356,7 +356,7 @@ func TestStrangers(t *testing.T) {
 		_, _ = w.Write([]byte("<!doctype html><title>another origin</title>"))
 	}))
 	t.Cleanup(stranger.Close)
-	p := browser.Shared(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Emulation{})
 	p.Goto(stranger.URL)
 	answer := browser.Eval[string](p, `fetch(`+quote(s.URL+"/api/v1/shoal/node")+`).then(() => 'read', () => 'refused')`)
 	if answer != "refused" {
@@ -366,9 +366,9 @@ func TestStrangers(t *testing.T) {
 		return `new Promise(r => { const f = document.createElement('iframe'); f.src = ` + quote(s.URL+path) + `; f.onload = () => r(f); document.body.append(f); })`
 	}
 	p.Do(framed("/w/" + live.uuid))
-	for deadline := time.Now().Add(soon); !strings.Contains(strings.Join(p.Complaints(), "\n"), "frame-ancestors"); {
+	for deadline := time.Now().Add(soon); !strings.Contains(strings.Join(p.Errors(), "\n"), "frame-ancestors"); {
 		if time.Now().After(deadline) {
-			t.Fatalf("the watch page lets itself be framed: %q", p.Complaints())
+			t.Fatalf("the watch page lets itself be framed: %q", p.Errors())
 		}
 		time.Sleep(20 * time.Millisecond)
 	}

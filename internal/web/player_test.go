@@ -34,7 +34,7 @@ func TestPlayer(t *testing.T) {
 	s := sharedSite(t)
 	live := s.newUser(roleUser).newStream("Harbour festival", nil)
 	s.publish(live)
-	p := s.open(browser.Look{})
+	p := s.open(browser.Emulation{})
 	p.Goto(s.URL + "/w/" + live.uuid)
 	p.Wait(soon, playing)
 	advances(t, p, 0.5)
@@ -123,7 +123,7 @@ func TestPlayerOutlives(t *testing.T) {
 	s := sharedSite(t)
 	owner := s.newUser(roleUser)
 	live := owner.newStream("Harbour festival", object{"permanentLive": true})
-	p := s.open(browser.Look{})
+	p := s.open(browser.Emulation{})
 	p.Goto(s.URL + "/w/" + live.uuid)
 	p.Wait(soon, status("This stream has not started yet"))
 
@@ -180,7 +180,7 @@ func TestSilentStart(t *testing.T) {
 	s := sharedSite(t)
 	live := s.newUser(roleUser).newStream("Harbour festival", nil)
 	s.publish(live)
-	p := browser.Start(t, "autoplay-policy=user-gesture-required").Open(t, browser.Look{Width: 360, Height: 640, Phone: true})
+	p := browser.Start(t, "autoplay-policy=user-gesture-required").Open(t, browser.Emulation{Width: 360, Height: 640, Phone: true})
 	p.Goto(s.URL + "/w/" + live.uuid)
 	p.Wait(soon, playing+` && `+video+`.muted && document.querySelector('.sound-on:not([hidden])')`)
 	look(t, p, "silent")
@@ -195,7 +195,7 @@ func TestSilentStart(t *testing.T) {
 	p.Wait(soon, `!`+video+`.muted && document.querySelector('.sound-on[hidden]')`)
 
 	// An iPhone in Low Power Mode refuses muted playback too. Chromium has no such policy.
-	p.OnEveryPage(`HTMLVideoElement.prototype.play = () => Promise.reject(new DOMException('', 'NotAllowedError'));
+	p.AddInitScript(`HTMLVideoElement.prototype.play = () => Promise.reject(new DOMException('', 'NotAllowedError'));
 		addEventListener('click', () => delete HTMLVideoElement.prototype.play, true)`)
 	p.Reload()
 	p.Wait(soon, video+`?.readyState > 0 && document.querySelector('.begin:not([hidden])')`)
@@ -210,8 +210,8 @@ func TestAirPlay(t *testing.T) {
 	s := sharedSite(t)
 	live := s.newUser(roleUser).newStream("Harbour festival", nil)
 	s.publish(live)
-	p := s.open(browser.Look{})
-	p.OnEveryPage(`window.ManagedMediaSource = MediaSource; window.WebKitPlaybackTargetAvailabilityEvent = Event`)
+	p := s.open(browser.Emulation{})
+	p.AddInitScript(`window.ManagedMediaSource = MediaSource; window.WebKitPlaybackTargetAvailabilityEvent = Event`)
 	p.Goto(s.URL + "/w/" + live.uuid)
 	offered := func(playlist string) string {
 		return playing + ` && !` + video + `.disableRemotePlayback && document.querySelectorAll('video source').length === 2 &&
@@ -228,7 +228,7 @@ func TestEmbeddedPlayer(t *testing.T) {
 	s := sharedSite(t)
 	live := s.newUser(roleUser).newStream("Harbour festival", nil)
 	s.publish(live)
-	p := s.open(browser.Look{Width: 480, Height: 270})
+	p := s.open(browser.Emulation{Width: 480, Height: 270})
 	p.Goto(s.URL + "/videos/embed/" + live.uuid + "?start=10&warningTitle=0&controls=1")
 	p.Wait(soon, `document.querySelector('.begin:not([hidden])') && `+video+`.paused`)
 	p.Click(".begin")

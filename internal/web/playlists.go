@@ -17,7 +17,7 @@ const playlistBlock = 100
 // UsePlaylistVideos sets the function that returns references to some videos of a playlist,
 // starting at an index. The page of an embedded playlist may load those videos' media (see
 // AllowRemoteMedia). UsePlaylistVideos must be called before the first request.
-func (h *Handler) ListPlaylistsWith(videos func(ctx context.Context, ref string, start, count int) []string) {
+func (h *Handler) UsePlaylistVideos(videos func(ctx context.Context, ref string, start, count int) []string) {
 	h.playlistVideos = videos
 }
 

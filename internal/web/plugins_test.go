@@ -72,7 +72,7 @@ func TestAnnotations(t *testing.T) {
 	t.Parallel()
 	const panel, text = ".plugin-panel", "<b>Lighthouse</b> & pier"
 	n := startNode(t)
-	p := n.logIn(t, browser.Look{Width: 360, Height: max(740, *height), Phone: true})
+	p := n.logIn(t, browser.Emulation{Width: 360, Height: max(740, *height), Phone: true})
 	uuid := n.protectedReplay(t, p)
 	p.Goto(n.URL + "/w/" + uuid)
 	p.Wait(soon, playing)
@@ -113,7 +113,7 @@ func TestAnnotations(t *testing.T) {
 	p.Wait(soon, `!`+shows(".plugin-overlay", text))
 
 	// The data is as private as the video, and a viewer cannot change it.
-	v := browser.Shared(t).Open(t, browser.Look{Language: "fr", Width: 1000, Height: max(600, *height)})
+	v := browser.Shared(t).Open(t, browser.Emulation{Language: "fr", Width: 1000, Height: max(600, *height)})
 	v.Goto(n.URL + "/w/" + uuid)
 	data := `fetch('/api/v1/shoal/videos/` + uuid + `/plugins`
 	if status := browser.Eval[int](v, data+`').then((r) => r.status)`); status != http.StatusUnauthorized {
@@ -142,7 +142,7 @@ func TestBrokenPlugins(t *testing.T) {
 	testenv.SoakOnly(t)
 	t.Parallel()
 	n := startNode(t)
-	testBrokenPlugins(t, n, n.logIn(t, browser.Look{Width: 400, Height: max(400, *height)}))
+	testBrokenPlugins(t, n, n.logIn(t, browser.Emulation{Width: 400, Height: max(400, *height)}))
 }
 
 func TestBrokenPluginsInFirefox(t *testing.T) {
@@ -205,7 +205,7 @@ func TestThemes(t *testing.T) {
 	t.Parallel()
 	const hidden = `getComputedStyle(document.body).display === 'none'`
 	n := startNode(t)
-	p := n.logIn(t, browser.Look{Width: 1280, Height: max(800, *height)})
+	p := n.logIn(t, browser.Emulation{Width: 1280, Height: max(800, *height)})
 	p.Goto(n.URL + "/admin/plugins")
 	p.Wait(soon, visible("#bundled"))
 	manifest := `{"name": "blank", "version": "1", "api": 1, "theme": "a.css", "settings": [{"key": "ink", "type": "color", "default": "#010203"}]}`
@@ -251,7 +251,7 @@ func TestManualPlugin(t *testing.T) {
 		return code
 	}
 	n := startNode(t)
-	p := n.logIn(t, browser.Look{})
+	p := n.logIn(t, browser.Emulation{})
 	uuid := n.protectedReplay(t, p)
 	p.Goto(n.URL + "/admin/plugins")
 	p.Wait(soon, visible("#bundled"))

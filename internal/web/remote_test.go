@@ -33,7 +33,7 @@ const ask = (name, value) => { said[name] = undefined; player[name](value).then(
 	})
 	other := httptest.NewServer(around)
 	t.Cleanup(other.Close)
-	p := browser.Shared(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Emulation{})
 	p.Goto(other.URL)
 	p.Wait(soon, `said.ready`)
 	answers := func(name, value, want string) {

@@ -18,7 +18,7 @@ func TestReplayPrivacy(t *testing.T) {
 		state        = `document.querySelector('#state').dataset.state`
 	)
 	n := startNode(t)
-	p := n.logIn(t, browser.Look{Width: 360, Height: max(740, *height), Phone: true})
+	p := n.logIn(t, browser.Emulation{Width: 360, Height: max(740, *height), Phone: true})
 	p.Goto(n.URL + "/studio")
 	save := func(values map[string]string) {
 		t.Helper()

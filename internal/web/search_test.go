@@ -12,7 +12,7 @@ import (
 func TestSearchPage(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := sharedCommunity.get(t).site(t)
-	p := s.open(browser.Look{Width: 1280, Height: max(900, *height)})
+	p := s.open(browser.Emulation{Width: 1280, Height: max(900, *height)})
 	p.Goto(s.URL + "/")
 	p.Click("#to-search")
 	p.Wait(soon, `document.activeElement.id === "search" && document.querySelector("#found").textContent === ""`)
@@ -35,7 +35,7 @@ func TestSearchPage(t *testing.T) {
 	p.Wait(soon, `document.querySelector("#found").textContent.startsWith("No results.")`)
 	expectNoComplaints(t, p)
 
-	phone := s.open(browser.Look{Width: 360, Height: max(740, *height), Language: "fr"})
+	phone := s.open(browser.Emulation{Width: 360, Height: max(740, *height), Language: "fr"})
 	phone.Goto(s.URL + "/search?isLocal=false&sort=-views")
 	phone.Wait(soon, `document.querySelector("#found").textContent === "2 vidéos trouvées"`)
 	phone.Wait(soon, `document.documentElement.scrollWidth <= innerWidth`)

@@ -33,7 +33,7 @@ func TestSearchIndexPages(t *testing.T) {
 		origin.Playlists = []searchtest.Object{searchtest.Playlist(tube.URL, 3, "Best boats")}
 	})
 	n := node{apptest.Start(t, apptest.Config(t, "--federation.private", "127.0.0.0/8"))}
-	admin := n.logIn(t, browser.Look{Width: 1280, Height: max(1500, *height)})
+	admin := n.logIn(t, browser.Emulation{Width: 1280, Height: max(1500, *height)})
 	const form = "#search-settings"
 	save := func(values map[string]string, want string) {
 		t.Helper()
@@ -48,7 +48,7 @@ func TestSearchIndexPages(t *testing.T) {
 	admin.Wait(soon, `document.querySelector("#instances").textContent.includes("Indexed")`)
 	look(t, admin, "search-admin")
 
-	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: max(1100, *height), Language: "fr"})
+	p := browser.Shared(t).Open(t, browser.Emulation{Width: 360, Height: max(1100, *height), Language: "fr"})
 	p.Goto(n.URL + "/search-index")
 	p.Wait(soon, `document.querySelector("#policy").textContent === "Boats <i>only</i>." && document.querySelectorAll("#instances li").length === 1`)
 	p.Wait(soon, `document.documentElement.scrollWidth <= innerWidth`)
@@ -77,7 +77,7 @@ func TestSearchIndexPages(t *testing.T) {
 	p.Reload()
 	p.Wait(soon, `document.querySelector("#fallback").checkVisibility()`)
 	admin.Wait(soon, `document.querySelector("#problems").textContent.includes("404")`)
-	for _, c := range p.Complaints() {
+	for _, c := range p.Errors() {
 		t.Errorf("the browser complains: %s", c)
 	}
 }

@@ -18,7 +18,7 @@ func TestLogIn(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := startServer(t, app.Options{}).site(t)
 	s.root.put("/users/me", object{"displayName": "Harbour master"})
-	p := s.open(browser.Look{})
+	p := s.open(browser.Emulation{})
 	var cookie atomic.Value // the last that the browser sent
 	// A jump of the node's clock would not expire a token reliably, because the node corrects its dates.
 	// It refuses an unknown token in the same way as an expired one.
@@ -127,7 +127,7 @@ func TestLogIn(t *testing.T) {
 		p.Wait(soon, `document.querySelector('.admin-only').hidden && !document.querySelector('#content').hidden`)
 	})
 	t.Run("keys alone", func(t *testing.T) {
-		anon := browser.Shared(t).Open(t, browser.Look{})
+		anon := browser.Shared(t).Open(t, browser.Emulation{})
 		anon.Goto(s.URL + "/login")
 		anon.Wait(soon, `document.activeElement.id === 'username'`)
 		anon.Press("root")
@@ -143,7 +143,7 @@ func TestFailures(t *testing.T) {
 	s := sharedSite(t)
 	admin := s.newUser(roleAdmin)
 	admin.newStream("Harbour festival", nil)
-	p := s.openAs(admin, browser.Look{Width: 360, Height: 740, Phone: true})
+	p := s.openAs(admin, browser.Emulation{Width: 360, Height: 740, Phone: true})
 	says := func(words string) string {
 		return `!document.querySelector('#failure').hidden && document.querySelector('#failure p').textContent === ` + quote(words)
 	}
@@ -198,7 +198,7 @@ func TestSetUp(t *testing.T) {
 	var generated string
 	n := apptest.StartWithOptions(t, cfg, app.Options{OnRootCreated: func(_ net.Addr, password string) { generated = password }})
 	s := server{base: n.URL}.site(t)
-	p := s.open(browser.Look{Width: 360, Height: 740, Phone: true})
+	p := s.open(browser.Emulation{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/")
 	p.Wait(soon, `document.querySelector('#none-text').textContent.startsWith('This instance has not been set up yet.')`)
 	look(t, p, "home-new")

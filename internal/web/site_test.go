@@ -102,11 +102,11 @@ func ownSite(t testing.TB, flags ...string) *site {
 }
 
 // open opens a tab, and logs its text if the test fails.
-func (s *site) open(look browser.Look) *browser.Page {
+func (s *site) open(look browser.Emulation) *browser.Page {
 	s.t.Helper()
 	p := browser.Shared(s.t).Open(s.t, look)
 	// A page gives up on an API request after 8 s, which a node can exceed on a busy machine.
-	p.OnEveryPage(`{
+	p.AddInitScript(`{
 		const send = fetch;
 		window.fetch = (url, init) => send(url, String(url).startsWith('/api/') ? { ...init, signal: undefined } : init);
 	}`)
@@ -119,7 +119,7 @@ func (s *site) open(look browser.Look) *browser.Page {
 }
 
 // openAs opens a tab in which a user is logged in.
-func (s *site) openAs(u *user, look browser.Look) *browser.Page {
+func (s *site) openAs(u *user, look browser.Emulation) *browser.Page {
 	s.t.Helper()
 	p := s.open(look)
 	s.logIn(p, u)
@@ -232,7 +232,7 @@ func (s *site) unlocks(uuid, password string) bool {
 func expectNoComplaints(t testing.TB, p *browser.Page, allowed ...string) {
 	t.Helper()
 complaints:
-	for _, c := range p.Complaints() {
+	for _, c := range p.Errors() {
 		for _, text := range append(allowed, mediaPath) {
 			if strings.Contains(c, text) {
 				continue complaints

@@ -17,7 +17,7 @@ func TestStationPanels(t *testing.T) {
 	live := me.newStream("Harbor Radio", object{"permanentLive": true})
 	api := "/shoal/lives/" + live.uuid
 	me.put(api+"/station", object{})
-	p := s.openAs(me, browser.Look{Width: 360, Height: 800, Phone: true})
+	p := s.openAs(me, browser.Emulation{Width: 360, Height: 800, Phone: true})
 
 	// Processing can take minutes on a busy machine, so it is not awaited.
 	movie := readFile(t, filepath.Join(encode(t, "-t 1 -s 160x90 movie.mp4"), "movie.mp4"))

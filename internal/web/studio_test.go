@@ -51,7 +51,7 @@ func TestStudio(t *testing.T) {
 	n := startProcess(t, []string{"PATH="})
 	s := setUpServer(t, n.URL(""), n.RTMP).site(t)
 	festival := s.root.newStream("Harbour festival", nil)
-	p := s.openAs(s.root, browser.Look{Width: 1366, Height: 768})
+	p := s.openAs(s.root, browser.Emulation{Width: 1366, Height: 768})
 	p.Goto(s.URL + "/studio")
 	p.Wait(soon, `document.querySelectorAll('#lives .row').length === 1 && document.querySelector('#live-channel-row').hidden`)
 	var uuid, streamKey string
@@ -224,7 +224,7 @@ func TestStudioOfReplay(t *testing.T) {
 	owner := s.newUser(roleUser)
 	live := owner.newStream("Harbour festival", object{"saveReplay": true})
 	stop := s.publishWith(live, encoder.Publisher{Source: headStart(clip.get(t).Loop(), 3*time.Second)})
-	p := s.openAs(owner, browser.Look{})
+	p := s.openAs(owner, browser.Emulation{})
 	p.Goto(s.URL + "/studio/" + live.uuid)
 	p.Wait(soon, `document.querySelector('#state').dataset.state === 'live'`)
 	stop()

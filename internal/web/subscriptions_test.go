@@ -16,7 +16,7 @@ func TestSubscribe(t *testing.T) {
 	me, owner := s.newUser(roleUser), s.newUser(roleUser)
 	s.newUser(roleUser).post("/users/me/subscriptions", object{"uri": owner.channel})
 	venue := "venue@" + c.remoteHost
-	p := s.open(browser.Look{Width: 1280, Height: max(900, *height)})
+	p := s.open(browser.Emulation{Width: 1280, Height: max(900, *height)})
 	says := func(words string) string {
 		return `document.querySelector('#subscribe')?.textContent === ` + quote(words)
 	}
@@ -77,7 +77,7 @@ func TestSubscriptionsPage(t *testing.T) {
 	me := s.newUser(roleUser)
 	me.post("/users/me/subscriptions", object{"uri": "root_channel"})
 	venue := "venue@" + c.remoteHost
-	p := s.openAs(me, browser.Look{Width: 360, Height: max(740, *height), Phone: true})
+	p := s.openAs(me, browser.Emulation{Width: 360, Height: max(740, *height), Phone: true})
 	p.Goto(s.URL + "/my/subscriptions")
 	news := func(n string) string { return `document.querySelectorAll('#news .card').length === ` + n }
 	p.Wait(soon, news("2")+` && document.querySelector('#channels a').getAttribute('href') === '/c/root_channel'`)

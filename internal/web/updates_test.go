@@ -47,7 +47,7 @@ func TestUpdatesPage(t *testing.T) {
 		"--lives", "[{name: node, key: "+nodeKey+"}]")
 	n := node{apptest.Start(t, cfg)}
 	cfg.HTTP = n.Addr("http").String()
-	p := n.logIn(t, browser.Look{Width: 1280, Height: max(900, *height)})
+	p := n.logIn(t, browser.Emulation{Width: 1280, Height: max(900, *height)})
 	p.Goto(n.URL + "/admin/updates")
 	p.Wait(soon, visible("#bundle-form")+` && `+visible(`.tabs a[href="/admin/updates"]`))
 
@@ -86,7 +86,7 @@ func TestUpdatesPage(t *testing.T) {
 	p.Wait(soon, contains("#status", "The update is complete")+` && `+contains("#nodes dd", "2.0<b>"))
 
 	// The next version is downloaded, and does not boot.
-	p = n.logIn(t, browser.Look{Width: 360, Height: max(740, *height), Language: "fr"})
+	p = n.logIn(t, browser.Emulation{Width: 360, Height: max(740, *height), Language: "fr"})
 	p.Goto(n.URL + "/admin/updates")
 	p.Wait(soon, visible("#download")+` && `+contains("#download-url", "/shoal-pi.raucb"))
 	p.Click("#download")
@@ -106,7 +106,7 @@ func TestUpdatesPage(t *testing.T) {
 func TestUpdatesPageWithoutAppliance(t *testing.T) {
 	t.Parallel()
 	s := sharedSite(t)
-	p := s.openAs(s.root, browser.Look{})
+	p := s.openAs(s.root, browser.Emulation{})
 	p.Goto(s.URL + "/admin/updates")
 	p.Wait(soon, visible("#none")+` && !`+visible("#bundle-form")+` && !`+visible(`.tabs a[href="/admin/updates"]`))
 }

@@ -30,7 +30,7 @@ func seek(p *browser.Page, to string) {
 }
 
 // playLongStream opens a stream that has been running for a minute. stop ends it.
-func playLongStream(s *site, look browser.Look) (p *browser.Page, live stream, stop func()) {
+func playLongStream(s *site, look browser.Emulation) (p *browser.Page, live stream, stop func()) {
 	s.t.Helper()
 	live = s.newUser(roleUser).newStream("Harbour festival", object{"saveReplay": true, "description": "0:10 Boats\n0:40 Fish"})
 	stop = s.publishWith(live, encoder.Publisher{Source: headStart(clip.get(s.t).Loop(), time.Minute)})
@@ -42,7 +42,7 @@ func playLongStream(s *site, look browser.Look) (p *browser.Page, live stream, s
 	})
 	p = s.open(look)
 	// The page compares the start time with its clock, which must agree with the head start.
-	p.OnEveryPage(`{ const now = Date.now; Date.now = () => now() + 60_000; }`)
+	p.AddInitScript(`{ const now = Date.now; Date.now = () => now() + 60_000; }`)
 	p.Goto(s.URL + "/w/" + live.uuid)
 	return p, live, stop
 }
@@ -54,7 +54,7 @@ func TestBackInTime(t *testing.T) {
 		t.Skip("takes as long as it shows")
 	}
 	s := sharedSite(t)
-	p, _, stop := playLongStream(s, browser.Look{})
+	p, _, stop := playLongStream(s, browser.Emulation{})
 	p.Wait(soon, playing+` && !document.querySelector('.seek').hidden && Number(`+seekLine+`.max) >= 55`)
 	if n := s.count("/dvr"); n != 0 {
 		t.Errorf("the recording is asked for by who watches the live: %d times", n)
@@ -121,7 +121,7 @@ func TestBackInTime(t *testing.T) {
 func TestReplayAfterLive(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := sharedSite(t)
-	p, live, stop := playLongStream(s, browser.Look{Width: 360, Height: 740, Phone: true})
+	p, live, stop := playLongStream(s, browser.Emulation{Width: 360, Height: 740, Phone: true})
 	p.Wait(soon, playing)
 	advances(t, p, 1)
 	if browser.Eval[bool](p, `document.querySelector('#download') !== null`) {
@@ -185,7 +185,7 @@ func TestReplayOfPermanentLive(t *testing.T) {
 	sendAtOnce(t, s.rtmp, once.key, time.Second)
 	s.root.await("/videos/"+once.uuid, "state.id", 5) // ended
 	sessions := s.root.await("/videos/live/"+live.uuid+"/sessions", "data.0.replayVideo.uuid", anyValue{})
-	p := s.open(browser.Look{})
+	p := s.open(browser.Emulation{})
 	p.Goto(s.URL + "/w/" + live.uuid)
 	p.Wait(soon, `!document.querySelector('#next').hidden && document.querySelector('#next-link').pathname === `+quote("/w/"+sessions.text("data.0.replayVideo.uuid")))
 
@@ -209,7 +209,7 @@ func TestAudience(t *testing.T) {
 	s := sharedSite(t)
 	live := s.newUser(roleUser).newStream("Harbour festival", nil)
 	s.publish(live)
-	p := s.open(browser.Look{})
+	p := s.open(browser.Emulation{})
 	var mu sync.Mutex
 	var sessions []string
 	s.intercept("/api/v1/videos/"+live.uuid+"/views", func(w http.ResponseWriter, r *http.Request) {
@@ -250,7 +250,7 @@ func TestAudience(t *testing.T) {
 	})
 	p.Goto(s.URL + "/about")
 	other := sharedSite(t) // its proxy sees only this page's requests
-	quiet := other.open(browser.Look{Width: 480, Height: 270})
+	quiet := other.open(browser.Emulation{Width: 480, Height: 270})
 	quiet.Goto(other.URL + "/videos/embed/" + live.uuid)
 	quiet.Wait(soon, `document.querySelector('.begin:not([hidden])')`)
 	if n := other.count("/views"); n > 0 {
@@ -268,7 +268,7 @@ func TestGate(t *testing.T) {
 	b := browser.Shared(t)
 
 	t.Run("password", func(t *testing.T) {
-		p := b.Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
+		p := b.Open(t, browser.Emulation{Width: 360, Height: 740, Phone: true})
 		p.Goto(s.URL + "/w/" + live.uuid)
 		p.Wait(soon, `document.querySelector('#gate-form') && document.querySelector('#player').hidden`)
 		look(t, p, "gate")
@@ -293,13 +293,13 @@ func TestGate(t *testing.T) {
 		}
 		p.Reload()
 		p.Wait(soon, playing)
-		embed := b.Open(t, browser.Look{Width: 480, Height: 400})
+		embed := b.Open(t, browser.Emulation{Width: 480, Height: 400})
 		embed.Goto(s.URL + "/videos/embed/" + live.uuid)
 		embed.Wait(soon, `document.querySelector('#gate-form')`)
 	})
 	t.Run("internal", func(t *testing.T) {
 		owner.put("/videos/"+live.uuid, object{"privacy": internal})
-		p := b.Open(t, browser.Look{})
+		p := b.Open(t, browser.Emulation{})
 		p.Goto(s.URL + "/w/" + live.uuid)
 		p.Wait(soon, `document.querySelector('#gate-login')`)
 		p.Do(`{ const f = document.createElement('iframe'); f.src = '/videos/embed/` + live.uuid + `'; document.body.append(f); }`)

@@ -36,7 +36,7 @@ func TestWebhooksPage(t *testing.T) {
 	}))
 	defer receiver.Close()
 	n := startNode(t)
-	p := n.logIn(t, browser.Look{Width: 360, Height: max(740, *height), Phone: true})
+	p := n.logIn(t, browser.Emulation{Width: 360, Height: max(740, *height), Phone: true})
 	p.Goto(n.URL + "/admin/webhooks")
 	p.Wait(soon, `document.querySelector('#new-webhook form')?.checkVisibility()`)
 	p.Do(fill("#new-webhook", map[string]string{"name": "Stage <lights>", "url": "lights.example/hook"}))

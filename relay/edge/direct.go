@@ -16,7 +16,7 @@ const directTimeout = time.Second
 // AnswerDirect implements httpd.Direct, the fast path that bypasses net/http. It serves what live
 // viewers request: whole files that fit in one cache block. It leaves everything else, including
 // all failures, to ServeHTTP.
-func (p *Proxy) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.Raw) bool {
+func (p *Proxy) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.RawResponse) bool {
 	if h.Method != http.MethodGet || h.Query != "" || h.Range != "" {
 		return false
 	}

@@ -84,7 +84,7 @@ func (e *Edge) serve(w http.ResponseWriter, r *http.Request) *failure {
 	// list no fillers (placeholder segments for breaks), so a request for a filler can fail without
 	// waiting.
 	name = m3u8.TrimMirrorSuffix(name)
-	if d, ok := m3u8.ParseDerived(name); ok && d.Filler > 0 {
+	if d, ok := m3u8.ParseDerivedName(name); ok && d.Filler > 0 {
 		return errNotFound
 	}
 	v, f := e.video(uuid)

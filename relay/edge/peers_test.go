@@ -22,8 +22,8 @@ func TestPeerWireFormat(t *testing.T) {
 	)
 	runCluster(t, func(t *testing.T, c *testCluster) {
 		c.handlers["a/0.ts"] = func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("\nmedia")) }
-		rpctest.Ask(t, c.nodes[1].ServePeer, request, reply)
-		rpctest.Ask(t, c.nodes[1].ServePeer, totalsRequest, totalsReply)
+		rpctest.CheckHandler(t, c.nodes[1].ServePeer, request, reply)
+		rpctest.CheckHandler(t, c.nodes[1].ServePeer, totalsRequest, totalsReply)
 
 		clear(c.handlers)
 		c.nodes[0].opts.Cluster = oldCluster{rpctest.Peer(t, "edge", request, reply)}

@@ -233,7 +233,7 @@ func TestProxyDirect(t *testing.T) {
 	runCluster(t, func(t *testing.T, c *testCluster) {
 		p, data := c.nodes[0], c.put("a/0.ts", []byte("media"))
 		c.put("a/long.ts", make([]byte, blockSize+1))
-		var raw httpd.Raw
+		var raw httpd.RawResponse
 		if !p.AnswerDirect(t.Context(), &httpd.Head{Method: "GET", Path: edgeBase + "a/0.ts"}, &raw) || !bytes.Equal(raw.Body[0], data) {
 			t.Fatalf("got %+v", raw)
 		}
@@ -245,7 +245,7 @@ func TestProxyDirect(t *testing.T) {
 		}
 		declines := func(h httpd.Head) {
 			t.Helper()
-			if h.Method, h.Path = "GET", edgeBase+h.Path; p.AnswerDirect(t.Context(), &h, &httpd.Raw{}) {
+			if h.Method, h.Path = "GET", edgeBase+h.Path; p.AnswerDirect(t.Context(), &h, &httpd.RawResponse{}) {
 				t.Errorf("answered %+v", h)
 			}
 		}

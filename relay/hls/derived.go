@@ -41,7 +41,7 @@ var errNotFetched = errors.New("failed to fetch the segment from another node")
 
 // originals returns a function that looks up segments in a window. If a segment's bytes are on
 // another node, reading the segment fetches them.
-func (s *Server) originals(ctx context.Context, stream *live.Stream, w *live.Window) Originals {
+func (s *Server) originals(ctx context.Context, stream *live.Stream, w *live.Window) OriginalLookup {
 	return func(name m3u8.Name) (Original, bool) {
 		seg := w.Segment(name.Number)
 		if seg == nil || seg.Init.Epoch != name.Epoch || !seg.Complete || seg.Size == 0 {

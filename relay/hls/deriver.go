@@ -33,7 +33,7 @@ type Original struct {
 }
 
 // OriginalLookup looks up a complete segment by its name.
-type Originals func(m3u8.Name) (Original, bool)
+type OriginalLookup func(m3u8.Name) (Original, bool)
 
 // OriginalOf describes a segment of rendition r that is in memory.
 func OriginalOf(r media.RenditionID, s *media.Segment) Original {
@@ -51,8 +51,8 @@ func OriginalOf(r media.RenditionID, s *media.Segment) Original {
 	}}
 }
 
-// Deriver builds MPEG-TS segments and fillers (see m3u8.Derived) on first request, and caches them
-// for all viewers. It does not check access. It is safe for concurrent use.
+// Deriver builds MPEG-TS segments and fillers (see m3u8.DerivedName) on first request, and caches
+// them for all viewers. It does not check access. It is safe for concurrent use.
 type Deriver struct {
 	flights singleflight.Group
 	sums    *lru.Cache[string, [sha256.Size]byte]
@@ -76,7 +76,7 @@ func NewDeriver() *Deriver {
 // File returns a derived file, which must not be modified. File names must be unique within a
 // scope, such as a stream ID. The find function supplies the original segments. The error wraps
 // fs.ErrNotExist if the file cannot be derived from them.
-func (d *Deriver) File(scope string, name m3u8.Derived, find Originals) ([]byte, error) {
+func (d *Deriver) File(scope string, name m3u8.DerivedName, find OriginalLookup) ([]byte, error) {
 	key := scope + "/" + name.String()
 	data, err, _ := d.flights.Do(key, func() (any, error) {
 		d.mu.Lock()
@@ -95,7 +95,7 @@ func (d *Deriver) File(scope string, name m3u8.Derived, find Originals) ([]byte,
 }
 
 // Sum returns the SHA-256 of the file that File returns.
-func (d *Deriver) Sum(scope string, name m3u8.Derived, find Originals) ([sha256.Size]byte, error) {
+func (d *Deriver) Sum(scope string, name m3u8.DerivedName, find OriginalLookup) ([sha256.Size]byte, error) {
 	key := scope + "/" + name.String()
 	sum, ok := d.sums.Get(key)
 	if ok {
@@ -120,7 +120,7 @@ func (d *Deriver) store(key string, data []byte) {
 }
 
 // derive builds a file without consulting the file cache.
-func (d *Deriver) derive(scope string, name m3u8.Derived, find Originals) (data []byte, err error) {
+func (d *Deriver) derive(scope string, name m3u8.DerivedName, find OriginalLookup) (data []byte, err error) {
 	original, ok := find(name.Name)
 	if !ok {
 		return nil, fs.ErrNotExist
@@ -146,7 +146,7 @@ func (d *Deriver) derive(scope string, name m3u8.Derived, find Originals) (data 
 
 // buildFiller returns a filler as fragmented MP4. beforeBreak is the last segment before the break.
 // The filler also needs the most recent keyframe, which may be in an earlier segment.
-func (d *Deriver) buildFiller(scope string, name m3u8.Derived, tracks []media.Track, beforeBreak Original, find Originals) ([]byte, error) {
+func (d *Deriver) buildFiller(scope string, name m3u8.DerivedName, tracks []media.Track, beforeBreak Original, find OriginalLookup) ([]byte, error) {
 	cacheKey := scope + "/" + name.Name.String()
 	if f, ok := d.fillers.Get(cacheKey); ok {
 		return f.Segment(name.Filler, live.FillerDuration)
@@ -154,7 +154,7 @@ func (d *Deriver) buildFiller(scope string, name m3u8.Derived, tracks []media.Tr
 	keySegment, ok := beforeBreak, true
 	for earlier := name.Name; !keySegment.Independent; {
 		earlier.Number--
-		if keySegment, ok = find(earlier); !ok || name.Number-earlier.Number >= live.MaxGroup {
+		if keySegment, ok = find(earlier); !ok || name.Number-earlier.Number >= live.MaxGroupSegments {
 			return nil, fs.ErrNotExist
 		}
 	}

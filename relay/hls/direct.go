@@ -9,7 +9,7 @@ import (
 
 // AnswerDirect implements httpd.Direct, which bypasses net/http. It declines requests that the
 // archive must handle.
-func (s *Server) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.Raw) bool {
+func (s *Server) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.RawResponse) bool {
 	a := s.Answer(ctx, &Request{
 		Method: h.Method, Path: h.Path, Query: h.Query, AcceptEncoding: h.AcceptEncoding, Range: h.Range,
 	})

@@ -74,7 +74,7 @@ func (f *feed) begin(avcC string, audio bool) {
 	i := &media.Init{
 		Live: liveID, Epoch: f.epoch, Index: f.inits, PartTarget: 210 * time.Millisecond,
 		AudioPartTarget: 1050 * time.Millisecond, Segment: at.Segment, Discontinuity: at.Discontinuity,
-		Date: f.date(), Start: media.Ticks(f.v, 90000), Data: map[media.RenditionID][]byte{},
+		Date: f.date(), Start: media.TicksToDuration(f.v, 90000), Data: map[media.RenditionID][]byte{},
 	}
 	if avcC == "" {
 		i.PartTarget = i.AudioPartTarget
@@ -130,7 +130,7 @@ func (f *feed) date() time.Time {
 	if f.realtime {
 		return time.Now()
 	}
-	return time.Date(2026, 11, 24, 12, 0, 0, 0, time.UTC).Add(media.Ticks(f.v, 90000) + f.offset)
+	return time.Date(2026, 11, 24, 12, 0, 0, 0, time.UTC).Add(media.TicksToDuration(f.v, 90000) + f.offset)
 }
 
 // chunkForm is what chunks that differ only in their numbers have in common.
@@ -202,10 +202,10 @@ func (f *feed) frames(n int, key, ends bool) {
 	}
 	audio := f.init.Track(media.Audio) != nil
 	for i := range n {
-		if !f.pace(media.Ticks(frame, 90000)) {
+		if !f.pace(media.TicksToDuration(frame, 90000)) {
 			return
 		}
-		for audio && media.Ticks(f.a, 48000) <= media.Ticks(f.v, 90000) {
+		for audio && media.TicksToDuration(f.a, 48000) <= media.TicksToDuration(f.v, 90000) {
 			f.append(f.chunk(false, true))
 		}
 		c := f.chunk(true, key && i == 0)
@@ -232,7 +232,7 @@ func (f *feed) pace(d time.Duration) bool {
 func (f *feed) silence(n int, ends bool) {
 	f.t.Helper()
 	for i := range n {
-		if !f.pace(media.Ticks(audioChunk, 48000)) {
+		if !f.pace(media.TicksToDuration(audioChunk, 48000)) {
 			return
 		}
 		c := f.chunk(false, true)
@@ -272,7 +272,7 @@ func (f *feed) segments(n int) {
 func (f *feed) takeover(e media.Epoch) {
 	f.s.Interrupt(f.epoch)
 	f.epoch, f.seq, f.inits = e, 0, 0
-	f.offset += media.Ticks(f.v, 90000)
+	f.offset += media.TicksToDuration(f.v, 90000)
 	f.v, f.a = 0, 0
 }
 

@@ -87,18 +87,18 @@ func TestFollow(t *testing.T) {
 		write func(*feed)
 		check func(*testing.T, *hlscheck.Report)
 	}{
-		"video and audio": {avcC180, true, hlscheck.Options{For: 60 * time.Second}, func(f *feed) { f.segments(100) }, func(t *testing.T, r *hlscheck.Report) {
+		"video and audio": {avcC180, true, hlscheck.Options{Duration: 60 * time.Second}, func(f *feed) { f.segments(100) }, func(t *testing.T, r *hlscheck.Report) {
 			m, a := r.Renditions["main.m3u8"], r.Renditions["audio.m3u8"]
-			if m.Parts < 190 || a.Parts < 35 || m.DeltasCompared < 50 || m.Deltas < 50 || m.HintsTrue < 190 || m.Segments < 18 {
+			if m.Parts < 190 || a.Parts < 35 || m.DeltasCompared < 50 || m.Deltas < 50 || m.CorrectHints < 190 || m.Segments < 18 {
 				t.Error("too little was checked")
 			}
 		}},
-		"video alone": {avcC180, false, hlscheck.Options{For: 20 * time.Second}, func(f *feed) { f.segments(100) }, func(t *testing.T, r *hlscheck.Report) {
+		"video alone": {avcC180, false, hlscheck.Options{Duration: 20 * time.Second}, func(f *feed) { f.segments(100) }, func(t *testing.T, r *hlscheck.Report) {
 			if len(r.Renditions) != 1 {
 				t.Error("not one rendition")
 			}
 		}},
-		"audio alone": {"", true, hlscheck.Options{For: 30 * time.Second}, func(f *feed) {
+		"audio alone": {"", true, hlscheck.Options{Duration: 30 * time.Second}, func(f *feed) {
 			for range 100 {
 				f.silence(12, false)
 				f.silence(12, true)
@@ -113,7 +113,7 @@ func TestFollow(t *testing.T) {
 				t.Error("the end was not seen")
 			}
 		}},
-		"another resolution": {avcC180, true, hlscheck.Options{For: 30 * time.Second, Changes: true}, func(f *feed) {
+		"another resolution": {avcC180, true, hlscheck.Options{Duration: 30 * time.Second, AllowTrackChanges: true}, func(f *feed) {
 			f.segments(5)
 			f.parts(4)
 			f.s.Interrupt(f.epoch)
@@ -124,7 +124,7 @@ func TestFollow(t *testing.T) {
 				t.Error("the change was not seen")
 			}
 		}},
-		"new epochs": {avcC180, true, hlscheck.Options{For: 36 * time.Second}, func(f *feed) {
+		"new epochs": {avcC180, true, hlscheck.Options{Duration: 36 * time.Second}, func(f *feed) {
 			for n, e := range []media.Epoch{{N: 7, P: 1, Node: "pi-4.local"}, {N: 8}, {N: 9}} {
 				f.segments(4)
 				f.parts(n + 1)
@@ -137,7 +137,7 @@ func TestFollow(t *testing.T) {
 				t.Error("the changes were not seen")
 			}
 		}},
-		"early keyframes": {avcC180, true, hlscheck.Options{For: 30 * time.Second}, func(f *feed) {
+		"early keyframes": {avcC180, true, hlscheck.Options{Duration: 30 * time.Second}, func(f *feed) {
 			for range 100 {
 				f.parts(10)
 				f.seg, f.part = f.seg+1, 0 // the keyframe that comes says it
@@ -145,11 +145,11 @@ func TestFollow(t *testing.T) {
 				f.seg, f.part = f.seg+1, 0
 			}
 		}, func(t *testing.T, r *hlscheck.Report) {
-			if m := r.Renditions["main.m3u8"]; m.HintsFalse < 10 {
+			if m := r.Renditions["main.m3u8"]; m.WrongHints < 10 {
 				t.Error("no hint turned out false")
 			}
 		}},
-		"a keyframe amid a segment": {avcC180, true, hlscheck.Options{For: 20 * time.Second}, func(f *feed) {
+		"a keyframe amid a segment": {avcC180, true, hlscheck.Options{Duration: 20 * time.Second}, func(f *feed) {
 			for range 100 {
 				f.parts(5)
 				f.frames(5, true, false)
@@ -160,7 +160,7 @@ func TestFollow(t *testing.T) {
 				t.Error("it was not seen")
 			}
 		}},
-		"an encoder that freezes": {avcC180, true, hlscheck.Options{For: 40 * time.Second, Pauses: true}, func(f *feed) {
+		"an encoder that freezes": {avcC180, true, hlscheck.Options{Duration: 40 * time.Second, AllowStalls: true}, func(f *feed) {
 			f.segments(3)
 			f.parts(2)
 			time.Sleep(20 * time.Second)
@@ -169,7 +169,7 @@ func TestFollow(t *testing.T) {
 			f.offset += 20 * time.Second
 			f.segments(100)
 		}, func(t *testing.T, r *hlscheck.Report) {
-			if m := r.Renditions["main.m3u8"]; m.Pauses != 3 || m.Discontinuities != 1 {
+			if m := r.Renditions["main.m3u8"]; m.Timeouts != 3 || m.Discontinuities != 1 {
 				t.Error("it was not seen")
 			}
 		}},

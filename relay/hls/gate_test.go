@@ -303,7 +303,7 @@ func TestArchive(t *testing.T) {
 			continue // not a Direct's
 		}
 		path, query, _ := strings.Cut(target, "?")
-		var raw httpd.Raw
+		var raw httpd.RawResponse
 		if took := s.AnswerDirect(context.Background(), &httpd.Head{Method: tt.method, Path: path, Query: query}, &raw); took != (tt.status != 418) {
 			t.Errorf("%s %s: the front took it: %v", tt.method, tt.target, took)
 		}

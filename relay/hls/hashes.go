@@ -25,7 +25,7 @@ const hashTimeout = 2 * time.Second
 // MinHashListSpan is the minimum span of media, counted back from the live edge, that a hash list
 // covers when it includes fillers and rewind (DVR) segments. A player at the live edge needs no
 // older hashes.
-const RecentHashes = time.Minute
+const MinHashListSpan = time.Minute
 
 // answerHashes responds with the hashes of all segments in memory. That includes segments no longer
 // listed, because a lagging player may still be loading them.

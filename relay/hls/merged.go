@@ -14,7 +14,7 @@ import (
 func mergedFile(t *target, w *live.Window) Answer {
 	g := live.Group{Epoch: t.name.Epoch, First: t.name.Number, Count: t.name.Part}
 	switch m := g.Merge(w.Retained()); {
-	case m == nil || m.Size == 0 || g.Count > live.MaxGroup:
+	case m == nil || m.Size == 0 || g.Count > live.MaxGroupSegments:
 		return archiveFallback(notOnNode, t)
 	case m.Absent():
 		return notLocal(t, m, w)

@@ -36,7 +36,7 @@ func TestClassicMergesToKeyframes(t *testing.T) {
 		"short interval":    {[]int{1, 1}, 200, []string{"TARGETDURATION:2\n", "\nmain-7-0.mp4", "\nmain-7-1.mp4"}},
 		"scene cuts":        {[]int{4, 1, 2}, 200, []string{"TARGETDURATION:8\n", "8.0,\nmain-7-0x4.mp4", "\nmain-7-4.mp4", "\nmain-7-5x2.mp4"}},
 		"video pause":       {[]int{1, 1, 1, 3}, 200, []string{"TARGETDURATION:2\n", "\nmain-7-3.mp4", "\nmain-7-5.mp4"}},
-		"too long":          {[]int{live.MaxGroup + 2}, 200, []string{"\nmain-7-0x9.mp4", "\nmain-7-9.mp4", "\nmain-7-10.mp4"}},
+		"too long":          {[]int{live.MaxGroupSegments + 2}, 200, []string{"\nmain-7-0x9.mp4", "\nmain-7-9.mp4", "\nmain-7-10.mp4"}},
 		"one long interval": {append([]int{5}, slices.Repeat([]int{1}, 60)...), 200, []string{"TARGETDURATION:2\n"}},
 		"four at 5 Mbit/s":  {slices.Repeat([]int{5}, 7), 25_000, []string{"MEDIA-SEQUENCE:3\n", "\nmain-7-15x5.mp4", "\nmain-7-30x5.mp4"}},
 	} {

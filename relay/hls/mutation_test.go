@@ -322,7 +322,7 @@ func followSpoilt(t *testing.T, spoil spoiler, length time.Duration, ends bool) 
 			return
 		}
 		f.segments(20)
-	}, hlscheck.Options{For: length})
+	}, hlscheck.Options{Duration: length})
 }
 
 func checkFound(t *testing.T, r *hlscheck.Report, err error, rule, detail string) {

@@ -232,7 +232,7 @@ func TestPlayerLeavesADeadNode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			// The footage is finite, so it starts only once the page has loaded.
-			p := b.Open(t, browser.Look{})
+			p := b.Open(t, browser.Emulation{})
 			p.Goto(elsewhere.URL)
 			hub := live.NewHub(live.DefaultConfig())
 			stop := make(chan struct{})

@@ -49,7 +49,7 @@ type target struct {
 	name m3u8.Name
 	// derived is the requested file: either the file in the name field, or a file generated
 	// from it.
-	derived     m3u8.Derived
+	derived     m3u8.DerivedName
 	rangeHeader string // the Range header
 
 	// For playlists.
@@ -86,7 +86,7 @@ func parseRequest(req *Request) (t target, refused *refusal) {
 		return t, noFile
 	}
 	t.live = id
-	if name, ok := m3u8.ParseDerived(file); ok {
+	if name, ok := m3u8.ParseDerivedName(file); ok {
 		t.derived, t.name, t.rendition = name, name.Name, name.Rendition
 		t.kind = kindOfFile[name.Sort]
 		if req.Method == http.MethodGet { // other methods ignore Range (RFC 9110, section 14.2)
@@ -99,17 +99,17 @@ func parseRequest(req *Request) (t target, refused *refusal) {
 		t.kind, t.form, t.rendition = masterKind, masterForm, media.Main
 	case file == classicFile:
 		t.kind, t.form, t.rendition = masterKind, classicMasterForm, media.Main
-		if m3u8.HasRewind(req.Query) {
+		if m3u8.HasRewindQuery(req.Query) {
 			t.form = rewindMasterForm
 		}
 	case file == steeringFile:
 		t.kind, t.pathway = steeringKind, pathwayOf(req.Query)
 		return t, nil
 	case file == HashFile:
-		t.kind, t.rewind = hashesKind, m3u8.HasRewind(req.Query)
+		t.kind, t.rewind = hashesKind, m3u8.HasRewindQuery(req.Query)
 		return t, nil
 	case strings.HasPrefix(file, classicPrefix) && strings.HasSuffix(file, playlistSuffix):
-		t.kind, t.form, t.rewind = classicKind, classicForm, m3u8.HasRewind(req.Query)
+		t.kind, t.form, t.rewind = classicKind, classicForm, m3u8.HasRewindQuery(req.Query)
 		t.rendition = media.RenditionID(file[len(classicPrefix) : len(file)-len(playlistSuffix)])
 	case strings.HasSuffix(file, playlistSuffix) && strings.IndexByte(file, '-') < 0 && file != rewindFile:
 		t.kind, t.form = playlistKind, fullForm

@@ -15,7 +15,7 @@ const (
 	startPollInterval = 50 * time.Millisecond
 
 	// firstSegmentTimeout bounds the wait for a classic playlist's first segment.
-	firstSegmentTimeout = HoldFor + live.MaxGroup*live.TargetDuration
+	firstSegmentTimeout = HoldFor + live.MaxGroupSegments*live.TargetDuration
 )
 
 // PublishedGate is a Gate that knows which streams the API advertises.

@@ -17,7 +17,7 @@ import (
 // Pathway is a node that serves the same streams and recordings, as a content steering pathway
 // (draft-pantos-hls-rfc8216bis, section 7).
 type Pathway struct {
-	ID   string // must satisfy m3u8.IsPathway; the same on all nodes
+	ID   string // must satisfy m3u8.IsPathwayID; the same on all nodes
 	Node string // the node's ID in the cluster
 	URL  string // public URL, such as "https://node.example.org"; "" if none
 	Own  bool   // true for the local node
@@ -98,7 +98,7 @@ func (st *Steering) candidates(show *Show) []candidate {
 	urlCount, hasSelf := 0, false
 	candidates := make([]candidate, 0, len(known))
 	for _, p := range known {
-		if !m3u8.IsPathway(p.ID) {
+		if !m3u8.IsPathwayID(p.ID) {
 			continue
 		}
 		u, err := url.Parse(p.URL)
@@ -220,7 +220,7 @@ func (st *Steering) manifest(show *Show, pathway string) ([]byte, bool) {
 	for i := range order {
 		m.Priority = append(m.Priority, order[i].ID)
 	}
-	return m3u8.AppendManifest(nil, &m), true
+	return m3u8.AppendSteeringManifest(nil, &m), true
 }
 
 // answerSteering responds with a steering manifest.
@@ -281,7 +281,7 @@ func pathwayOf(query string) string {
 		pair, query, _ = strings.Cut(query, "&")
 		if value, ok := strings.CutPrefix(pair, "_HLS_pathway="); ok {
 			value, err := url.QueryUnescape(value)
-			if value = strings.Trim(value, `"`); err != nil || !m3u8.IsPathway(value) {
+			if value = strings.Trim(value, `"`); err != nil || !m3u8.IsPathwayID(value) {
 				return ""
 			}
 			return value

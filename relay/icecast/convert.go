@@ -123,7 +123,7 @@ func (c *converter) read(r io.Reader) error {
 			return err
 		}
 		c.mu.Lock()
-		c.output = append(c.output, convertedFrame{data, media.Ticks(int64(h.Samples), uint32(h.SampleRate))})
+		c.output = append(c.output, convertedFrame{data, media.TicksToDuration(int64(h.Samples), uint32(h.SampleRate))})
 		c.mu.Unlock()
 	}
 }

@@ -172,7 +172,7 @@ func (f *feed) addConverted() {
 func (f *feed) addSilence(until time.Time) {
 	frame := appendFrame(nil, f.format, f.codec.Silence())
 	rate := uint32(f.format.SampleRate)
-	duration := media.Ticks(f.codec.FrameTicks(rate), rate)
+	duration := media.TicksToDuration(f.codec.FrameTicks(rate), rate)
 	for ; f.filledUntil.Before(until); f.filledUntil = f.filledUntil.Add(duration) {
 		b := f.blockFor(duration)
 		b.data = append(b.data, frame...)

@@ -115,20 +115,20 @@ func (s *station) send(c media.Codec, d time.Duration) {
 		Tracks:     []media.Track{{ID: 2, Codec: c, Timescale: 48000, Channels: 2}},
 		PartTarget: time.Second / 2, AudioPartTarget: time.Second / 2, Data: map[media.RenditionID][]byte{media.Main: {0}},
 	})
-	for i := int64(0); err == nil && media.Ticks(i*ticks, 48000) < d; i++ {
+	for i := int64(0); err == nil && media.TicksToDuration(i*ticks, 48000) < d; i++ {
 		s.frames++
 		frame := make([]byte, 384)
 		copy(frame, frameHeader)
 		binary.BigEndian.PutUint32(frame[380:], s.frames)
 		var data seekablebuffer.Buffer
 		part := fmp4.Part{Tracks: []*fmp4.PartTrack{{ID: 2, Samples: []*fmp4.Sample{{Duration: uint32(ticks), Payload: frame}}}}}
-		last := media.Ticks((i+1)*ticks, 48000) >= d
+		last := media.TicksToDuration((i+1)*ticks, 48000) >= d
 		err = errors.Join(part.Marshal(&data), s.stream.Append(&media.Chunk{
 			Live: streamID, Epoch: s.epoch, Seq: uint64(i), Track: 2, DTS: i * ticks, Duration: ticks, Timescale: 48000, Independent: true,
 			Segment: at.Segment + uint64(i/framesPerSegment), Part: uint32(i % framesPerSegment / framesPerPart),
 			EndsPart: last || (i+1)%framesPerPart == 0, EndsSegment: last || (i+1)%framesPerSegment == 0, Data: data.Bytes(),
 		}))
-		time.Sleep(media.Ticks(ticks, 48000))
+		time.Sleep(media.TicksToDuration(ticks, 48000))
 	}
 	if err != nil {
 		s.t.Fatalf("send: %v", err)
@@ -209,7 +209,7 @@ func (s *station) listen(url string, header ...string) *receiver {
 			if h.Size >= 384 {
 				r.numbers = append(r.numbers, binary.BigEndian.Uint32(frame[h.Size-4:]))
 			} else {
-				r.silence += media.Ticks(int64(h.Samples), 48000)
+				r.silence += media.TicksToDuration(int64(h.Samples), 48000)
 			}
 			r.mu.Unlock()
 		}
@@ -263,7 +263,7 @@ func (r *receiver) span(t *testing.T) (first, last uint32) {
 func TestListenerSurvivesReconnects(t *testing.T) {
 	for _, c := range []media.Codec{defaultMP3, aac} {
 		withStation(t, DefaultConfig(), func(s *station) {
-			frame := media.Ticks(c.FrameTicks(48000), 48000)
+			frame := media.TicksToDuration(c.FrameTicks(48000), 48000)
 			s.expect(streamURL, http.StatusNotFound, "not live")
 			s.titles.Set(streamID, "Rock 'n'; roll")
 			s.send(c, 20*time.Second)

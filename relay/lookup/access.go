@@ -54,7 +54,7 @@ type Passwords struct {
 // Unlock exchanges a stream's password for a media token.
 func (p Passwords) Unlock(ctx context.Context, id media.LiveID, password string, from netip.Addr) (string, error) {
 	v, ok := p.Library.Video(string(id))
-	if !ok || v.Privacy != catalog.Protected {
+	if !ok || v.Privacy != catalog.PasswordProtected {
 		return "", errors.New("the stream has no password")
 	}
 	if err := p.Auth.Unlock(ctx, v, password, from); err != nil {

@@ -81,7 +81,7 @@ func (violation) Unwrap() error   { return ErrViolation }
 func (sw *swarm) reviewRelays() {
 	planner, unserved := sw.planners[""], 0
 	if planner != nil {
-		unserved = planner.Unserved()
+		unserved = planner.CopiesFromNode()
 	}
 	for _, c := range sw.clients {
 		switch {

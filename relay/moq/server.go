@@ -181,7 +181,7 @@ func (s *Server) reserve(viewer relay.Request, transport string) (release func()
 	if transport != WebTransport {
 		return s.release, true
 	}
-	releaseCPU, ok := s.opts.Source.Capacity.AdmitCostly(viewer)
+	releaseCPU, ok := s.opts.Source.Capacity.AdmitCPUIntensive(viewer)
 	if !ok {
 		s.release()
 		return nil, false

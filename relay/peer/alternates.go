@@ -122,7 +122,7 @@ func (a *alternateFollower) receive(mainStream *live.Stream, id media.RenditionI
 		case err != nil:
 		case kind == heartbeatFrame:
 			if alternate != nil && mainStream.Alternate(id) != alternate {
-				return live.ErrDropped
+				return live.ErrAlternateInactive
 			}
 			feed.groups = body
 		case kind == notFoundFrame:

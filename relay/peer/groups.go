@@ -56,8 +56,8 @@ func readGroups(snap *live.Snapshot, b []byte) error {
 	var previousEnd uint64
 	for range r.count(maxSegments) {
 		g := live.Group{
-			Sequence: r.number(math.MaxInt64), First: r.number(math.MaxInt64), Count: uint32(r.number(live.MaxGroup)),
-			Target: r.duration(live.MaxGroup * maxSegmentDuration), InitIndex: uint32(r.number(math.MaxUint32)),
+			Sequence: r.number(math.MaxInt64), First: r.number(math.MaxInt64), Count: uint32(r.number(live.MaxGroupSegments)),
+			Target: r.duration(live.MaxGroupSegments * maxSegmentDuration), InitIndex: uint32(r.number(math.MaxUint32)),
 			Epoch: r.epoch(), InitEpoch: r.epoch(), Extensible: r.flag(),
 			Seamless: r.flag(), Omitted: r.number(math.MaxInt64),
 		}

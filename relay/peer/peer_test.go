@@ -564,7 +564,7 @@ func TestAnOwnerThatLostItFollows(t *testing.T) {
 		if now, _ := a.Hub.Stream(id); now != sa {
 			t.Error("a has another stream")
 		}
-		if err := f.s.Append(&media.Chunk{Epoch: one}); !errors.Is(err, live.ErrEpoch) {
+		if err := f.s.Append(&media.Chunk{Epoch: one}); !errors.Is(err, live.ErrStaleEpoch) {
 			t.Errorf("the old epoch goes on: %v", err)
 		}
 		w.close()
@@ -651,7 +651,7 @@ func TestASlowLink(t *testing.T) {
 						c.Stream(id)
 					}
 					last := sb.Window(media.Main).Last()
-					delays = append(delays, media.Ticks(f.v, 90000)-last.Start-last.Duration)
+					delays = append(delays, media.TicksToDuration(f.v, 90000)-last.Start-last.Duration)
 				}
 				slices.Sort(delays)
 				t.Logf("behind: p50 %v, p95 %v, at most %v", delays[len(delays)/2], delays[len(delays)*95/100], delays[len(delays)-1])

@@ -82,7 +82,7 @@ func TestThreeRenditions(t *testing.T) {
 	}
 
 	early := &media.Chunk{Epoch: one, Seq: f.seq, Track: 3, Segment: 4, Data: []byte{0}}
-	if err := f.s.Append(early); !errors.Is(err, live.ErrOrder) {
+	if err := f.s.Append(early); !errors.Is(err, live.ErrOutOfOrder) {
 		t.Errorf("an alternate opened a segment: got %v, want ErrOrder", err)
 	}
 

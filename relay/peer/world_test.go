@@ -221,7 +221,7 @@ func (f *feed) run() {
 	f.init = &media.Init{
 		Live: id, Epoch: f.epoch, Index: f.inits, Tracks: tracks(f.t), PartTarget: 210 * time.Millisecond, AudioPartTarget: 1050 * time.Millisecond,
 		Segment: at.Segment, Discontinuity: at.Discontinuity, Reason: "start", Date: time.Date(2026, 5, 1, 12, 0, 0, 123456789, time.UTC),
-		Start: media.Ticks(f.v, 90000),
+		Start: media.TicksToDuration(f.v, 90000),
 		Data:  map[media.RenditionID][]byte{media.Main: []byte("init " + f.epoch.String()), media.AudioOnly: []byte("audio init")},
 	}
 	f.inits++
@@ -235,7 +235,7 @@ func (f *feed) run() {
 func (f *feed) frames(n int) {
 	f.t.Helper()
 	for range n {
-		for media.Ticks(f.a, 48000) <= media.Ticks(f.v, 90000) {
+		for media.TicksToDuration(f.a, 48000) <= media.TicksToDuration(f.v, 90000) {
 			f.chunk(media.Chunk{Track: 2, DTS: f.a, Duration: 4096, Timescale: 48000, Independent: true}, 300)
 			f.a += 4096
 		}

@@ -27,14 +27,14 @@ const (
 // dialError explains why publishing did not start.
 func dialError(err error) error {
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return jobs.Fail(reasonCertificate, err)
+		return jobs.NewError(reasonCertificate, err)
 	}
 	op, _ := errors.AsType[*net.OpError](err)
 	if op != nil && op.Op == "dial" || errors.Is(err, rtmp.ErrHandshake) || errors.Is(err, os.ErrDeadlineExceeded) {
-		return jobs.Fail(reasonUnreachable, err)
+		return jobs.NewError(reasonUnreachable, err)
 	}
 	// Many servers answer a wrong key by closing the connection.
-	return jobs.Fail(reasonRejected, err)
+	return jobs.NewError(reasonRejected, err)
 }
 
 // sendError explains why publishing stopped. RTMP has no standard error for an unsupported codec,
@@ -46,16 +46,16 @@ func sendError(err error, init *media.Init, isEarly bool) error {
 			unusual = append(unusual, t.Codec.Name())
 		}
 	}
-	_, refused := errors.AsType[*rtmp.Refused](err)
+	_, refused := errors.AsType[*rtmp.RefusedError](err)
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return jobs.Fail(reasonSlow, err)
+		return jobs.NewError(reasonSlow, err)
 	case isEarly && len(unusual) > 0:
-		return jobs.Fail(reasonCodec, fmt.Errorf("the target disconnected after receiving %s: %w", strings.Join(unusual, " and "), err))
+		return jobs.NewError(reasonCodec, fmt.Errorf("the target disconnected after receiving %s: %w", strings.Join(unusual, " and "), err))
 	case isEarly || refused:
-		return jobs.Fail(reasonRejected, err)
+		return jobs.NewError(reasonRejected, err)
 	}
-	return jobs.Fail(reasonLost, err)
+	return jobs.NewError(reasonLost, err)
 }
 
 // redact removes the key from an error, because servers quote it in their replies.
@@ -63,7 +63,7 @@ func redact(err error, key string) error {
 	const minSecretLength = 4 // shorter parts would match ordinary words
 	text := err.Error()
 	hide := func(secret string) {
-		quoted := strconv.Quote(secret) // as in rtmp.Refused
+		quoted := strconv.Quote(secret) // as in rtmp.RefusedError
 		text = strings.NewReplacer(quoted[1:len(quoted)-1], "***", secret, "***").Replace(text)
 	}
 	hide(key)
@@ -75,5 +75,5 @@ func redact(err error, key string) error {
 			hide(part)
 		}
 	}
-	return jobs.Fail(jobs.Reason(err), errors.New(text))
+	return jobs.NewError(jobs.Reason(err), errors.New(text))
 }

@@ -65,7 +65,7 @@ func (m *muxer) write(item live.Item) error {
 		return nil
 	}
 	for s := range c.Samples() {
-		dts, pts := media.Ticks(s.DTS, c.Timescale)+m.shift, media.Ticks(s.PTS, c.Timescale)+m.shift
+		dts, pts := media.TicksToDuration(s.DTS, c.Timescale)+m.shift, media.TicksToDuration(s.PTS, c.Timescale)+m.shift
 		if dts < m.start {
 			continue // audio from before the run's first keyframe
 		}

@@ -229,12 +229,12 @@ func (c *connection) reportProgress() {
 	}
 }
 
-var errSkipping = jobs.Fail(reasonSlow, errors.New("the connection cannot keep up, so media is skipped"))
+var errSkipping = jobs.NewError(reasonSlow, errors.New("the connection cannot keep up, so media is skipped"))
 
 // preferServerError explains why the connection failed. If the server sent an error of its own,
 // that error replaces the given I/O error.
 func (c *connection) preferServerError(err error) error {
-	if refused, ok := errors.AsType[*rtmp.Refused](c.client.Err()); ok {
+	if refused, ok := errors.AsType[*rtmp.RefusedError](c.client.Err()); ok {
 		err = refused
 	} else if errors.Is(err, io.EOF) {
 		err = errors.New("the server closed the connection")

@@ -51,7 +51,7 @@ func TestApply(t *testing.T) {
 }
 
 func TestRedact(t *testing.T) {
-	err := redact(jobs.Fail(reasonRejected, errors.New("no stream s3cret for hunter2 (s3cret?pass=hunter2)")), "s3cret?pass=hunter2")
+	err := redact(jobs.NewError(reasonRejected, errors.New("no stream s3cret for hunter2 (s3cret?pass=hunter2)")), "s3cret?pass=hunter2")
 	if want := "no stream *** for *** (***)"; err.Error() != want || jobs.Reason(err) != reasonRejected {
 		t.Errorf("got %q with reason %q, want %q", err, jobs.Reason(err), want)
 	}

@@ -213,7 +213,7 @@ func (p *Playback) send(ctx context.Context, s *gortsplib.ServerSession, t *trac
 		for _, packet := range packets {
 			packet.Header = rtp.Header{
 				Version: 2, Marker: packet.Marker, PayloadType: t.media.Formats[0].PayloadType(),
-				SequenceNumber: t.sequence, Timestamp: t.timestamp(p.offset + media.Ticks(sample.PTS, c.Timescale)),
+				SequenceNumber: t.sequence, Timestamp: t.timestamp(p.offset + media.TicksToDuration(sample.PTS, c.Timescale)),
 			}
 			if err := write(ctx, s, t.media, packet); err != nil {
 				return err

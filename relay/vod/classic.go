@@ -33,7 +33,7 @@ type classicState struct {
 // instances depend on these playlists, so the request must not fail if the stream has no recording.
 // In that case, the response lists only the segments in memory.
 func (s *Server) serveClassic(ex *exchange, res *resource) error {
-	if !m3u8.HasRewind(ex.r.URL.RawQuery) {
+	if !m3u8.HasRewindQuery(ex.r.URL.RawQuery) {
 		return noFile
 	}
 	state, err := s.classicState(res)
@@ -121,7 +121,7 @@ func (s *Server) serveClassicHashes(ex *exchange, res *resource, state *classicS
 	}
 	text, err := s.classicText(ex, res, state, cacheKey{res.kind, res.uuid, extent}, remoteETag, func() ([]byte, error) {
 		if extent == recent {
-			return s.appendClassicHashes(nil, state, hls.RecentHashes), nil
+			return s.appendClassicHashes(nil, state, hls.MinHashListSpan), nil
 		}
 		return s.appendClassicHashes(nil, state, state.Back+rewindMargin), nil
 	})
@@ -141,7 +141,7 @@ func (s *Server) appendClassicHashes(b []byte, state *classicState, span time.Du
 			recs, hashers = append(recs, rec), append(hashers, rec.Hasher())
 		}
 	}
-	hash := func(w *live.Window, m live.MergedSegment, name m3u8.Derived) ([sha256.Size]byte, bool) {
+	hash := func(w *live.Window, m live.MergedSegment, name m3u8.DerivedName) ([sha256.Size]byte, bool) {
 		switch {
 		case !name.IsOriginal():
 			sum, err := s.deriver.Sum(string(state.stream.ID()), name, originals(w, recs...))

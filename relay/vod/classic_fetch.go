@@ -34,7 +34,7 @@ func (s *Server) classicText(ex *exchange, res *resource, state *classicState, k
 	}
 	// state.Live is zero if the stream cannot be rewound.
 	_, _, state.Live, _ = s.rewindableStream(res, media.Main)
-	state.Back = min(max(state.Back, hls.RecentHashes/2), m3u8.MaxRewind)
+	state.Back = min(max(state.Back, hls.MinHashListSpan/2), m3u8.MaxRewind)
 	remoteSession := s.remoteRewindSession(res)
 	if remoteSession == "" {
 		return s.cache.getOrRender(key, state.version, render)

@@ -43,7 +43,7 @@ func (e *encoder) check(err error) {
 
 // Begin and Append implement cutter.Output, as a broadcast's session does.
 func (e *encoder) Begin(i *media.Init) error {
-	i.Fillers, i.CountsFillers = e.s.FillersOnReturn(), true
+	i.Fillers, i.CountsFillers = e.s.FillersOnReconnect(), true
 	return e.s.Begin(i)
 }
 
@@ -67,13 +67,13 @@ func (e *encoder) connect() {
 func (e *encoder) unit() (u media.Unit, at time.Duration) {
 	if e.radio {
 		dts := int64(e.next) * 1152
-		return media.Unit{Track: 2, DTS: dts, PTS: dts, Duration: 1152, Key: true, Payload: append(mp3Header, make([]byte, 92)...)}, media.Ticks(dts, 48000)
+		return media.Unit{Track: 2, DTS: dts, PTS: dts, Duration: 1152, Key: true, Payload: append(mp3Header, make([]byte, 92)...)}, media.TicksToDuration(dts, 48000)
 	}
 	c := e.clip.chunks[e.next%len(e.clip.chunks)]
 	dts := c.DTS + int64(e.next/len(e.clip.chunks))*int64(clipTime/time.Second)*int64(c.Timescale)
 	key := c.Independent && (!e.longGOP || c.Track != 1 || c.DTS == 0)
 	payload := c.Data[binary.BigEndian.Uint32(c.Data)+8:]
-	return media.Unit{Track: c.Track, DTS: dts, PTS: dts, Duration: c.Duration, Key: key, Payload: payload}, media.Ticks(dts, c.Timescale)
+	return media.Unit{Track: c.Track, DTS: dts, PTS: dts, Duration: c.Duration, Key: key, Payload: payload}, media.TicksToDuration(dts, c.Timescale)
 }
 
 // second lets a second pass, and sends its media if the encoder is connected.

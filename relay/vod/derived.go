@@ -42,7 +42,7 @@ func (s *Server) hasFiller(res *resource) bool {
 
 // originals returns a function that finds the source segment of a derived file. The function
 // searches the window first, and then the recordings. The window may be nil.
-func originals(w *live.Window, recs ...*sessionRecording) hls.Originals {
+func originals(w *live.Window, recs ...*sessionRecording) hls.OriginalLookup {
 	return func(name m3u8.Name) (hls.Original, bool) {
 		if w != nil {
 			if seg := w.Segment(name.Number); seg != nil && seg.Init.Epoch == name.Epoch && seg.Complete && !seg.Absent() {

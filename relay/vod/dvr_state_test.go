@@ -137,7 +137,7 @@ func followPast(t *testing.T, interval int, back time.Duration) {
 		t.Fatal(err)
 	}
 	for i, r := range append(v.HLSParser, v.M3U8Parser...) {
-		if len(r.Complaints) > 0 || int(r.Target) != interval || r.Ended {
+		if len(r.Errors) > 0 || int(r.TargetDuration) != interval || r.Ended {
 			t.Errorf("%s: %+v", texts[i%len(texts)].Name, r)
 		}
 	}

@@ -176,7 +176,7 @@ func (f *feed) begin() *feed {
 	}
 	i := &media.Init{
 		Live: liveID, Epoch: f.epoch, Index: f.inits, PartTarget: 210 * time.Millisecond, AudioPartTarget: 1050 * time.Millisecond,
-		Segment: at.Segment, Discontinuity: at.Discontinuity, Date: f.date, Start: media.Ticks(f.base(90000), 90000),
+		Segment: at.Segment, Discontinuity: at.Discontinuity, Date: f.date, Start: media.TicksToDuration(f.base(90000), 90000),
 		Tracks: []media.Track{
 			{ID: 1, Codec: h264, Timescale: 90000, Width: f.size[0], Height: f.size[1], FrameRate: rate},
 			{ID: 2, Codec: aac, Timescale: 48000, Channels: 2},

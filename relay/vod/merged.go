@@ -104,7 +104,7 @@ func isUndecodable(rec *sessionRecording, seg *recording.RunSegment) bool {
 	}
 	index := int(seg.Number - seg.Run.First)
 	// The caller reports a damaged index.
-	following, _ := rec.Segments(*seg.Run, index, index+m3u8.MaxMerged)
+	following, _ := rec.Segments(*seg.Run, index, index+m3u8.MaxMergedSegments)
 	return slices.ContainsFunc(following, func(g recording.Segment) bool { return g.Independent })
 }
 

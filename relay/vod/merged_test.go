@@ -106,7 +106,7 @@ func TestMergedHashCache(t *testing.T) {
 	f.begin().seconds(20).end()
 	list := func(l Library) string { return get(newServer(t, l, f.hub, nil), base+HashFile(liveID)).Body.String() }
 	want := list(mute{f.replay()}) // cannot read media, so the writer must have filled the cache
-	path := filepath.Join(f.dir, session, recording.HashCache)
+	path := filepath.Join(f.dir, session, recording.HashCacheFile)
 	for name, damage := range map[string]func() error{
 		"missing, as in the first release": func() error { return os.Remove(path) },
 		"truncated":                        func() error { return os.Truncate(path, 100) },

@@ -57,7 +57,7 @@ func (s *Server) servePlaylist(ex *exchange, res *resource) error {
 // the request has m3u8.MirrorQuery, and otherwise "". Private videos have no mirrors, and get no
 // suffix.
 func (ex *exchange) tsSuffix() string {
-	if ex.token == "" && m3u8.HasMirror(ex.r.URL.RawQuery) {
+	if ex.token == "" && m3u8.HasMirrorQuery(ex.r.URL.RawQuery) {
 		return m3u8.MirrorSuffix
 	}
 	return ""

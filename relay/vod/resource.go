@@ -84,12 +84,12 @@ type resource struct {
 	kind      kind
 	uuid      string
 	rendition media.RenditionID
-	name      m3u8.Derived  // for segments and init segments
-	shift     time.Duration // for segments of a trimmed replay; see retimedPrefix
-	run       string        // for recorded files
-	height    int           // for single MP4 files
-	download  bool          // the path is under DownloadPrefix
-	classic   bool          // a classic playlist or hash list that covers the rewind window
+	name      m3u8.DerivedName // for segments and init segments
+	shift     time.Duration    // for segments of a trimmed replay; see retimedPrefix
+	run       string           // for recorded files
+	height    int              // for single MP4 files
+	download  bool             // the path is under DownloadPrefix
+	classic   bool             // a classic playlist or hash list that covers the rewind window
 }
 
 // parsePath parses a path, and returns false if it is not a valid resource path. Only one spelling
@@ -114,7 +114,7 @@ func parsePath(path string) (res resource, ok bool) {
 	if rest, ok := strings.CutPrefix(file, uuid); ok {
 		return res, res.parseVideoFile(rest)
 	}
-	if name, ok := m3u8.ParseDerived(file); ok {
+	if name, ok := m3u8.ParseDerivedName(file); ok {
 		res.name, res.rendition = name, name.Rendition
 		switch name.Sort {
 		case m3u8.SegmentFile, m3u8.MergedFile:
@@ -201,7 +201,7 @@ func (res *resource) parseVideoFile(s string) bool {
 func (res *resource) parseRetimed(s string) bool {
 	shift, file, _ := strings.Cut(s, "ms-")
 	millis, ok := m3u8.ParseNumber(shift, math.MaxInt64/uint64(time.Millisecond))
-	name, valid := m3u8.ParseDerived(file)
+	name, valid := m3u8.ParseDerivedName(file)
 	if !ok || millis == 0 || !valid || name.Filler > 0 || !name.TS && name.Sort != m3u8.MergedFile {
 		return false
 	}

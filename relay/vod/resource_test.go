@@ -27,11 +27,11 @@ var addresses = map[string]resource{
 	base + liveID + "-720-fragmented.mp4":            {kind: downloadKind, height: 720},
 	base + liveID + "-0-fragmented.mp4":              {kind: downloadKind},
 	DownloadPrefix + liveID + "-720-fragmented.mp4":  {kind: downloadKind, height: 720, download: true},
-	base + "main-7-12.mp4":                           {kind: segmentKind, rendition: media.Main, name: m3u8.Derived{Name: segment12}},
-	base + liveID + "-1500ms-main-7-12.ts":           {kind: segmentKind, rendition: media.Main, name: m3u8.Derived{Name: segment12, TS: true}, shift: 1500 * time.Millisecond},
+	base + "main-7-12.mp4":                           {kind: segmentKind, rendition: media.Main, name: m3u8.DerivedName{Name: segment12}},
+	base + liveID + "-1500ms-main-7-12.ts":           {kind: segmentKind, rendition: media.Main, name: m3u8.DerivedName{Name: segment12, TS: true}, shift: 1500 * time.Millisecond},
 	base + "classic-main.m3u8":                       {kind: rewindKind, rendition: media.Main, classic: true},
 	base + "segments-sha256.json":                    {kind: hashesKind, classic: true},
-	base + "audio-7-init1.mp4": {kind: initKind, rendition: media.AudioOnly, name: m3u8.Derived{Name: m3u8.Name{
+	base + "audio-7-init1.mp4": {kind: initKind, rendition: media.AudioOnly, name: m3u8.DerivedName{Name: m3u8.Name{
 		Sort: m3u8.InitFile, Rendition: media.AudioOnly, Epoch: media.Epoch{N: 7}, Number: 1,
 	}}},
 }

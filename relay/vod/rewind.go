@@ -25,7 +25,7 @@ func (s *Server) rewindPlaylist(stream *live.Stream, w *live.Window, rewind Live
 	oldest := merged[0]
 	// Read further back than the rewind window, because the oldest group and its keyframe may start
 	// well before the window.
-	span := rewind.Back + 3*live.MaxGroup*live.TargetDuration
+	span := rewind.Back + 3*live.MaxGroupSegments*live.TargetDuration
 	mainSegments := s.earlierSegments(stream, media.Main, rewind, oldest.Segment, span)
 	renditionSegments := mainSegments
 	if w.Rendition != media.Main {
@@ -59,7 +59,7 @@ func regroup(segments []*media.Segment) []live.Group {
 		switch n := len(groups); {
 		case n > 0 && groups[n-1].Accepts(s):
 			groups[n-1].Count++
-		case n > 0 || s.Independent || i >= live.MaxGroup-1:
+		case n > 0 || s.Independent || i >= live.MaxGroupSegments-1:
 			groups = append(groups, live.Group{
 				Epoch: s.Init.Epoch, First: s.Number, Count: 1, Extensible: live.IsExtensible(s, find),
 				InitEpoch: s.Init.Epoch, InitIndex: s.Init.Index,

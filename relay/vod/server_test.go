@@ -39,12 +39,12 @@ func TestReplay(t *testing.T) {
 	}
 	for who, all := range map[string][]judges.PlaylistResult{"hls-parser": v.HLSParser, "m3u8-parser": v.M3U8Parser} {
 		for i, r := range all {
-			if len(r.Complaints) > 0 {
-				t.Errorf("%s on %s: %v", who, lists[i].Name, r.Complaints)
+			if len(r.Errors) > 0 {
+				t.Errorf("%s on %s: %v", who, lists[i].Name, r.Errors)
 			}
 		}
 		// 9 s are 4 segments and a half, 5 s are 2 and a half.
-		if all[0].Variants != 2 || all[1].Segments != 8 || all[1].Target != 3 || all[2].Target != 3 || all[1].Discontinuities != 1 || !all[1].Ended || all[2].Segments != 8 {
+		if all[0].Variants != 2 || all[1].Segments != 8 || all[1].TargetDuration != 3 || all[2].TargetDuration != 3 || all[1].Discontinuities != 1 || !all[1].Ended || all[2].Segments != 8 {
 			t.Errorf("%s read %+v", who, all)
 		}
 	}
@@ -209,7 +209,7 @@ func TestSeveralBroadcasts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r := v.HLSParser[0]; len(r.Complaints) > 0 || r.Segments != 5 || r.Discontinuities != 1 {
+	if r := v.HLSParser[0]; len(r.Errors) > 0 || r.Segments != 5 || r.Discontinuities != 1 {
 		t.Errorf("%+v:\n%s", r, text)
 	}
 	web := httptest.NewServer(s)

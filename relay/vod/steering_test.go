@@ -339,7 +339,7 @@ func TestPlayersThatAreNotSteered(t *testing.T) {
 	}
 	for who, readings := range map[string][]judges.PlaylistResult{"hls-parser": v.HLSParser, "m3u8-parser": v.M3U8Parser} {
 		for i, r := range readings {
-			if len(r.Complaints) > 0 || r.Variants != 2*len(all) {
+			if len(r.Errors) > 0 || r.Variants != 2*len(all) {
 				t.Errorf("%s on %s playlist: %+v\n%s", who, lists[i].Name, r, lists[i].Text)
 			}
 		}

@@ -73,7 +73,7 @@ func (r *Relay) acceptChildren(ctx context.Context, listener *quic.Listener) {
 }
 
 func (r *Relay) serveChild(ctx context.Context, conn link.Conn) {
-	defer conn.Close(link.CodeBye, "the cluster has not assigned this relay")
+	defer conn.Close(link.CodeNoError, "the cluster has not assigned this relay")
 	gate := childGate{r, link.PeerID(conn.ConnectionState().TLS)}
 	if !gate.isAssigned() && (retry.Sleep(ctx, admissionDelay) != nil || !gate.isAssigned()) {
 		return

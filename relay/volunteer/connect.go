@@ -122,11 +122,11 @@ func (r *Relay) connect(ctx context.Context, config *tls.Config, target link.Pee
 	if err != nil {
 		return err
 	}
-	stop := context.AfterFunc(ctx, func() { conn.Close(link.CodeBye, "") })
+	stop := context.AfterFunc(ctx, func() { conn.Close(link.CodeNoError, "") })
 	n := &node{conn: conn}
 	if err := r.greet(n); err != nil {
 		stop()
-		conn.Close(link.CodeBye, "")
+		conn.Close(link.CodeNoError, "")
 		return err
 	}
 	r.mu.Lock()
@@ -143,7 +143,7 @@ func (r *Relay) connect(ctx context.Context, config *tls.Config, target link.Pee
 	r.tasks.Go(func() {
 		defer stop()
 		err := r.readDirectives(n)
-		conn.Close(link.CodeBye, "")
+		conn.Close(link.CodeNoError, "")
 		r.mu.Lock()
 		r.nodes = slices.DeleteFunc(r.nodes, func(other *node) bool { return other == n })
 		r.mu.Unlock()
@@ -154,12 +154,12 @@ func (r *Relay) connect(ctx context.Context, config *tls.Config, target link.Pee
 
 // greet opens the control stream, sends the first report and waits for the first directive.
 func (r *Relay) greet(n *node) (err error) {
-	defer time.AfterFunc(helloTimeout, func() { n.conn.Close(link.CodeBye, "the node did not answer") }).Stop()
+	defer time.AfterFunc(helloTimeout, func() { n.conn.Close(link.CodeNoError, "the node did not answer") }).Stop()
 	stream, err := n.conn.Open(n.conn.Context())
 	if err != nil {
 		return context.Cause(n.conn.Context()) // Open fails only if the connection has ended
 	}
-	n.control = rpc.Service{MaxSize: link.MaxDirective}.Attach(context.Background(), stream)
+	n.control = rpc.Service{MaxSize: link.MaxDirectiveSize}.Attach(context.Background(), stream)
 	if err := n.control.Send(r.report(n)); err != nil {
 		return err
 	}

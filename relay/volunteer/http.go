@@ -137,7 +137,7 @@ func (r *Relay) serveView(w http.ResponseWriter, req *http.Request) error {
 	}
 	if id := req.PathValue("id"); r.Admit(media.LiveID(id), "") == relay.Open {
 		from, _ := netip.ParseAddrPort(req.RemoteAddr)
-		r.audience.Watch(audience.Sign{Video: id, Session: view.SessionID, From: r.audience.Address(from.Addr()), Counted: true}, time.Now())
+		r.audience.Watch(audience.Heartbeat{Video: id, Session: view.SessionID, From: r.audience.Address(from.Addr()), Counted: true}, time.Now())
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil

@@ -76,7 +76,7 @@ func TestRelayRefusesAnotherCluster(t *testing.T) {
 		invitation := in.invite()
 		invitation.Cluster = link.NewSecret().ID()
 		r := in.startRelay(invitation, nil)
-		await(t, "the refusal", func() bool { return r.Status().Problem == link.ErrImpostor.Error() })
+		await(t, "the refusal", func() bool { return r.Status().Problem == link.ErrKeyMismatch.Error() })
 	})
 }
 
@@ -125,7 +125,7 @@ func TestMisbehavingRelayIsToldWhy(t *testing.T) {
 		in.watch(2)
 		for _, tc := range []struct{ control, media, swarm, want string }{
 			{control: "hello\n", want: "report is not valid JSON"},
-			{control: hello + strings.Repeat(" ", 2*link.MaxReport), want: "too large"},
+			{control: hello + strings.Repeat(" ", 2*link.MaxReportSize), want: "too large"},
 			{control: strings.Repeat(hello, 20_000), want: "too many messages"},
 			{control: hello, media: "\x00\x70\x00\x00C", want: "invalid size"},
 			{control: hello, swarm: `{"report":{"slots":1000}}` + "\n", want: "report is out of range"},

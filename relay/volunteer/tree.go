@@ -109,7 +109,7 @@ func (p *parents) stayConnected(ctx context.Context, parent link.Peer) error {
 	if err != nil {
 		return err
 	}
-	defer conn.Close(link.CodeBye, "")
+	defer conn.Close(link.CodeNoError, "")
 	p.mu.Lock()
 	p.conns[parent.ID] = conn
 	p.mu.Unlock()

@@ -45,7 +45,7 @@ type Options struct {
 	Conn     *net.UDPConn
 	Sessions *moq.Server
 	// Places is the limiter for QUIC connections, including those still in their handshake.
-	Places *listen.Places
+	Places *listen.ConnLimiter
 	// TLS, if set, supplies publicly trusted certificates through its GetCertificate.
 	TLS *tls.Config
 }

@@ -119,7 +119,7 @@ func (f *feed) writeVideo(t *media.Track, c *media.Chunk) {
 	}
 	for s := range c.Samples() {
 		f.publish(&frame{
-			kind: media.Video, pts: f.offset + media.Ticks(s.PTS, c.Timescale), keyframe: c.Independent,
+			kind: media.Video, pts: f.offset + media.TicksToDuration(s.PTS, c.Timescale), keyframe: c.Independent,
 			epoch: c.Epoch, payloads: packetize(params, s.Payload, c.Independent),
 		})
 	}
@@ -131,7 +131,7 @@ func (f *feed) writeAudio(t *media.Track, c *media.Chunk) {
 	if isOpus(t) {
 		f.stopAudio()
 		for s := range c.Samples() {
-			f.publish(&frame{kind: media.Audio, pts: f.offset + media.Ticks(s.PTS, c.Timescale), keyframe: true, payloads: [][]byte{s.Payload}})
+			f.publish(&frame{kind: media.Audio, pts: f.offset + media.TicksToDuration(s.PTS, c.Timescale), keyframe: true, payloads: [][]byte{s.Payload}})
 		}
 		return
 	}

@@ -103,7 +103,7 @@ func (t *transcoder) write(c *media.Chunk, offset time.Duration) error {
 	if len(t.input) == cap(t.input) || time.Duration(t.written.Load()-t.converted.Load()) > audioTimeout {
 		return errors.New("ffmpeg is not producing audio")
 	}
-	origin := offset + c.Start() - media.Ticks(t.samples, c.Timescale)
+	origin := offset + c.Start() - media.TicksToDuration(t.samples, c.Timescale)
 	if t.samples == 0 || (origin-time.Duration(t.origin.Load())).Abs() > maxAudioDrift {
 		t.origin.Store(int64(origin))
 	}
@@ -116,7 +116,7 @@ func (t *transcoder) write(c *media.Chunk, offset time.Duration) error {
 		data = append(data, b...)
 		t.samples += mpeg4audio.SamplesPerAccessUnit
 	}
-	t.written.Store(int64(media.Ticks(t.samples, c.Timescale)))
+	t.written.Store(int64(media.TicksToDuration(t.samples, c.Timescale)))
 	t.input <- data
 	return nil
 }

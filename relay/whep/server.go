@@ -163,7 +163,7 @@ func (s *Server) audioFailed(id media.LiveID, err error) {
 // caller must call release.
 func (s *Server) admit(sess *session, stream *live.Stream) (err error) {
 	var ok bool
-	if sess.releaseCPU, ok = s.opts.Source.Capacity.AdmitCostly(sess.request); !ok {
+	if sess.releaseCPU, ok = s.opts.Source.Capacity.AdmitCPUIntensive(sess.request); !ok {
 		return Full
 	}
 	defer func() {

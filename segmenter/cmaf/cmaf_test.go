@@ -26,14 +26,14 @@ type testCodec struct {
 	entry codecs.Codec
 }
 
-func (c testCodec) Kind() media.Kind                          { return c.kind }
-func (c testCodec) Name() string                              { return c.kind.String() }
-func (c testCodec) RFC6381() string                           { return c.kind.String() }
-func (c testCodec) Config() []byte                            { return nil }
-func (c testCodec) SampleEntry() codecs.Codec                 { return c.entry }
-func (c testCodec) FrameTicks(uint32) int64                   { return 0 }
-func (c testCodec) Access(b []byte) (a media.Access, _ error) { a.Payload = b; return a, nil }
-func (c testCodec) Silence() []byte                           { return nil }
+func (c testCodec) Kind() media.Kind                              { return c.kind }
+func (c testCodec) Name() string                                  { return c.kind.String() }
+func (c testCodec) RFC6381() string                               { return c.kind.String() }
+func (c testCodec) Config() []byte                                { return nil }
+func (c testCodec) SampleEntry() codecs.Codec                     { return c.entry }
+func (c testCodec) FrameTicks(uint32) int64                       { return 0 }
+func (c testCodec) Access(b []byte) (a media.ParsedUnit, _ error) { a.Payload = b; return a, nil }
+func (c testCodec) Silence() []byte                               { return nil }
 
 func tracks() []media.Track {
 	return []media.Track{

@@ -228,13 +228,13 @@ func (k *checker) begin(i *media.Init) {
 	k.base, k.bases = k.furthest, map[uint32]int64{}
 	if a := i.Track(media.Audio); a != nil { // a run starts on a tick of its audio clock
 		for n := ticks(k.furthest, a.Timescale); ; n++ {
-			if k.base = media.Ticks(n, a.Timescale); k.base >= k.furthest {
+			if k.base = media.TicksToDuration(n, a.Timescale); k.base >= k.furthest {
 				break
 			}
 		}
 	}
 	for _, tr := range i.Tracks {
-		for media.Ticks(k.bases[tr.ID], tr.Timescale) < k.base {
+		for media.TicksToDuration(k.bases[tr.ID], tr.Timescale) < k.base {
 			k.bases[tr.ID] = max(k.bases[tr.ID]+1, ticks(k.base, tr.Timescale))
 		}
 	}
@@ -315,7 +315,7 @@ func (k *checker) bytes(c *media.Chunk) {
 		if !bytes.Equal(s.payload, u.Payload) || s.sync != u.Independent() {
 			t.Errorf("chunk %d, sample %d is not unit %d of its track", c.Seq, i, n+i)
 		}
-		if s.duration == 0 || media.Ticks(s.duration, c.Timescale) > k.target {
+		if s.duration == 0 || media.TicksToDuration(s.duration, c.Timescale) > k.target {
 			t.Errorf("chunk %d, sample %d lasts %d ticks", c.Seq, i, s.duration)
 		}
 		if off := at + s.offset - base - u.PTS; u.PTS != u.DTS && off != 0 && (s.offset != 0 || off > 91) {
@@ -325,12 +325,12 @@ func (k *checker) bytes(c *media.Chunk) {
 		at += s.duration
 		if video && u.Independent() {
 			if k.lastKey >= 0 {
-				k.distance = media.Ticks(u.DTS-k.lastKey, c.Timescale)
+				k.distance = media.TicksToDuration(u.DTS-k.lastKey, c.Timescale)
 			}
 			k.lastKey = u.DTS
 		}
 		if video {
-			off := media.Ticks(max(at-base-u.DTS-u.Duration, base+u.DTS+u.Duration-at), c.Timescale)
+			off := media.TicksToDuration(max(at-base-u.DTS-u.Duration, base+u.DTS+u.Duration-at), c.Timescale)
 			k.late = max(k.late, off)
 		}
 	}
@@ -362,7 +362,7 @@ func (k *checker) clock(c *media.Chunk) {
 	}
 	k.lasted[c.Track] = c.Duration
 	k.written[c.Track] = c.DTS + c.Duration
-	end := media.Ticks(c.DTS+c.Duration, c.Timescale)
+	end := media.TicksToDuration(c.DTS+c.Duration, c.Timescale)
 	if ticks(end, c.Timescale) < c.DTS+c.Duration {
 		end++
 	}
@@ -413,7 +413,7 @@ func (k *checker) openPart(c *media.Chunk) {
 
 // stays holds that an independent picture that does not begin a segment had no reason to.
 func (k *checker) stays(c *media.Chunk) {
-	before := media.Ticks(k.segment.pictures, 90000)
+	before := media.TicksToDuration(k.segment.pictures, 90000)
 	if !k.segment.keyed {
 		k.t.Errorf("keyframe chunk %d should have ended a segment that began without one", c.Seq)
 	}
@@ -477,7 +477,7 @@ func (k *checker) checkSegment(s *cutSegment) {
 		}
 	}
 	for what, n := range map[string]time.Duration{
-		"video": media.Ticks(s.pictures, 90000), "audio": media.Ticks(s.sound, s.rate), "parts": s.length,
+		"video": media.TicksToDuration(s.pictures, 90000), "audio": media.TicksToDuration(s.sound, s.rate), "parts": s.length,
 	} {
 		if n >= 2500*time.Millisecond {
 			t.Errorf("segment %d has %v of %s", s.number, n, what)
@@ -491,9 +491,9 @@ func (k *checker) checkCut(before, s *cutSegment) {
 	if before.lastOfRun || s.keyed {
 		return
 	}
-	sound := media.Ticks(before.sound, max(before.rate, 1))
-	short := !isLongEnough(before.parts[len(before.parts)-1].length, k.target) // video stopped
-	next := max(k.target, media.Ticks(s.parts[0].sound, max(s.rate, 1)))       // late audio goes along with what is due
+	sound := media.TicksToDuration(before.sound, max(before.rate, 1))
+	short := !isLongEnough(before.parts[len(before.parts)-1].length, k.target)     // video stopped
+	next := max(k.target, media.TicksToDuration(s.parts[0].sound, max(s.rate, 1))) // late audio goes along with what is due
 	if before.length+k.target < segmentLimit && sound+next < segmentLimit && !short {
 		k.t.Errorf("segment %d was cut by force at %v, with %v of audio", before.number, before.length, sound)
 	}

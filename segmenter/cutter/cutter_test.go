@@ -622,11 +622,11 @@ type refusing struct{ begin bool }
 
 func (r refusing) Begin(*media.Init) error {
 	if r.begin {
-		return live.ErrEpoch
+		return live.ErrStaleEpoch
 	}
 	return nil
 }
-func (r refusing) Append(*media.Chunk) error { return live.ErrEpoch }
+func (r refusing) Append(*media.Chunk) error { return live.ErrStaleEpoch }
 
 func TestRefused(t *testing.T) {
 	for _, out := range []refusing{{true}, {false}} {
@@ -634,7 +634,7 @@ func TestRefused(t *testing.T) {
 		if err := c.Begin(media.Begin{Tracks: []media.Track{videoTrack()}}); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.Unit(video(pictures(30, 1, 1), 30)[0]); !errors.Is(err, live.ErrEpoch) {
+		if err := c.Unit(video(pictures(30, 1, 1), 30)[0]); !errors.Is(err, live.ErrStaleEpoch) {
 			t.Errorf("the output's refusal became %v", err)
 		}
 	}

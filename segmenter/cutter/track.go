@@ -47,7 +47,7 @@ func newTrack(t media.Track, runStart time.Duration) *track {
 	}
 	// Round up, so that the clock never goes backwards.
 	base := ticks(runStart, t.Timescale)
-	for media.Ticks(base, t.Timescale) < runStart {
+	for media.TicksToDuration(base, t.Timescale) < runStart {
 		base++
 	}
 	return &track{
@@ -60,7 +60,7 @@ func newTrack(t media.Track, runStart time.Duration) *track {
 func (t *track) ticks(d time.Duration) int64 { return ticks(d, t.Timescale) }
 
 // duration converts ticks of the track's timescale to a duration.
-func (t *track) duration(n int64) time.Duration { return media.Ticks(n, t.Timescale) }
+func (t *track) duration(n int64) time.Duration { return media.TicksToDuration(n, t.Timescale) }
 
 // recordArrival updates the track for a new unit. The track's first unit in a run starts its clock,
 // because one track may start later than the other.

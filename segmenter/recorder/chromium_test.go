@@ -36,7 +36,7 @@ func TestChromium(t *testing.T) {
 		http.ServeContent(w, r, "", m.Modified(), reader)
 	}))
 	defer server.Close()
-	page := browser.Start(t).Open(t, browser.Look{})
+	page := browser.Start(t).Open(t, browser.Emulation{})
 	page.Goto(server.URL)
 	page.Do(`globalThis.v = document.querySelector('video')`)
 	page.Wait(time.Minute, `v.error || v.readyState >= 3`)
@@ -60,7 +60,7 @@ func TestChromium(t *testing.T) {
 	if e := browser.Eval[string](page, `v.error ? v.error.message : ''`); e != "" {
 		t.Errorf("Chromium: %s", e)
 	}
-	for _, c := range page.Complaints() {
+	for _, c := range page.Errors() {
 		t.Errorf("Chromium complains: %s", c)
 	}
 }

@@ -157,12 +157,12 @@ func TestDownload(t *testing.T) {
 		t.Fatalf("mp4box: %+v", f)
 	}
 	// Gaps: where one track of an epoch was shorter than the other, and the rounding of another sample rate.
-	for _, c := range f.Complaints {
+	for _, c := range f.Errors {
 		var track uint32
 		var begins, ended int64
 		if _, err := fmt.Sscanf(c, "track %d: a fragment begins at %d, the one before ended at %d", &track, &begins, &ended); err != nil {
 			t.Errorf("mp4box complains: %s", c)
-		} else if hole := media.Ticks(begins-ended, f.Tracks[track-1].Timescale); hole < 0 || hole > 150*time.Millisecond {
+		} else if hole := media.TicksToDuration(begins-ended, f.Tracks[track-1].Timescale); hole < 0 || hole > 150*time.Millisecond {
 			t.Errorf("mp4box: %s: a hole of %v", c, hole)
 		}
 	}

@@ -39,11 +39,11 @@ var (
 	_ broadcast.Truncater    = (*activeRecording)(nil)
 	_ broadcast.EpochLimiter = (*activeRecording)(nil)
 	_ broadcast.Joiner       = Recorder{}
-	_ broadcast.Catcher      = Recorder{}
+	_ broadcast.Backfiller   = Recorder{}
 )
 
 // Catch backfills a recording that this node started late. It copies the missing segments from the
-// given node, up to but excluding the given segment number. It implements broadcast.Catcher.
+// given node, up to but excluding the given segment number. It implements broadcast.Backfiller.
 func (r Recorder) Catch(ctx context.Context, session, node string, endSegment uint64) error {
 	return r.Replicas.Catch(ctx, session, node, endSegment)
 }

@@ -81,7 +81,7 @@ func (b *baseDB) open(t testing.TB, reg *state.Registry) *fsm.Machine {
 			t.Fatal(err)
 		}
 	}
-	m, err := fsm.Open(path, reg, fsm.Options{Verified: true})
+	m, err := fsm.Open(path, reg, fsm.Options{SkipVerify: true})
 	if err != nil {
 		t.Fatal(err)
 	}

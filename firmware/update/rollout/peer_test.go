@@ -24,8 +24,8 @@ func TestPeerWireFormat(t *testing.T) {
 	stored := fmt.Sprintf(`{"bundle":{"version":"2","board":"pi","size":%d,"sha256":"%s"}}`+"\n", len(f.bundle), sum)
 	export, exported := `{"op":"export","sha256":"`+sum+`"}`+"\n", "{}\n"+string(f.bundle)
 
-	rpctest.Ask(t, f.Handle, upload, stored)
-	rpctest.Ask(t, f.Handle, export, exported)
+	rpctest.CheckHandler(t, f.Handle, upload, stored)
+	rpctest.CheckHandler(t, f.Handle, export, exported)
 
 	expect(upload, stored)
 	bundle, err := f.Upload(t.Context(), "old", int64(len(f.bundle)), bytes.NewReader(f.bundle))

@@ -160,7 +160,7 @@ func renewExpiredSession(c *api.Call) {
 	if c.Request.Header.Get("Authorization") != "" {
 		return
 	}
-	if _, err := c.Server.Auth.Check(c.Context(), auth.FromRequest(c.Request)); !errors.Is(err, auth.ErrToken) {
+	if _, err := c.Server.Auth.Check(c.Context(), auth.AccessTokenFromRequest(c.Request)); !errors.Is(err, auth.ErrInvalidToken) {
 		return
 	}
 	tokens, err := c.Server.Auth.Reissue(c.Context(), *c.User)

@@ -56,7 +56,7 @@ func New(store *siteconfig.Store) *CDN {
 
 // ReachableURL returns the proxy's URL (Setting.URL), or "" if there is no proxy or the client that
 // sent r cannot reach it.
-func (c *CDN) Reachable(r *http.Request) string {
+func (c *CDN) ReachableURL(r *http.Request) string {
 	if s, _ := c.setting(r.Context()); s != nil {
 		return nodes.ViewerOf(r).URL(&nodes.Route{URL: s.URL})
 	}
@@ -68,7 +68,7 @@ func (c *CDN) Reachable(r *http.Request) string {
 // do not use a local proxy.
 func (c *CDN) URLFor(r *http.Request) string {
 	s, _ := c.setting(r.Context())
-	if s == nil || !nodes.ViewerOf(r).IsNear(s.URL) {
+	if s == nil || !nodes.ViewerOf(r).InSameScope(s.URL) {
 		return ""
 	}
 	return s.URL + Prefix

@@ -41,7 +41,7 @@ func TestLocalViewersStayOnTheNode(t *testing.T) {
 	}
 	r = httptest.NewRequest(http.MethodGet, "http://192.168.1.10:8080/", nil)
 	r.RemoteAddr = "192.168.1.20:1234"
-	if got, allowed := c.URLFor(r), c.Reachable(r); got != "" || allowed != origin {
+	if got, allowed := c.URLFor(r), c.ReachableURL(r); got != "" || allowed != origin {
 		t.Errorf("a local viewer gets %q, and may connect to %q", got, allowed)
 	}
 }
@@ -56,7 +56,7 @@ func TestOrigin(t *testing.T) {
 		w.Header().Set("Cache-Control", q.Get("cache"))
 		_, _ = io.WriteString(w, "media")
 	})
-	h := newCDN(t, "https://cdn.example.org").Origin(next, "/hls/", func(uuid string) bool { return uuid == "public" })
+	h := newCDN(t, "https://cdn.example.org").OriginHandler(next, "/hls/", func(uuid string) bool { return uuid == "public" })
 	for _, c := range []struct {
 		target string
 		status int

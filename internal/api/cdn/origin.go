@@ -18,7 +18,7 @@ const (
 // OriginHandler returns the handler for Prefix, which is the proxy's origin server. The hls handler
 // serves the HLS files under hlsPrefix. The isPublic function reports whether a video can be
 // watched without a token.
-func (c *CDN) Origin(hls http.Handler, hlsPrefix string, isPublic func(uuid string) bool) http.Handler {
+func (c *CDN) OriginHandler(hls http.Handler, hlsPrefix string, isPublic func(uuid string) bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", "*")
 		w.Header().Set("Cache-Control", cacheNever)

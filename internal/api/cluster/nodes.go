@@ -108,7 +108,7 @@ func (r Routes) getNodes(c *api.Call, _ *api.None, _ *api.None) (Nodes, error) {
 func toNodeState(n *nodes.Node) NodeState {
 	reply := NodeState{
 		ID: n.ID, Name: n.Name, Role: n.Role, Vote: string(n.Vote), Leader: n.Leader, Alive: n.Alive, LastHeard: api.OptionalTime(n.Heard),
-		Draining: n.Draining, Joined: api.OptionalTime(n.Joined), Site: n.Site, URL: n.URL, RTMP: api.NotNil(n.RTMP), Addresses: api.NotNil(n.Addresses),
+		Draining: n.Draining, Joined: api.OptionalTime(n.Joined), Site: n.Site, URL: n.URL, RTMP: api.EmptyIfNil(n.RTMP), Addresses: api.EmptyIfNil(n.Addresses),
 		Version: n.Version, Commands: n.Commands,
 	}
 	// Soft is the status that the node reports in its heartbeats. It is nil before the first

@@ -26,8 +26,8 @@ const (
 
 // Options holds the dependencies of a Monitor.
 type Options struct {
-	Self string // this node's ID
-	Name func() string
+	Self     string // this node's ID
+	NodeName func() string
 	// Detect returns what is wrong now. A problem without a name is about this node.
 	Detect func(context.Context) []Problem
 	// Doctor, if set, runs the machine checks of package doctor and returns their findings. If
@@ -91,7 +91,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 // name.
 func (m *Monitor) withDefaultSubject(p Problem) Problem {
 	if p.Name == "" && p.Subject == "" {
-		p.Subject, p.Name = m.opts.Self, m.opts.Name()
+		p.Subject, p.Name = m.opts.Self, m.opts.NodeName()
 	}
 	return p
 }

@@ -95,11 +95,11 @@ func (c *cluster) open(_ context.Context, node, _ string) (net.Conn, error) {
 
 func (c *cluster) start(id string) {
 	m := New(Options{
-		Self: id, Name: func() string { return id }, Peers: func() []string { return c.peers(id) }, Open: c.open,
+		Self: id, NodeName: func() string { return id }, Peers: func() []string { return c.peers(id) }, Open: c.open,
 		Detect: func(context.Context) []Problem { return c.detect(id) },
 		Doctor: func(_ context.Context, thorough bool) []Problem {
 			time.Sleep(time.Second)
-			return []Problem{{Kind: Check, Check: map[bool]string{false: "clock", true: "disk"}[thorough], Warning: true}}
+			return []Problem{{Kind: DoctorCheck, Check: map[bool]string{false: "clock", true: "disk"}[thorough], Warning: true}}
 		},
 		Setting: func(context.Context) (*Setting, error) { return c.setting, nil },
 		Texts:   web.ProblemTexts, SiteName: func(context.Context) string { return "Radio" },
@@ -269,7 +269,7 @@ func TestWireFormat(t *testing.T) {
 		m := New(Options{Detect: func(context.Context) []Problem { return []Problem{silence} }})
 		m.history.mergeAges(map[string]int64{silence.key(): 7})
 		m.detect(t.Context())
-		rpctest.Ask(t, m.Handle, `{"findings":true}`+"\n",
+		rpctest.CheckHandler(t, m.Handle, `{"findings":true}`+"\n",
 			`{"problems":[{"kind":"dead_air","warning":false,"subject":"1","name":"Night","seconds":0}],"sent":{"dead_air/1/":7}}`+"\n")
 	})
 }

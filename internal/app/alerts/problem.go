@@ -30,7 +30,7 @@ const (
 	NodeError    Kind = "node_error"    // the node's replicated state has failed
 	NetworkError Kind = "network_error" // some network settings failed to start
 	EmailFailed  Kind = "email_failed"
-	Check        Kind = "check" // a finding of shoal doctor
+	DoctorCheck  Kind = "check" // a finding of shoal doctor
 )
 
 // policy sets whether and when a kind of problem is sent by email, and how long it is listed.

@@ -140,6 +140,6 @@ func (m *Monitor) compose(ctx context.Context, s *Setting, problems []Problem) m
 	if m.opts.PublicURL != "" {
 		paragraphs = append(paragraphs, strings.TrimSuffix(m.opts.PublicURL, "/")+"/admin")
 	}
-	paragraphs = append(paragraphs, text("email.footer", m.opts.Name()))
+	paragraphs = append(paragraphs, text("email.footer", m.opts.NodeName()))
 	return message{sender: site, subject: "[" + site + "] " + subject, body: strings.Join(paragraphs, "\n\n") + "\n"}
 }

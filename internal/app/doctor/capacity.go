@@ -18,7 +18,7 @@ import (
 // CapacityTest measures how many viewers this machine's CPU can serve over WebSocket, the transport
 // that players use when a node is busy. CapacityTest starts a temporary node on loopback and
 // doubles the audience until playback suffers or the machine is busy.
-type Capacity struct {
+type CapacityTest struct {
 	Program    string        // path of the shoal binary
 	MaxViewers int           // the largest audience to try
 	Step       time.Duration // how long each audience is measured
@@ -45,7 +45,7 @@ type measurement struct {
 }
 
 // Run prints each measurement, then the conclusion.
-func (c Capacity) Run(ctx context.Context, w io.Writer) error {
+func (c CapacityTest) Run(ctx context.Context, w io.Writer) error {
 	n, err := startScratchNode(ctx, c.Program, c.HTTPS)
 	if err != nil {
 		return fmt.Errorf("start a temporary node: %w", err)
@@ -92,7 +92,7 @@ func (c Capacity) Run(ctx context.Context, w io.Writer) error {
 }
 
 // measure samples the node's CPU and memory use and the viewers' playback for c.Step.
-func (c Capacity) measure(ctx context.Context, pid, viewers int, counters *viewer.Counters) measurement {
+func (c CapacityTest) measure(ctx context.Context, pid, viewers int, counters *viewer.Counters) measurement {
 	sampler := proc.Start(pid)
 	counters.On()
 	_ = retry.Sleep(ctx, c.Step)
@@ -101,7 +101,7 @@ func (c Capacity) measure(ctx context.Context, pid, viewers int, counters *viewe
 	m := measurement{viewers: viewers, cores: usage.Cores(), memoryBytes: usage.AnonPeak}
 	m.mbitPerSecond = float64(counters.Bytes.Swap(0)) * 8 / 1e6 / usage.Wall.Seconds()
 	errorCount := counters.Errors.Swap(0)
-	stalled := float64(counters.Stalled.Swap(0)) / float64(usage.Wall) / float64(viewers)
+	stalled := float64(counters.StallTime.Swap(0)) / float64(usage.Wall) / float64(viewers)
 	// A stall is counted when it ends, so viewers who receive nothing show only in the bit rate.
 	m.smooth = errorCount == 0 && stalled <= maxStalledShare && m.mbitPerSecond*1e6 >= 0.8*testBitRate*float64(viewers)
 	return m

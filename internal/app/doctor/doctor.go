@@ -96,7 +96,7 @@ func Findings(ctx context.Context, cfg *config.Config, thorough bool) (problems 
 			}
 		}
 		if len(messages) > 0 && name != "node" && name != "power" {
-			problems = append(problems, alerts.Problem{Kind: alerts.Check, Check: name, Warning: !failed, Detail: strings.Join(messages, "\n")})
+			problems = append(problems, alerts.Problem{Kind: alerts.DoctorCheck, Check: name, Warning: !failed, Detail: strings.Join(messages, "\n")})
 		}
 	})
 	return problems

@@ -202,7 +202,7 @@ func TestSandboxFailure(t *testing.T) {
 func TestCapacity(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	err := Capacity{Program: node.Binary(t), MaxViewers: 5, Step: 2 * time.Second, HTTPS: true}.Run(t.Context(), &out)
+	err := CapacityTest{Program: node.Binary(t), MaxViewers: 5, Step: 2 * time.Second, HTTPS: true}.Run(t.Context(), &out)
 	if errors.Is(err, errOverloaded) { // the right answer on a busy test machine
 		expectLines(t, out.String(), ` +5 +[1-9]\d* .* stalls`)
 		return

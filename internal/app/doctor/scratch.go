@@ -100,7 +100,7 @@ func startScratchNode(ctx context.Context, program string, https bool) (_ *scrat
 	}
 	publisher := &encoder.Publisher{URL: "rtmp://" + addrs["rtmp"] + "/live/" + key, Source: clip.Loop()}
 	wg.Go(func() { cancel(publisher.Run(ctx)) })
-	if _, err := viewer.Await(ctx, addrs["http"], hls.Prefix+string(id)+"/master.m3u8"); err != nil {
+	if _, err := viewer.WaitForMedia(ctx, addrs["http"], hls.Prefix+string(id)+"/master.m3u8"); err != nil {
 		return nil, errors.Join(err, context.Cause(ctx))
 	}
 	origin := "ws://" + addrs["http"]

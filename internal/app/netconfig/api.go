@@ -94,7 +94,7 @@ func (s *Service) Operations() []api.Operation {
 			func(c *api.Call, _ *nodeQuery, _ *api.None) (api.None, error) {
 				err := s.Confirm()
 				if err == nil {
-					s.node.Confirmed(context.WithoutCancel(c.Context()))
+					s.node.OnConfirmed(context.WithoutCancel(c.Context()))
 				}
 				return api.None{}, err
 			}),
@@ -103,7 +103,7 @@ func (s *Service) Operations() []api.Operation {
 		api.Handle(api.Operation{
 			ID: "getBoot", Method: "GET", Path: "/boot", SkipAuth: true, Cache: "no-store",
 			Summary: "Get an ID that changes when the node restarts.",
-		}, func(*api.Call, *api.None, *api.None) (bootReply, error) { return bootReply{s.node.Boot}, nil }),
+		}, func(*api.Call, *api.None, *api.None) (bootReply, error) { return bootReply{s.node.BootID}, nil }),
 	}
 }
 
@@ -113,7 +113,7 @@ func (s *Service) State(ctx context.Context) (State, error) {
 	defer s.lock()()
 	cfg, wanted := s.node.Config, s.store.wanted()
 	st := State{
-		Node: s.node.ID, Boot: s.node.Boot, Streams: s.node.Streams(), HTTPPort: int(s.node.Port("http")), HTTPS: s.httpsState(),
+		Node: s.node.ID, Boot: s.node.BootID, Streams: s.node.Streams(), HTTPPort: int(s.node.Port("http")), HTTPS: s.httpsState(),
 		PublicURL:  URLState{Value: cmp.Or(s.store.base.PublicURL, wanted.PublicURL), Active: cfg.PublicURL, LockedBy: s.lockedBy("public_url")},
 		Federation: FederationState{On: cfg.Federation.Enabled, Status: "active", Domain: domain, LockedBy: s.lockedBy("federation.enabled")},
 	}
@@ -125,7 +125,7 @@ func (s *Service) State(ctx context.Context) (State, error) {
 		st.Federation.Status = "off"
 	case cfg.FederationURL() == "":
 		st.Federation.Status = "needsDomain"
-	case s.node.Suspended:
+	case s.node.FederationSuspended:
 		st.Federation.Status = "suspended"
 	}
 	if s.needsConfirmation() {

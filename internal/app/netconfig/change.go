@@ -69,12 +69,12 @@ func (s *Service) lockedBy(key string) string {
 	base := s.store.base
 	switch {
 	case key == https.name:
-		return cmp.Or(s.node.Fixed, httpsLockedBy(base))
+		return cmp.Or(s.node.LockedBy, httpsLockedBy(base))
 	case key == "webtransport" && base.MoQ.MaxConnections == 0:
 		// This setting keeps the WebTransport port closed.
 		key = "moq.max_connections"
 	}
-	return cmp.Or(s.node.Fixed, base.LockedBy(key))
+	return cmp.Or(s.node.LockedBy, base.LockedBy(key))
 }
 
 // merge returns the current settings with c applied. It fails if c changes a locked key.

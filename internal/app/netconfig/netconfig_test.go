@@ -75,7 +75,7 @@ func TestProtocolNeedsNoConfirmation(t *testing.T) {
 	base := load(t)
 	start(base).apply(t, on("srt")).Run(t.Context())
 	r := start(base)
-	if r.cfg.SRT != "127.0.0.1:0" || r.state(t).Undone != nil || Saved(base).SRT != r.cfg.SRT {
+	if r.cfg.SRT != "127.0.0.1:0" || r.state(t).Undone != nil || ConfirmedConfig(base).SRT != r.cfg.SRT {
 		t.Errorf("srt is %q, undone %v; want it on RTMP's interface", r.cfg.SRT, r.state(t).Undone)
 	}
 	if restarts, err := r.Change(on("srt")); restarts || err != nil {

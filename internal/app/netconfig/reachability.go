@@ -33,7 +33,7 @@ func (s *Service) CheckURL(ctx context.Context) (Reachability, error) {
 		return Reachability{Result: "none"}, nil
 	}
 	ownClientID, err := s.node.ClientID(ctx)
-	roots, rootsErr := cfg.Federation.Pool()
+	roots, rootsErr := cfg.Federation.CertPool()
 	if err := errors.Join(err, rootsErr); err != nil {
 		return Reachability{}, err
 	}

@@ -17,10 +17,10 @@ const confirmTimeout = 3 * time.Minute
 // Node describes the running node to a Service.
 type Node struct {
 	ID     string
-	Boot   string         // differs after each restart
+	BootID string         // differs after each restart
 	Config *config.Config // the active configuration
 	// LockedBy, if not empty, locks all settings. Its text is shown as the source of the lock.
-	Fixed string
+	LockedBy string
 	// Port returns the port of a listener, or 0 if it is off.
 	Port func(listener string) uint16
 	// Streams counts the live streams that a restart would interrupt.
@@ -32,9 +32,9 @@ type Node struct {
 	Domain func(context.Context) (string, error)
 	// FederationSuspended means that federation is paused, because followers know the instance by
 	// another domain.
-	Suspended bool
+	FederationSuspended bool
 	// OnConfirmed is called after an administrator has confirmed the settings.
-	Confirmed func(context.Context)
+	OnConfirmed func(context.Context)
 	// ClientID returns the instance's public OAuth client ID, which distinguishes this instance
 	// from other servers.
 	ClientID func(context.Context) (string, error)

@@ -88,7 +88,7 @@ func (s settings) withInstalled(base *config.Config) settings {
 		switch port, stored := s.Ports[l.name]; {
 		case port == portOff:
 			delete(s.Ports, l.name)
-		case !stored && base.Installed(l.name) != "":
+		case !stored && base.InstallerValue(l.name) != "":
 			s.Ports[l.name] = l.defaultPort(base)
 		}
 	}
@@ -101,7 +101,7 @@ func (s settings) withoutInstalled(base *config.Config) settings {
 	s = s.clone()
 	for _, l := range protocols {
 		switch port, on := s.Ports[l.name]; {
-		case base.Installed(l.name) == "":
+		case base.InstallerValue(l.name) == "":
 		case !on:
 			s.Ports[l.name] = portOff
 		case port == l.defaultPort(base):
@@ -118,7 +118,7 @@ func (s settings) apply(base *config.Config) (*config.Config, error) {
 	for _, l := range protocols {
 		if port, on := s.Ports[l.name]; on {
 			values[l.name] = l.address(base, port)
-		} else if base.Installed(l.name) != "" {
+		} else if base.InstallerValue(l.name) != "" {
 			values[l.name] = ""
 		}
 	}
@@ -179,7 +179,7 @@ func httpsLockedBy(base *config.Config) string {
 // node bound to one interface stays on that interface. Media protocols use RTMP's host instead of
 // HTTP's, because HTTP may be on loopback behind a proxy.
 func (l listener) address(base *config.Config, port int) string {
-	reference := cmp.Or(base.Installed(l.name), base.RTMP)
+	reference := cmp.Or(base.InstallerValue(l.name), base.RTMP)
 	if l == https {
 		reference = base.HTTP
 	}
@@ -190,7 +190,7 @@ func (l listener) address(base *config.Config, port int) string {
 // defaultPort returns the port that the installer chose, if any. Otherwise it returns the
 // protocol's usual port, or 0 (any free port) if the node is configured to pick free ports.
 func (l listener) defaultPort(base *config.Config) int {
-	if _, installed, err := net.SplitHostPort(base.Installed(l.name)); err == nil {
+	if _, installed, err := net.SplitHostPort(base.InstallerValue(l.name)); err == nil {
 		port, _ := strconv.Atoi(installed) // the configuration is valid
 		return port
 	}

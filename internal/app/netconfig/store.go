@@ -82,7 +82,7 @@ func Open(base *config.Config, log *slog.Logger) *Store {
 
 // ConfirmedConfig returns the base configuration with the node's confirmed settings added. It only
 // reads the file, so it may be called while the node is running.
-func Saved(base *config.Config) *config.Config {
+func ConfirmedConfig(base *config.Config) *config.Config {
 	f, _ := readSettings(base)
 	cfg, _ := f.Settings.applyValid(base)
 	return cfg

@@ -53,7 +53,7 @@ func parseMemory(status []byte) (m Memory) {
 // ReadBytesWritten returns the bytes that a process has written to storage. It counts dirtied 4 KiB
 // pages and excludes the file system's journal. The error wraps fs.ErrNotExist if the process has
 // exited.
-func ReadWritten(pid int) (int64, error) {
+func ReadBytesWritten(pid int) (int64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
 	if err != nil {
 		return 0, fmt.Errorf("read I/O counters of process %d: %w", pid, err)

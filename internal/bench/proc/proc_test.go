@@ -92,10 +92,10 @@ func TestReadWritten(t *testing.T) {
 			t.Errorf("%q: %d", text, got)
 		}
 	}
-	if got, err := ReadWritten(os.Getpid()); err != nil || got < 0 {
+	if got, err := ReadBytesWritten(os.Getpid()); err != nil || got < 0 {
 		t.Errorf("this process: %d, %v", got, err)
 	}
-	if _, err := ReadWritten(1 << 30); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := ReadBytesWritten(1 << 30); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("error %v, want fs.ErrNotExist", err)
 	}
 }

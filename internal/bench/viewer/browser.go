@@ -35,7 +35,7 @@ func RunHTTPS(ctx context.Context, opt Options, cfg *tls.Config, c *Counters) er
 	}
 	var wg sync.WaitGroup
 	if uri := audioRendition(text); uri != "" {
-		audio, err := open(Options{Addr: opt.Addr, Playlist: resolve(opt.Playlist, uri), Hint: opt.Hint})
+		audio, err := open(Options{Addr: opt.Addr, Playlist: resolve(opt.Playlist, uri), UsePreloadHint: opt.UsePreloadHint})
 		if err != nil {
 			return err
 		}

@@ -20,15 +20,15 @@ type Counters struct {
 	Errors        atomic.Int64 // requests that failed or had a status other than 200
 	Skips         atomic.Int64 // times that a viewer fell behind the oldest listed segment
 	Stalls        atomic.Int64 // times that a simulated player ran out of media
-	Stalled       atomic.Int64 // total duration of the stalls, in nanoseconds
+	StallTime     atomic.Int64 // total duration of the stalls, in nanoseconds
 
 	// FrameLatency is the time from sending a frame until a viewer with Options.ReadMarks has
 	// received the timestamp mark embedded in that frame. It measures video, or audio if there is
 	// no video.
-	Frame stats.Histogram
+	FrameLatency stats.Histogram
 	// PlayerLatency is the simulated player's latency, including stalls. Each viewer with
 	// Options.ReadMarks adds one value when it ends. It is recorded even after Off.
-	Player stats.Histogram
+	PlayerLatency stats.Histogram
 	// PartFetch and PlaylistFetch are the times of whole requests; the time for a playlist includes
 	// the wait for the next part.
 	PartFetch, PlaylistFetch stats.Histogram
@@ -66,7 +66,7 @@ func (c *Counters) recordError(err error) {
 }
 
 // ErrorCauses returns the error counts by innermost message.
-func (c *Counters) Causes() map[string]int {
+func (c *Counters) ErrorCauses() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	out := map[string]int{}

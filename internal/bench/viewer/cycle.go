@@ -13,7 +13,7 @@ import (
 // FetchLoop imitates a viewer by fetching one element of turns (the names of a playlist and its
 // media) per interval after start, looping until ctx ends. A client that falls behind continues
 // without waiting. Names are relative to the server's root.
-func (c *Counters) Cycle(ctx context.Context, client *wire.Client, turns [][]string, start time.Time, interval time.Duration) {
+func (c *Counters) FetchLoop(ctx context.Context, client *wire.Client, turns [][]string, start time.Time, interval time.Duration) {
 	for n := 0; ; n++ {
 		if retry.Sleep(ctx, time.Until(start.Add(time.Duration(n+1)*interval))) != nil {
 			return

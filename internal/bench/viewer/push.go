@@ -110,12 +110,12 @@ func (p *Push) Write(data []byte) (int, error) {
 	c.Bytes.Add(int64(len(data)))
 	if pause := now.Sub(previous); pause > maxPause && !previous.IsZero() {
 		c.Stalls.Add(1)
-		c.Stalled.Add(int64(pause - maxPause))
+		c.StallTime.Add(int64(pause - maxPause))
 	}
 	if p.ReadMarks {
 		stamp.Scan(data, func(_ int, m stamp.Mark) {
 			if m.Kind == stamp.Video {
-				c.Frame.Add(now.Sub(m.Sent))
+				c.FrameLatency.Add(now.Sub(m.Sent))
 			}
 		})
 	}

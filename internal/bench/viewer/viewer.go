@@ -20,10 +20,10 @@ import (
 
 // Options configures a Viewer.
 type Options struct {
-	Addr      string // host:port, a loopback address
-	Playlist  string // request target of a multivariant or media playlist
-	Hint      bool   // fetch the part of EXT-X-PRELOAD-HINT before it is listed
-	ReadMarks bool   // read the timestamp marks in the media
+	Addr           string // host:port, a loopback address
+	Playlist       string // request target of a multivariant or media playlist
+	UsePreloadHint bool   // fetch the part of EXT-X-PRELOAD-HINT before it is listed
+	ReadMarks      bool   // read the timestamp marks in the media
 	// OnBody, if set, gets every body that is fetched while the counters are on, in order; the
 	// bytes are only valid during the call.
 	OnBody func(playlist bool, body []byte)
@@ -94,7 +94,7 @@ func (v *Viewer) Run(ctx context.Context) {
 		_ = retry.Sleep(ctx, retryDelay)
 	}
 	if !v.firstSent.IsZero() {
-		v.counts.Player.Add(v.player.delay(v.firstSent))
+		v.counts.PlayerLatency.Add(v.player.delay(v.firstSent))
 	}
 }
 
@@ -105,7 +105,7 @@ func (v *Viewer) follow(ctx context.Context) error {
 		return err
 	}
 	for !p.ended && ctx.Err() == nil {
-		if v.opt.Hint && p.hint != "" {
+		if v.opt.UsePreloadHint && p.hint != "" {
 			err := v.fetchPart(part{p.nextSegment, p.nextPart, p.hint, p.partTarget, false}, true)
 			// a wrong hint is not a failure; the playlist corrects it
 			if err != nil && !errors.Is(err, errStatus) {
@@ -238,7 +238,7 @@ func (v *Viewer) fetchPart(pt part, isNew bool) error {
 	}
 	if stall := v.player.feed(time.Now(), pt.duration); stall > 0 && v.counts.enabled.Load() {
 		v.counts.Stalls.Add(1)
-		v.counts.Stalled.Add(int64(stall))
+		v.counts.StallTime.Add(int64(stall))
 	}
 	v.lastPart = pt
 	return nil
@@ -263,7 +263,7 @@ func (v *Viewer) readMarks(isNew bool) {
 	}
 	for _, m := range v.marks {
 		if !hasVideo || m.kind == stamp.Video {
-			v.counts.Frame.Add(m.age)
+			v.counts.FrameLatency.Add(m.age)
 		}
 	}
 }
@@ -313,7 +313,7 @@ func (v *Viewer) fetch(uri string) error {
 
 // WaitForMedia polls a stream's playlists until media is listed, and returns the time at which it
 // first saw media. An error wraps ctx's error or wire.ErrNotLoopback.
-func Await(ctx context.Context, addr, playlist string) (time.Time, error) {
+func WaitForMedia(ctx context.Context, addr, playlist string) (time.Time, error) {
 	v, err := New(ctx, Options{Addr: addr, Playlist: playlist}, &Counters{})
 	if err != nil {
 		return time.Time{}, err

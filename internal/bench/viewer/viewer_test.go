@@ -134,8 +134,8 @@ func TestFollow(t *testing.T) {
 		opt    Options
 	}{
 		{"plain", origin{n: 10, end: 40}, Options{}},
-		{"with hints", origin{n: 10, end: 40}, Options{Hint: true, ReadMarks: true}},
-		{"with false hints", origin{n: 10, end: 40, falsely: true}, Options{Hint: true}},
+		{"with hints", origin{n: 10, end: 40}, Options{UsePreloadHint: true, ReadMarks: true}},
+		{"with false hints", origin{n: 10, end: 40, falsely: true}, Options{UsePreloadHint: true}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -149,7 +149,7 @@ func TestFollow(t *testing.T) {
 				t.Error("no delta update was asked for")
 			}
 			if n := c.Errors.Load(); n != 0 {
-				t.Errorf("%d errors: %v", n, c.Causes())
+				t.Errorf("%d errors: %v", n, c.ErrorCauses())
 			}
 			if c.Requests.Load() == 0 || c.Bytes.Load() <= c.PlaylistBytes.Load() || c.Skips.Load() != 0 {
 				t.Errorf("%d requests, %d bytes, %d of playlists, %d skips", c.Requests.Load(), c.Bytes.Load(), c.PlaylistBytes.Load(), c.Skips.Load())
@@ -169,10 +169,10 @@ func TestLookAndKeep(t *testing.T) {
 		}
 	}})
 	// Parts 9 to 19 came live; audio is not counted where there is video.
-	if s := c.Frame.Summary(); s.N != 11 || s.P50 < 900 || s.Max > 60_000 {
+	if s := c.FrameLatency.Summary(); s.N != 11 || s.P50 < 900 || s.Max > 60_000 {
 		t.Errorf("frames %+v, want 11 about a second old", s)
 	}
-	if s := c.Player.Summary(); s.N != 1 || s.P50 < 900 {
+	if s := c.PlayerLatency.Summary(); s.N != 1 || s.P50 < 900 {
 		t.Errorf("player %+v, want one about a second behind", s)
 	}
 	if media != len(o.got) || lists == 0 {
@@ -183,8 +183,8 @@ func TestLookAndKeep(t *testing.T) {
 func TestFailuresAreCountedAndOvercome(t *testing.T) {
 	o := origin{n: 9, end: 30, fail: 2}
 	c := watch(t, &o, Options{})
-	if c.Errors.Load() != 2 || c.Causes()["fetch media: unexpected status: 500"] != 2 {
-		t.Errorf("%d errors: %v", c.Errors.Load(), c.Causes())
+	if c.Errors.Load() != 2 || c.ErrorCauses()["fetch media: unexpected status: 500"] != 2 {
+		t.Errorf("%d errors: %v", c.Errors.Load(), c.ErrorCauses())
 	}
 	if last := o.got[len(o.got)-1]; last != "p29.mp4" {
 		t.Errorf("the last part fetched is %s", last)
@@ -192,7 +192,7 @@ func TestFailuresAreCountedAndOvercome(t *testing.T) {
 }
 
 func TestNewWantsLoopback(t *testing.T) {
-	if _, err := New(t.Context(), Options{Addr: "192.0.2.1:80"}, &Counters{}); !errors.Is(err, wire.ErrLoopback) {
+	if _, err := New(t.Context(), Options{Addr: "192.0.2.1:80"}, &Counters{}); !errors.Is(err, wire.ErrNotLoopback) {
 		t.Errorf("error %v, want wire.ErrLoopback", err)
 	}
 }

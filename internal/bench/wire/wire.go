@@ -20,8 +20,8 @@ import (
 
 // Errors for invalid addresses and responses.
 var (
-	ErrLoopback = errors.New("not a loopback address")
-	ErrHTTP     = errors.New("malformed HTTP response")
+	ErrNotLoopback       = errors.New("not a loopback address")
+	ErrMalformedResponse = errors.New("malformed HTTP response")
 )
 
 // Response describes a response whose body was passed to the sink.
@@ -53,7 +53,7 @@ func New(ctx context.Context, addr string) (*Client, error) {
 func checkLoopback(addr string) error {
 	host, _, err := net.SplitHostPort(addr)
 	if ip := net.ParseIP(host); err != nil || host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-		return fmt.Errorf("%w: %q", ErrLoopback, addr)
+		return fmt.Errorf("%w: %q", ErrNotLoopback, addr)
 	}
 	return nil
 }
@@ -164,10 +164,10 @@ func readHeader(r *bufio.Reader) (responseHeader, error) {
 		return h, err
 	}
 	if len(line) < len("HTTP/1.1 200\n") || !bytes.HasPrefix(line, []byte("HTTP/1.")) {
-		return h, fmt.Errorf("%w: invalid status line %.40q", ErrHTTP, line)
+		return h, fmt.Errorf("%w: invalid status line %.40q", ErrMalformedResponse, line)
 	}
 	if h.status, err = strconv.Atoi(string(line[9:12])); err != nil || h.status < 100 {
-		return h, fmt.Errorf("%w: invalid status line %.40q", ErrHTTP, line)
+		return h, fmt.Errorf("%w: invalid status line %.40q", ErrMalformedResponse, line)
 	}
 	h.closing = line[7] == '0'
 	for {
@@ -183,7 +183,7 @@ func readHeader(r *bufio.Reader) (responseHeader, error) {
 		switch {
 		case bytes.EqualFold(key, []byte("Content-Length")):
 			if h.length, err = strconv.ParseInt(string(value), 10, 64); err != nil || h.length < 0 {
-				return h, fmt.Errorf("%w: invalid Content-Length %.20q", ErrHTTP, value)
+				return h, fmt.Errorf("%w: invalid Content-Length %.20q", ErrMalformedResponse, value)
 			}
 		case bytes.EqualFold(key, []byte("Transfer-Encoding")):
 			h.chunked = bytes.EqualFold(value, []byte("chunked"))
@@ -220,7 +220,7 @@ func readChunked(r *bufio.Reader, res *Response, sink func([]byte)) error {
 		size, _, _ := bytes.Cut(bytes.TrimSpace(line), []byte(";"))
 		n, err := strconv.ParseInt(string(size), 16, 64)
 		if err != nil || n < 0 {
-			return fmt.Errorf("%w: invalid chunk size %.20q", ErrHTTP, size)
+			return fmt.Errorf("%w: invalid chunk size %.20q", ErrMalformedResponse, size)
 		}
 		if err := copyBody(r, res, sink, n); err != nil {
 			return err

@@ -140,9 +140,9 @@ func TestAnswers(t *testing.T) {
 		{"body cut off", "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nok", "ok", io.EOF},
 		{"head cut off", "HTTP/1.1 200 OK\r\nContent-", "", io.EOF},
 		{"chunk cut off", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nok", "ok", io.EOF},
-		{"another protocol", "SSH-2.0-OpenSSH_9.2p1 Debian-2\r\n", "", ErrHTTP},
-		{"a bad length", "HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n", "", ErrHTTP},
-		{"a bad chunk", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nxyz\r\n", "", ErrHTTP},
+		{"another protocol", "SSH-2.0-OpenSSH_9.2p1 Debian-2\r\n", "", ErrMalformedResponse},
+		{"a bad length", "HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n", "", ErrMalformedResponse},
+		{"a bad chunk", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nxyz\r\n", "", ErrMalformedResponse},
 		{"a line without end", "HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", 20_000), "", bufio.ErrBufferFull},
 	}
 	for _, tt := range tests {
@@ -210,7 +210,7 @@ func TestOnlyLoopback(t *testing.T) {
 		}
 	}
 	for _, addr := range []string{"", "127.0.0.1", "192.0.2.1:80", "example.org:80", "[2001:db8::1]:80", "0.0.0.0:80"} {
-		if _, err := New(t.Context(), addr); !errors.Is(err, ErrLoopback) {
+		if _, err := New(t.Context(), addr); !errors.Is(err, ErrNotLoopback) {
 			t.Errorf("%q: error %v, want ErrLoopback", addr, err)
 		}
 	}

@@ -36,8 +36,8 @@ func script(t *testing.T, db *fsmtest.State) {
 			}
 		}
 	}
-	apply(catalogtest.Person(1, "alice"), catalogtest.Video(1, "live", 1), catalogtest.Video(2, "replay", 1),
-		catalogtest.Rows{SQL: `INSERT INTO session VALUES (1, 's', 1, 1, 0, 1, 0, '', '')`})
+	apply(catalogtest.User(1, "alice"), catalogtest.Video(1, "live", 1), catalogtest.Video(2, "replay", 1),
+		catalogtest.SQLCommand{SQL: `INSERT INTO session VALUES (1, 's', 1, 1, 0, 1, 0, '', '')`})
 	open := []catalog.Session{{UUID: "s", Video: "live"}}
 	var viewers, leader int
 	var nodes []*Recorder
@@ -81,11 +81,11 @@ func script(t *testing.T, db *fsmtest.State) {
 	run(time.Minute, 300, 0)
 	nodes, leader = nodes[1:], 1 // the leader dies before it saves
 	open = nil
-	apply(catalogtest.Rows{SQL: `UPDATE session SET end_at = 2, replay = 'replay'; INSERT INTO recording VALUES ('s', 2, 1, 0, 0, 1, 0, 0, 0, 0, 1, 1)`})
+	apply(catalogtest.SQLCommand{SQL: `UPDATE session SET end_at = 2, replay = 'replay'; INSERT INTO recording VALUES ('s', 2, 1, 0, 0, 1, 0, 0, 0, 0, 1, 1)`})
 	run(time.Minute, 300, 1)
 	run(time.Hour, 300, 0)
-	apply(catalogtest.Rows{SQL: `DELETE FROM video WHERE uuid = 'live'`})
+	apply(catalogtest.SQLCommand{SQL: `DELETE FROM video WHERE uuid = 'live'`})
 	stored(Counts{first: 9, first + 1: 4, first + 60: 300})
-	apply(catalogtest.Rows{SQL: `DELETE FROM video`})
+	apply(catalogtest.SQLCommand{SQL: `DELETE FROM video`})
 	stored(Counts{})
 }

@@ -104,7 +104,7 @@ func (a *Auth) HashAll(ctx context.Context, passwords []string) ([]string, error
 	hashes := make([]string, 0, len(passwords))
 	for _, p := range passwords {
 		if p == "" || len(p) > maxPasswordBytes {
-			return nil, ErrPassword
+			return nil, ErrPasswordLength
 		}
 		sum, err := a.hasher.hash(ctx, a.cost, p, salt, sumSize)
 		if err != nil {

@@ -8,15 +8,15 @@ import (
 
 // Config sets the lifetimes of tokens.
 type Config struct {
-	Access  time.Duration `yaml:"access"`  // access tokens, which must then be refreshed
-	Refresh time.Duration `yaml:"refresh"` // refresh tokens; an unused login ends after this
-	Media   time.Duration `yaml:"media"`   // tokens in links to non-public media
+	AccessTTL  time.Duration `yaml:"access"`  // access tokens, which must then be refreshed
+	RefreshTTL time.Duration `yaml:"refresh"` // refresh tokens; an unused login ends after this
+	MediaTTL   time.Duration `yaml:"media"`   // tokens in links to non-public media
 }
 
 // DefaultConfig has PeerTube's defaults (config/default.yaml, oauth2.token_lifetime,
 // and VIDEO_TOKEN).
 func DefaultConfig() Config {
-	return Config{Access: 24 * time.Hour, Refresh: 14 * 24 * time.Hour, Media: 8 * time.Hour}
+	return Config{AccessTTL: 24 * time.Hour, RefreshTTL: 14 * 24 * time.Hour, MediaTTL: 8 * time.Hour}
 }
 
 // Validate reports all invalid fields at once.
@@ -28,8 +28,8 @@ func (c Config) Validate() error {
 		}
 	}
 	const year = 365 * 24 * time.Hour
-	check("access", c.Access, time.Minute, year)
-	check("refresh", c.Refresh, max(c.Access, time.Minute), year)
-	check("media", c.Media, mediaExpiryStep, maxMediaTTL)
+	check("access", c.AccessTTL, time.Minute, year)
+	check("refresh", c.RefreshTTL, max(c.AccessTTL, time.Minute), year)
+	check("media", c.MediaTTL, mediaExpiryStep, maxMediaTTL)
 	return errors.Join(errs...)
 }

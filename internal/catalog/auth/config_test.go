@@ -15,8 +15,8 @@ func TestValidate(t *testing.T) {
 		says []string
 	}{
 		{Config{}, []string{"access", "refresh", "media"}},
-		{Config{Access: 2 * time.Hour, Refresh: time.Hour, Media: time.Hour}, []string{"refresh"}},
-		{Config{Access: time.Hour, Refresh: time.Hour, Media: 365 * 24 * time.Hour}, []string{"media"}},
+		{Config{AccessTTL: 2 * time.Hour, RefreshTTL: time.Hour, MediaTTL: time.Hour}, []string{"refresh"}},
+		{Config{AccessTTL: time.Hour, RefreshTTL: time.Hour, MediaTTL: 365 * 24 * time.Hour}, []string{"media"}},
 	} {
 		err := tc.cfg.Validate()
 		if err == nil {

@@ -18,22 +18,22 @@ var (
 	// ErrBlocked is returned only after the password or token has been verified.
 	ErrBlocked = catalog.ErrBlocked
 	// ErrInvalidToken means that an access or refresh token is unknown, revoked or expired.
-	ErrToken = &state.Refusal{Code: "invalid_token", Text: "Your session has expired. Log in again."}
+	ErrInvalidToken = &state.Refusal{Code: "invalid_token", Text: "Your session has expired. Log in again."}
 	// ErrInvalidMediaToken means that a media token is invalid for the video or has expired.
-	ErrMediaToken = &state.Refusal{Code: "invalid_media_token", Text: "The link to this video has expired. Reload the page."}
+	ErrInvalidMediaToken = &state.Refusal{Code: "invalid_media_token", Text: "The link to this video has expired. Reload the page."}
 	// ErrVideoPassword means that a password matches none of a video's passwords.
 	ErrVideoPassword = &state.Refusal{Code: "incorrect_video_password", Text: "Incorrect video password."}
 	// ErrPasswordLength means that a new password is too short, too long or not valid UTF-8.
-	ErrPassword = &state.Refusal{Code: "password", Text: "The password must be 6 to 255 characters long."}
+	ErrPasswordLength = &state.Refusal{Code: "password", Text: "The password must be 6 to 255 characters long."}
 )
 
 // ThrottledError means that the client must wait before trying again.
-type ErrThrottled struct {
+type ThrottledError struct {
 	RetryAfter time.Duration // at least a second
 }
 
 // Error returns a message that is safe to show.
-func (e *ErrThrottled) Error() string {
+func (e *ThrottledError) Error() string {
 	return fmt.Sprintf("Too many attempts. Try again in %s.", e.RetryAfter.Round(time.Second))
 }
 

@@ -66,7 +66,7 @@ func (s *stand) newUser(name string, role catalog.Role) catalog.User {
 	return u
 }
 
-func (s *stand) logIn() Pair {
+func (s *stand) logIn() TokenPair {
 	s.t.Helper()
 	p, err := s.LogIn(s.t.Context(), "ada", secret, home)
 	if err != nil {

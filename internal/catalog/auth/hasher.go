@@ -39,7 +39,7 @@ func newHasher(durationMetric prometheus.Histogram) *hasher {
 // or the context's error if ctx ends first. A hash that has started always finishes.
 func (h *hasher) hash(ctx context.Context, p argonParams, password string, salt []byte, size int) ([]byte, error) {
 	if !h.acquire() {
-		return nil, &ErrThrottled{busyRetryDelay}
+		return nil, &ThrottledError{busyRetryDelay}
 	}
 	defer h.release()
 	select {

@@ -13,7 +13,7 @@ import (
 
 // TokenPair holds the two secret tokens of a login. They are given only to the client that logged
 // in.
-type Pair struct {
+type TokenPair struct {
 	Access, Refresh       string
 	AccessTTL, RefreshTTL time.Duration
 	User                  catalog.User
@@ -21,10 +21,10 @@ type Pair struct {
 
 // LogIn checks a username or email address and a password, and issues tokens. It can return
 // ErrInvalidCredentials, ErrBlocked, *ThrottledError or a catalog error.
-func (a *Auth) LogIn(ctx context.Context, name, password string, clientAddr netip.Addr) (Pair, error) {
+func (a *Auth) LogIn(ctx context.Context, name, password string, clientAddr netip.Addr) (TokenPair, error) {
 	u, err := a.authenticate(ctx, name, password, clientAddr)
 	if err != nil {
-		return Pair{}, err
+		return TokenPair{}, err
 	}
 	return a.issue(ctx, u)
 }
@@ -34,7 +34,7 @@ func (a *Auth) authenticate(ctx context.Context, name, password string, clientAd
 	name = strings.TrimSpace(name)
 	attempt, wait := a.logins.begin(strings.ToLower(name), clientAddr, a.now())
 	if wait > 0 {
-		return catalog.User{}, a.recordResult("login", &ErrThrottled{wait})
+		return catalog.User{}, a.recordResult("login", &ThrottledError{wait})
 	}
 	u, hash, err := a.cat.UserByName(ctx, name)
 	unknown := errors.Is(err, catalog.ErrNotFound)
@@ -61,7 +61,7 @@ func (a *Auth) authenticate(ctx context.Context, name, password string, clientAd
 // recordResult records the result of an attempt in the metrics, and returns err.
 func (a *Auth) recordResult(kind string, err error) error {
 	result := "failed"
-	var throttled *ErrThrottled
+	var throttled *ThrottledError
 	switch {
 	case err == nil, errors.Is(err, ErrBlocked):
 		result = "right"
@@ -77,20 +77,20 @@ func (a *Auth) recordResult(kind string, err error) error {
 // Refresh exchanges a refresh token for new tokens, and invalidates the old pair immediately. It
 // returns ErrInvalidToken if the token is unknown, already used or expired, and ErrBlocked if the
 // user is blocked.
-func (a *Auth) Refresh(ctx context.Context, refreshToken string) (Pair, error) {
+func (a *Auth) Refresh(ctx context.Context, refreshToken string) (TokenPair, error) {
 	oldDigest, ok := digestOf(refreshToken)
 	if !ok {
-		return Pair{}, ErrToken
+		return TokenPair{}, ErrInvalidToken
 	}
 	pair, hashed := a.newTokenPair()
 	t, err := a.cat.Refresh(ctx, oldDigest.String(), hashed)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound):
-		return Pair{}, ErrToken
+		return TokenPair{}, ErrInvalidToken
 	case errors.Is(err, ErrBlocked):
-		return Pair{}, ErrBlocked
+		return TokenPair{}, ErrBlocked
 	case err != nil:
-		return Pair{}, fmt.Errorf("refresh session: %w", err)
+		return TokenPair{}, fmt.Errorf("refresh session: %w", err)
 	}
 	pair.User = t.User
 	return pair, nil
@@ -138,21 +138,23 @@ func (a *Auth) ChangePassword(ctx context.Context, accessToken, currentPassword,
 
 // Reissue issues the tokens of a new login without checking credentials. The caller must have
 // authenticated u in the same request.
-func (a *Auth) Reissue(ctx context.Context, u catalog.User) (Pair, error) { return a.issue(ctx, u) }
+func (a *Auth) Reissue(ctx context.Context, u catalog.User) (TokenPair, error) {
+	return a.issue(ctx, u)
+}
 
 // issue creates and stores a login.
-func (a *Auth) issue(ctx context.Context, u catalog.User) (Pair, error) {
+func (a *Auth) issue(ctx context.Context, u catalog.User) (TokenPair, error) {
 	pair, hashed := a.newTokenPair()
 	pair.User, hashed.UserID = u, u.ID
 	if err := a.cat.Issue(ctx, hashed); err != nil {
-		return Pair{}, fmt.Errorf("save session: %w", err)
+		return TokenPair{}, fmt.Errorf("save session: %w", err)
 	}
 	return pair, nil
 }
 
 // newTokenPair generates new tokens, and the hashed form that the catalog stores.
-func (a *Auth) newTokenPair() (Pair, catalog.NewToken) {
-	p := Pair{Access: newToken(), Refresh: newToken(), AccessTTL: a.cfg.Access, RefreshTTL: a.cfg.Refresh}
+func (a *Auth) newTokenPair() (TokenPair, catalog.NewToken) {
+	p := TokenPair{Access: newToken(), Refresh: newToken(), AccessTTL: a.cfg.AccessTTL, RefreshTTL: a.cfg.RefreshTTL}
 	access, _ := digestOf(p.Access)
 	refresh, _ := digestOf(p.Refresh)
 	now := a.now()

@@ -61,7 +61,7 @@ func TestTokensExpire(t *testing.T) {
 	s.state.Advance(24*time.Hour - time.Millisecond)
 	check(p.Access, nil)
 	s.state.Advance(time.Millisecond)
-	check(p.Access, ErrToken)
+	check(p.Access, ErrInvalidToken)
 
 	next, err := s.Refresh(t.Context(), p.Refresh)
 	if err != nil || next.User.ID != s.user.ID {
@@ -71,12 +71,12 @@ func TestTokensExpire(t *testing.T) {
 	if next.Access == p.Access || next.Refresh == p.Refresh {
 		t.Error("a token is used again")
 	}
-	if _, err := s.Refresh(t.Context(), p.Refresh); !errors.Is(err, ErrToken) {
+	if _, err := s.Refresh(t.Context(), p.Refresh); !errors.Is(err, ErrInvalidToken) {
 		t.Errorf("a void refresh token gives %v", err)
 	}
 	check(next.Access, nil) // whoever tried that has done no harm
 	s.state.Advance(14 * 24 * time.Hour)
-	if _, err := s.Refresh(t.Context(), next.Refresh); !errors.Is(err, ErrToken) {
+	if _, err := s.Refresh(t.Context(), next.Refresh); !errors.Is(err, ErrInvalidToken) {
 		t.Errorf("an expired refresh token gives %v", err)
 	}
 }
@@ -90,7 +90,7 @@ func TestRefreshVoidsTheOldPair(t *testing.T) {
 	if _, err := s.Refresh(t.Context(), p.Refresh); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Check(t.Context(), p.Access); !errors.Is(err, ErrToken) {
+	if _, err := s.Check(t.Context(), p.Access); !errors.Is(err, ErrInvalidToken) {
 		t.Errorf("the old access token: %v", err)
 	}
 }
@@ -106,10 +106,10 @@ func TestLogOut(t *testing.T) {
 	if err := s.LogOut(t.Context(), "nonsense"); err != nil {
 		t.Error(err)
 	}
-	if _, err := s.Check(t.Context(), p.Access); !errors.Is(err, ErrToken) {
+	if _, err := s.Check(t.Context(), p.Access); !errors.Is(err, ErrInvalidToken) {
 		t.Errorf("after logging out, Check says %v", err)
 	}
-	if _, err := s.Refresh(t.Context(), p.Refresh); !errors.Is(err, ErrToken) {
+	if _, err := s.Refresh(t.Context(), p.Refresh); !errors.Is(err, ErrInvalidToken) {
 		t.Errorf("after logging out, Refresh says %v", err)
 	}
 	if _, err := s.Check(t.Context(), q.Access); err != nil {
@@ -148,9 +148,9 @@ func TestChangePassword(t *testing.T) {
 		name, access, current, next string
 		want                        error
 	}{
-		{"not logged in", newToken(), secret, "another secret", ErrToken},
+		{"not logged in", newToken(), secret, "another secret", ErrInvalidToken},
 		{"wrong", p.Access, "guessed", "another secret", ErrInvalidCredentials},
-		{"too short", p.Access, secret, "short", ErrPassword},
+		{"too short", p.Access, secret, "short", ErrPasswordLength},
 		{"right", p.Access, secret, "another secret", nil},
 		{"the old one", p.Access, secret, "a third secret", ErrInvalidCredentials},
 	} {
@@ -161,7 +161,7 @@ func TestChangePassword(t *testing.T) {
 	if _, err := s.Check(t.Context(), p.Access); err != nil {
 		t.Errorf("who changed it is logged out: %v", err)
 	}
-	if _, err := s.Check(t.Context(), q.Access); !errors.Is(err, ErrToken) {
+	if _, err := s.Check(t.Context(), q.Access); !errors.Is(err, ErrInvalidToken) {
 		t.Errorf("the other log-in: %v", err)
 	}
 	if _, err := s.LogIn(t.Context(), "ada", "another secret", home); err != nil {
@@ -211,7 +211,7 @@ func TestCatalogFails(t *testing.T) {
 	s := newStand(t)
 	w := s.watch()
 	w.err = errors.New("the disk is gone")
-	v := s.newLive(catalog.Protected, "open")
+	v := s.newLive(catalog.PasswordProtected, "open")
 	for range 50 { // nobody is throttled for the node's faults
 		if _, err := s.LogIn(t.Context(), "ada", secret, home); !errors.Is(err, w.err) {
 			t.Fatal(err)

@@ -26,7 +26,7 @@ const (
 
 // ErrMediaTokenExpired means that a token has expired but is otherwise valid. It wraps
 // ErrInvalidMediaToken.
-var ErrMediaTokenExpired = fmt.Errorf("%w", ErrMediaToken)
+var ErrMediaTokenExpired = fmt.Errorf("%w", ErrInvalidMediaToken)
 
 // mediaToken is a decoded token.
 type mediaToken struct {
@@ -45,7 +45,7 @@ func (a *Auth) BindMediaTokensWhen(ready func() bool) { a.mayBindMediaTokens = r
 // or passwords change. A ttl of 0 selects the configured lifetime.
 func (a *Auth) MediaToken(ctx context.Context, v *catalog.Video, ttl time.Duration) (token string, expires time.Time, err error) {
 	if ttl <= 0 {
-		ttl = a.cfg.Media
+		ttl = a.cfg.MediaTTL
 	}
 	return a.issueMediaToken(ctx, v, 0, ttl)
 }
@@ -56,7 +56,7 @@ func (a *Auth) UserMediaToken(ctx context.Context, u catalog.User, v *catalog.Vi
 	if a.mayBindMediaTokens != nil && !a.mayBindMediaTokens() {
 		u = Anonymous
 	}
-	return a.issueMediaToken(ctx, v, u.ID, a.cfg.Media)
+	return a.issueMediaToken(ctx, v, u.ID, a.cfg.MediaTTL)
 }
 
 func (a *Auth) issueMediaToken(ctx context.Context, v *catalog.Video, userID int64, ttl time.Duration) (string, time.Time, error) {
@@ -76,21 +76,21 @@ func (a *Auth) issueMediaToken(ctx context.Context, v *catalog.Video, userID int
 func (a *Auth) CheckMediaToken(ctx context.Context, v *catalog.Video, token string) error {
 	t, ok := parseMediaToken(token)
 	if !ok {
-		return ErrMediaToken
+		return ErrInvalidMediaToken
 	}
 	secret, err := a.mediaSecret(ctx)
 	if err != nil {
 		return err
 	}
 	if !hmac.Equal(t.mac[:], t.sign(secret, v)) {
-		return ErrMediaToken
+		return ErrInvalidMediaToken
 	}
 	if t.userID != 0 {
 		switch u, err := a.cat.User(ctx, t.userID); {
 		case err != nil && !errors.Is(err, catalog.ErrNotFound):
 			return fmt.Errorf("look up user of media token: %w", err)
 		case err != nil, u.Blocked, CanWatch(u, v) != Open:
-			return ErrMediaToken
+			return ErrInvalidMediaToken
 		}
 	}
 	// A token that was issued while the clock was far ahead must become invalid once the clock is

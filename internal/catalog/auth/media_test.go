@@ -35,7 +35,7 @@ func TestMediaToken(t *testing.T) {
 		}
 	}
 	check(v, token, nil)
-	check(w, token, ErrMediaToken)
+	check(w, token, ErrInvalidMediaToken)
 
 	// Every single bit counts.
 	b, err := base64.RawURLEncoding.DecodeString(token)
@@ -44,11 +44,11 @@ func TestMediaToken(t *testing.T) {
 	}
 	for i := range len(b) * 8 {
 		b[i/8] ^= 1 << (i % 8)
-		check(v, base64.RawURLEncoding.EncodeToString(b), ErrMediaToken)
+		check(v, base64.RawURLEncoding.EncodeToString(b), ErrInvalidMediaToken)
 		b[i/8] ^= 1 << (i % 8)
 	}
 	for _, bad := range []string{"", "x", token[1:], token + "A", token[:27] + "=", token[:27] + "\n", token[:27] + "+", strings.Repeat("_", 28)} {
-		check(v, bad, ErrMediaToken)
+		check(v, bad, ErrInvalidMediaToken)
 	}
 
 	// Whoever comes a little later gets the same.
@@ -71,7 +71,7 @@ func TestMediaToken(t *testing.T) {
 	s.state.SetNow(expires.Add(-time.Second))
 	check(v, token, nil)
 	s.state.SetNow(expires)
-	check(v, token, ErrMediaToken)
+	check(v, token, ErrInvalidMediaToken)
 	check(v, token, ErrMediaTokenExpired)
 }
 
@@ -79,7 +79,7 @@ func TestUserMediaToken(t *testing.T) {
 	s, ctx := newStand(t), t.Context()
 	s.newUser("root", catalog.Admin)
 	internal, private := s.newLive(catalog.Internal), s.newLive(catalog.Private)
-	protected := s.newLive(catalog.Protected, "open")
+	protected := s.newLive(catalog.PasswordProtected, "open")
 	change := func(c catalog.UserChange) func(int64) error {
 		return func(id int64) error { _, err := s.cat.UpdateUser(ctx, id, c); return err }
 	}
@@ -92,12 +92,12 @@ func TestUserMediaToken(t *testing.T) {
 		change func(id int64) error
 		want   error
 	}{
-		{"blocked", s.newUser("blocked", catalog.RegularUser), internal, block, ErrMediaToken},
-		{"deleted", s.newUser("deleted", catalog.RegularUser), internal, remove, ErrMediaToken},
-		{"demoted, private", s.newUser("mod1", catalog.Moderator), private, demote, ErrMediaToken},
-		{"demoted, password", s.newUser("mod2", catalog.Admin), protected, demote, ErrMediaToken},
+		{"blocked", s.newUser("blocked", catalog.RegularUser), internal, block, ErrInvalidMediaToken},
+		{"deleted", s.newUser("deleted", catalog.RegularUser), internal, remove, ErrInvalidMediaToken},
+		{"demoted, private", s.newUser("mod1", catalog.Moderator), private, demote, ErrInvalidMediaToken},
+		{"demoted, password", s.newUser("mod2", catalog.Admin), protected, demote, ErrInvalidMediaToken},
 		{"demoted, internal", s.newUser("mod3", catalog.Moderator), internal, demote, nil},
-		{"blocked owner", s.user, private, block, ErrMediaToken},
+		{"blocked owner", s.user, private, block, ErrInvalidMediaToken},
 	} {
 		token, _, err := s.UserMediaToken(ctx, tt.user, tt.video)
 		if err := errors.Join(err, s.CheckMediaToken(ctx, tt.video, token), tt.change(tt.user.ID)); err != nil {
@@ -109,7 +109,7 @@ func TestUserMediaToken(t *testing.T) {
 		}
 		forged, _ := parseMediaToken(token)
 		for _, forged.userID = range []int64{0, tt.user.ID + 1} {
-			if err := s.CheckMediaToken(ctx, tt.video, forged.encode()); err != ErrMediaToken {
+			if err := s.CheckMediaToken(ctx, tt.video, forged.encode()); err != ErrInvalidMediaToken {
 				t.Errorf("%s: with user %d in the token: %v", tt.name, forged.userID, err)
 			}
 		}
@@ -132,7 +132,7 @@ func (f fixedSecret) Secret(context.Context, string, func() string) (string, err
 func TestMediaTokenInMixedCluster(t *testing.T) {
 	const released = "AHc1lGRuQXM8xjnO2R-fjBqKKdQA"
 	a, upgraded := newAuth(fixedSecret{value: "secret"}), false
-	a.now = func() time.Time { return time.Unix(2_000_000_100, 0).Add(-a.cfg.Media) }
+	a.now = func() time.Time { return time.Unix(2_000_000_100, 0).Add(-a.cfg.MediaTTL) }
 	a.BindMediaTokensWhen(func() bool { return upgraded })
 	v := &catalog.Video{UUID: "7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11", Privacy: catalog.Internal, Access: 3}
 	if token, _, err := a.UserMediaToken(t.Context(), catalog.User{ID: 7}, v); err != nil || token != released {
@@ -146,7 +146,7 @@ func TestMediaTokenInMixedCluster(t *testing.T) {
 
 func TestMediaTokenIsVoidWhenAccessChanges(t *testing.T) {
 	s := newStand(t)
-	v := s.newLive(catalog.Protected, "open")
+	v := s.newLive(catalog.PasswordProtected, "open")
 	token, _, err := s.MediaToken(t.Context(), v, time.Hour)
 	if err != nil {
 		t.Fatal(err)
@@ -154,7 +154,7 @@ func TestMediaTokenIsVoidWhenAccessChanges(t *testing.T) {
 	for name, change := range map[string]func() catalog.VideoChange{
 		"another privacy": func() catalog.VideoChange { p := catalog.Private; return catalog.VideoChange{Privacy: &p} },
 		"another password": func() catalog.VideoChange {
-			p := catalog.Protected
+			p := catalog.PasswordProtected
 			hashes, err := s.HashAll(t.Context(), []string{"sesame"})
 			if err != nil {
 				t.Fatal(err)
@@ -173,7 +173,7 @@ func TestMediaTokenIsVoidWhenAccessChanges(t *testing.T) {
 		if now.Access == before.Access {
 			t.Errorf("%s: the count stays", name)
 		}
-		if err := s.CheckMediaToken(t.Context(), &now, token); !errors.Is(err, ErrMediaToken) {
+		if err := s.CheckMediaToken(t.Context(), &now, token); !errors.Is(err, ErrInvalidMediaToken) {
 			t.Errorf("%s: an old token gives %v", name, err)
 		}
 	}
@@ -183,7 +183,7 @@ func TestMediaTokenLasts(t *testing.T) {
 	s := newStand(t)
 	v := s.newLive(catalog.Private)
 	for ttl, want := range map[time.Duration]time.Duration{
-		-1:             s.cfg.Media,
+		-1:             s.cfg.MediaTTL,
 		time.Minute:    time.Minute,
 		24 * time.Hour: 24 * time.Hour,
 		1 << 62:        maxMediaTTL,
@@ -282,8 +282,8 @@ func TestRehearsalRejectsOtherTokens(t *testing.T) {
 		want  error
 	}{
 		{"the rehearsal", &rehearsal, nil},
-		{"its stream", stream, ErrMediaToken},
-		{"a remote video with its UUID", &catalog.Video{UUID: rehearsal.UUID, Privacy: catalog.RemotePublic}, ErrMediaToken},
+		{"its stream", stream, ErrInvalidMediaToken},
+		{"a remote video with its UUID", &catalog.Video{UUID: rehearsal.UUID, Privacy: catalog.RemotePublic}, ErrInvalidMediaToken},
 	} {
 		token, _, err := s.MediaToken(t.Context(), tt.video, 0)
 		if err != nil {

@@ -106,7 +106,7 @@ func randomBytes(n int) []byte {
 // CheckPassword returns ErrPasswordLength if a password is not acceptable for a user.
 func CheckPassword(password string) error {
 	if n := utf8.RuneCountInString(password); n < minUserPassword || n > maxUserPassword || !utf8.ValidString(password) {
-		return ErrPassword
+		return ErrPasswordLength
 	}
 	return nil
 }

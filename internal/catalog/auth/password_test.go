@@ -47,7 +47,7 @@ func TestHashAndVerify(t *testing.T) {
 	}
 	long := strings.Repeat("x", maxPasswordBytes)
 	for _, p := range []string{"", long + "x"} {
-		if _, err := a.Hash(t.Context(), p); !errors.Is(err, ErrPassword) {
+		if _, err := a.Hash(t.Context(), p); !errors.Is(err, ErrPasswordLength) {
 			t.Errorf("%d bytes: %v", len(p), err)
 		}
 	}
@@ -113,7 +113,7 @@ func TestHasherIsBounded(t *testing.T) {
 		waiting = h.active
 		h.mu.Unlock()
 	}
-	busy := (*ErrThrottled)(nil)
+	busy := (*ThrottledError)(nil)
 	if _, err := h.hash(t.Context(), argonParams{64, 1, 1}, secret, make([]byte, saltSize), sumSize); !errors.As(err, &busy) || busy.RetryAfter < time.Second {
 		t.Errorf("one too many gets %v", err)
 	}

@@ -23,7 +23,7 @@ const (
 // Authorization header (RFC 6750, section 2.1). If that header is absent, it reads the web UI's
 // cookie. To prevent cross-site request forgery, the cookie is accepted for methods other than GET
 // and HEAD only if the request is same-origin.
-func FromRequest(r *http.Request) string {
+func AccessTokenFromRequest(r *http.Request) string {
 	if h := r.Header.Get("Authorization"); h != "" {
 		if scheme, token, ok := strings.Cut(h, " "); ok && strings.EqualFold(scheme, "Bearer") {
 			return strings.TrimSpace(token)
@@ -35,7 +35,7 @@ func FromRequest(r *http.Request) string {
 
 // RefreshTokenFromRequest returns the refresh token from the web UI's cookie, under the same rule
 // as AccessTokenFromRequest.
-func RefreshFromRequest(r *http.Request) string { return fromCookie(r, refreshCookie) }
+func RefreshTokenFromRequest(r *http.Request) string { return fromCookie(r, refreshCookie) }
 
 // fromCookie returns the value of a cookie or, over plain HTTP, of its copy (see plainSuffix). It
 // returns "" if the request fails isSameOrigin.
@@ -65,7 +65,7 @@ func isSameOrigin(r *http.Request) bool {
 }
 
 // SetCookies stores a login in the browser's cookies.
-func SetCookies(w http.ResponseWriter, r *http.Request, p Pair) {
+func SetCookies(w http.ResponseWriter, r *http.Request, p TokenPair) {
 	setCookie(w, r, accessCookie, "/", p.Access, p.AccessTTL)
 	setCookie(w, r, refreshCookie, refreshPath, p.Refresh, p.RefreshTTL)
 }

@@ -45,24 +45,24 @@ func TestFromRequest(t *testing.T) {
 			if tc.want {
 				want = access
 			}
-			if got := FromRequest(r); got != want {
+			if got := AccessTokenFromRequest(r); got != want {
 				t.Errorf("it is %q", got)
 			}
 		})
 	}
 	r := httptest.NewRequest(http.MethodPost, "http://board.local/api/v1/shoal/session/refresh", nil)
 	r.AddCookie(&http.Cookie{Name: "shoal_refresh", Value: refresh})
-	if got := RefreshFromRequest(r); got != "" {
+	if got := RefreshTokenFromRequest(r); got != "" {
 		t.Error("a refresh token from nowhere is taken")
 	}
 	r.Header.Set("Origin", "http://board.local")
-	if got := RefreshFromRequest(r); got != refresh {
+	if got := RefreshTokenFromRequest(r); got != refresh {
 		t.Errorf("the refresh token is %q", got)
 	}
 }
 
 func TestCookies(t *testing.T) {
-	p := Pair{Access: newToken(), Refresh: newToken(), AccessTTL: time.Hour, RefreshTTL: 48 * time.Hour}
+	p := TokenPair{Access: newToken(), Refresh: newToken(), AccessTTL: time.Hour, RefreshTTL: 48 * time.Hour}
 	for _, tc := range []struct {
 		name   string
 		secure bool
@@ -106,7 +106,7 @@ func TestCookies(t *testing.T) {
 
 // A browser that has Secure cookies from the same host ignores others with their names.
 func TestLogInOverHTTPAfterHTTPS(t *testing.T) {
-	p := Pair{Access: newToken(), Refresh: newToken(), AccessTTL: time.Hour, RefreshTTL: time.Hour}
+	p := TokenPair{Access: newToken(), Refresh: newToken(), AccessTTL: time.Hour, RefreshTTL: time.Hour}
 	r, w := httptest.NewRequest(http.MethodGet, "http://board.local/api/v1/shoal/session", nil), httptest.NewRecorder()
 	SetCookies(w, r, p)
 	for _, c := range w.Result().Cookies() {
@@ -114,10 +114,10 @@ func TestLogInOverHTTPAfterHTTPS(t *testing.T) {
 			r.AddCookie(c)
 		}
 	}
-	if FromRequest(r) != p.Access || RefreshFromRequest(r) != p.Refresh {
+	if AccessTokenFromRequest(r) != p.Access || RefreshTokenFromRequest(r) != p.Refresh {
 		t.Errorf("no login with the cookies %v", r.Cookies())
 	}
-	if r.TLS = new(tls.ConnectionState); FromRequest(r) != "" || RefreshFromRequest(r) != "" {
+	if r.TLS = new(tls.ConnectionState); AccessTokenFromRequest(r) != "" || RefreshTokenFromRequest(r) != "" {
 		t.Error("an expired login over HTTPS continues as the one over HTTP")
 	}
 }

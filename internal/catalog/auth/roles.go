@@ -14,7 +14,7 @@ const (
 	Open          Access = iota // nothing
 	NeedsPassword               // one of the video's passwords
 	NeedsLogIn                  // a login
-	Closed                      // a different user's login; this user may not watch
+	Denied                      // a different user's login; this user may not watch
 )
 
 // CanWatch returns what a user needs in order to watch a video. A result of Open does not mean that
@@ -29,12 +29,12 @@ func CanWatch(u catalog.User, v *catalog.Video) Access {
 		if u.ID == 0 {
 			return NeedsLogIn
 		}
-		return Closed
+		return Denied
 	}
 	switch v.Privacy {
 	case catalog.Public, catalog.Unlisted, catalog.RemotePublic:
 		return Open
-	case catalog.Protected:
+	case catalog.PasswordProtected:
 		return NeedsPassword
 	case catalog.Internal:
 		if u.ID != 0 {
@@ -45,7 +45,7 @@ func CanWatch(u catalog.User, v *catalog.Video) Access {
 	if u.ID == 0 {
 		return NeedsLogIn // the viewer may be the owner
 	}
-	return Closed
+	return Denied
 }
 
 // NeedsToken reports whether a video's media requires a media token (see Auth.MediaToken).
@@ -66,7 +66,7 @@ func CanEdit(u catalog.User, v *catalog.Video) bool {
 
 // CanManageStreamKey reports whether a user may see and change a stream's key, which allows
 // publishing as its owner.
-func CanHoldKey(u catalog.User, v *catalog.Video) bool {
+func CanManageStreamKey(u catalog.User, v *catalog.Video) bool {
 	return v.Privacy != catalog.RemotePublic && (Owns(u, v) || CanAdminister(u))
 }
 

@@ -22,12 +22,12 @@ func TestCanWatch(t *testing.T) {
 	}{
 		{catalog.Public, Open, Open, Open, Open, Open, false},
 		{catalog.Unlisted, Open, Open, Open, Open, Open, false},
-		{catalog.Private, NeedsLogIn, Closed, Open, Open, Open, true},
+		{catalog.Private, NeedsLogIn, Denied, Open, Open, Open, true},
 		{catalog.Internal, NeedsLogIn, Open, Open, Open, Open, true},
-		{catalog.Protected, NeedsPassword, NeedsPassword, Open, Open, Open, true},
+		{catalog.PasswordProtected, NeedsPassword, NeedsPassword, Open, Open, Open, true},
 		{catalog.RemotePublic, Open, Open, Open, Open, Open, false},
-		{0, NeedsLogIn, Closed, Open, Open, Open, true}, // one that nobody has made yet
-		{6, NeedsLogIn, Closed, Open, Open, Open, true},
+		{0, NeedsLogIn, Denied, Open, Open, Open, true}, // one that nobody has made yet
+		{6, NeedsLogIn, Denied, Open, Open, Open, true},
 	} {
 		v := &catalog.Video{Privacy: tc.privacy, Channel: catalog.Channel{Account: catalog.Account{UserID: owner.ID}}}
 		for _, who := range []struct {
@@ -64,13 +64,13 @@ func TestCan(t *testing.T) {
 		{"own what is nobody's", func(u catalog.User) bool { return Owns(u, unowned) }, false, false, false, false, false, false},
 		{"edit", func(u catalog.User) bool { return CanEdit(u, v) }, false, false, true, true, true, false},
 		{"edit what is nobody's", func(u catalog.User) bool { return CanEdit(u, unowned) }, false, false, false, true, true, false},
-		{"hold the key", func(u catalog.User) bool { return CanHoldKey(u, v) }, false, false, true, false, true, false},
-		{"hold the key of what is nobody's", func(u catalog.User) bool { return CanHoldKey(u, unowned) }, false, false, false, false, true, false},
+		{"hold the key", func(u catalog.User) bool { return CanManageStreamKey(u, v) }, false, false, true, false, true, false},
+		{"hold the key of what is nobody's", func(u catalog.User) bool { return CanManageStreamKey(u, unowned) }, false, false, false, false, true, false},
 		{"edit the channel", func(u catalog.User) bool { return CanEditChannel(u, &v.Channel) }, false, false, true, true, true, false},
 		{"publish in the channel", func(u catalog.User) bool { return CanPublish(u, &v.Channel) }, false, false, true, false, false, false},
 		{"publish in nobody's channel", func(u catalog.User) bool { return CanPublish(u, &unowned.Channel) }, false, false, false, false, false, false},
 		{"edit what is elsewhere", func(u catalog.User) bool { return CanEdit(u, elsewhere) }, false, false, false, false, false, false},
-		{"hold a key elsewhere", func(u catalog.User) bool { return CanHoldKey(u, elsewhere) }, false, false, false, false, false, false},
+		{"hold a key elsewhere", func(u catalog.User) bool { return CanManageStreamKey(u, elsewhere) }, false, false, false, false, false, false},
 		{"edit a channel elsewhere", func(u catalog.User) bool { return CanEditChannel(u, &elsewhere.Channel) }, false, false, false, false, false, false},
 		{"moderate", CanModerate, false, false, false, true, true, false},
 		{"administer", CanAdminister, false, false, false, false, true, false},

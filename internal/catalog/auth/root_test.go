@@ -58,7 +58,7 @@ func TestRootPrinted(t *testing.T) {
 
 func TestRootGiven(t *testing.T) {
 	a, _ := empty(t)
-	if _, err := a.EnsureRoot(t.Context(), "short"); !errors.Is(err, ErrPassword) || !strings.Contains(err.Error(), "SHOAL_ROOT_PASSWORD") {
+	if _, err := a.EnsureRoot(t.Context(), "short"); !errors.Is(err, ErrPasswordLength) || !strings.Contains(err.Error(), "SHOAL_ROOT_PASSWORD") {
 		t.Errorf("a short password gives %v", err)
 	}
 	if printed, err := a.EnsureRoot(t.Context(), secret); printed != "" || err != nil {
@@ -81,7 +81,7 @@ func TestReset(t *testing.T) {
 	}{
 		{"made", "root", "", nil},
 		{"given", "root", "a better one", nil},
-		{"too short", "root", "short", ErrPassword},
+		{"too short", "root", "short", ErrPasswordLength},
 		{"of nobody", "nobody", "", catalog.ErrNotFound},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

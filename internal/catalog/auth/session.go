@@ -60,7 +60,7 @@ func (a *Auth) CatchUpWith(wait func(context.Context)) { a.catchUp = wait }
 func (a *Auth) Check(ctx context.Context, accessToken string) (catalog.User, error) {
 	d, ok := digestOf(accessToken)
 	if !ok {
-		return catalog.User{}, ErrToken
+		return catalog.User{}, ErrInvalidToken
 	}
 	index := a.cat.Index() // get the index first, so the query sees at least this state
 	t, ok := a.sessions.get(index, d)
@@ -72,7 +72,7 @@ func (a *Auth) Check(ctx context.Context, accessToken string) (catalog.User, err
 			t, err = a.cat.TokenByAccess(ctx, d.String())
 		}
 		if errors.Is(err, catalog.ErrNotFound) {
-			return catalog.User{}, ErrToken
+			return catalog.User{}, ErrInvalidToken
 		}
 		if err != nil {
 			return catalog.User{}, fmt.Errorf("look up session: %w", err)
@@ -81,7 +81,7 @@ func (a *Auth) Check(ctx context.Context, accessToken string) (catalog.User, err
 	}
 	switch {
 	case !a.now().Before(t.AccessExpires):
-		return catalog.User{}, ErrToken
+		return catalog.User{}, ErrInvalidToken
 	case t.User.Blocked:
 		return catalog.User{}, ErrBlocked
 	}

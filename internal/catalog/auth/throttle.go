@@ -136,12 +136,12 @@ func (t *throttle) delay(name string, clientAddr netip.Addr, at time.Time) time.
 // check returns how long the client must wait. If there is no wait and startAttempt is true, check
 // also starts an attempt.
 func (t *throttle) check(name string, clientAddr netip.Addr, at time.Time, startAttempt bool) (attempt, time.Duration) {
-	address := listen.Network(clientAddr, listen.MachineBits)
+	address := listen.ClientPrefix(clientAddr, listen.MachineBits)
 	a := attempt{
 		throttle: t,
 		name:     maphash.Comparable(t.seed, name),
 		address:  maphash.Comparable(t.seed, address),
-		site:     maphash.Comparable(t.seed, listen.Network(clientAddr, listen.SiteBits)),
+		site:     maphash.Comparable(t.seed, listen.ClientPrefix(clientAddr, listen.SiteBits)),
 		pair: maphash.Comparable(t.seed, struct {
 			string
 			netip.Prefix

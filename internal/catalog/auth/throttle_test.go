@@ -18,7 +18,7 @@ import (
 func (s *stand) try(name, password string, from netip.Addr) (wait time.Duration, err error) {
 	s.t.Helper()
 	_, err = s.LogIn(s.t.Context(), name, password, from)
-	if throttled := (*ErrThrottled)(nil); errors.As(err, &throttled) {
+	if throttled := (*ThrottledError)(nil); errors.As(err, &throttled) {
 		if throttled.RetryAfter < time.Second {
 			s.t.Errorf("it says to wait for %v", throttled.RetryAfter)
 		}
@@ -169,7 +169,7 @@ func TestGuessesAtOnce(t *testing.T) {
 			_, err := s.LogIn(t.Context(), "ada", "guessed", home)
 			if errors.Is(err, ErrInvalidCredentials) {
 				looked.Add(1)
-			} else if e := (*ErrThrottled)(nil); errors.As(err, &e) {
+			} else if e := (*ThrottledError)(nil); errors.As(err, &e) {
 				throttled.Add(1)
 			}
 		})
@@ -194,7 +194,7 @@ func TestThrottleIsBounded(t *testing.T) {
 
 func TestUnlock(t *testing.T) {
 	s := newStand(t)
-	v := s.newLive(catalog.Protected, "open", "sesame", "third")
+	v := s.newLive(catalog.PasswordProtected, "open", "sesame", "third")
 	for _, password := range []string{"open", "sesame", "third"} {
 		before := s.hashes()
 		if err := s.Unlock(t.Context(), v, password, home); err != nil {
@@ -209,7 +209,7 @@ func TestUnlock(t *testing.T) {
 			t.Errorf("guess %d: %v", i, err)
 		}
 	}
-	throttled := (*ErrThrottled)(nil)
+	throttled := (*ThrottledError)(nil)
 	if err := s.Unlock(t.Context(), v, "open", home); !errors.As(err, &throttled) || throttled.RetryAfter != time.Second {
 		t.Errorf("after the free guesses: %v", err)
 	}

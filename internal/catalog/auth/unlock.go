@@ -31,12 +31,12 @@ func (a *Auth) Unlock(ctx context.Context, v *catalog.Video, password string, cl
 	// Reject a throttled client before it enters the verifier's queue. Otherwise the time that it
 	// spends in the queue would reveal whether its guess was right.
 	if wait := a.unlocks.delay(v.UUID, clientAddr, a.now()); wait > 0 {
-		return a.recordResult("video", &ErrThrottled{wait})
+		return a.recordResult("video", &ThrottledError{wait})
 	}
 	return a.recordResult("video", a.verifiers.get(hashes).check(ctx, password, func(verify func() (bool, error)) error {
 		attempt, wait := a.unlocks.begin(v.UUID, clientAddr, a.now())
 		if wait > 0 {
-			return &ErrThrottled{wait}
+			return &ThrottledError{wait}
 		}
 		correct, err := verify()
 		switch {

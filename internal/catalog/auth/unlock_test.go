@@ -24,7 +24,7 @@ func TestHallBehindOneAddress(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := newStand(t)
-			v := s.newLive(catalog.Protected, tt.passwords...)
+			v := s.newLive(catalog.PasswordProtected, tt.passwords...)
 			before := s.hashes()
 			var all, mistyped sync.WaitGroup
 			mistyped.Add(typos)
@@ -54,7 +54,7 @@ func TestHallBehindOneAddress(t *testing.T) {
 
 func TestVideoGuessingIsLimited(t *testing.T) {
 	s := newStand(t)
-	v, own := s.newLive(catalog.Protected, "sesame"), s.newLive(catalog.Protected, "mine")
+	v, own := s.newLive(catalog.PasswordProtected, "sesame"), s.newLive(catalog.PasswordProtected, "mine")
 	unlock := func(v *catalog.Video, password string, from netip.Addr) error {
 		return s.Unlock(t.Context(), v, password, from)
 	}
@@ -79,7 +79,7 @@ func TestVideoGuessingIsLimited(t *testing.T) {
 
 func TestAccessKey(t *testing.T) {
 	s := newStand(t)
-	v, another := s.newLive(catalog.Protected, "sesame"), s.newLive(catalog.Protected, "sesame")
+	v, another := s.newLive(catalog.PasswordProtected, "sesame"), s.newLive(catalog.PasswordProtected, "sesame")
 	key, err := s.AccessKey(t.Context(), v)
 	if err != nil {
 		t.Fatal(err)
@@ -90,7 +90,7 @@ func TestAccessKey(t *testing.T) {
 	for range videoPolicy.pair.freeFailures {
 		_ = s.Unlock(t.Context(), v, "guess", home)
 	}
-	if throttled := (*ErrThrottled)(nil); !errors.As(s.Unlock(t.Context(), v, "sesame", home), &throttled) {
+	if throttled := (*ThrottledError)(nil); !errors.As(s.Unlock(t.Context(), v, "sesame", home), &throttled) {
 		t.Error("the address is not throttled")
 	}
 	if err := s.Unlock(t.Context(), v, key, home); err != nil {

@@ -30,9 +30,9 @@ func script(t *testing.T, s *fsmtest.State) {
 		}
 	}
 	files := []file{{600, []byte("large")}, {48, []byte("small")}}
-	propose(catalogtest.Person(1, "alice"), nil)
-	propose(catalogtest.Person(2, "bob"), nil)
-	propose(catalogtest.Person(3, "eve@far.example"), nil)
+	propose(catalogtest.User(1, "alice"), nil)
+	propose(catalogtest.User(2, "bob"), nil)
+	propose(catalogtest.User(3, "eve@far.example"), nil)
 	propose(putImage{Account, 1, Avatar, "one", files}, nil)
 	propose(putImage{Channel, 1, Avatar, "two", files}, nil)
 	propose(putImage{Channel, 1, Banner, "three", files}, nil)
@@ -45,12 +45,12 @@ func script(t *testing.T, s *fsmtest.State) {
 	propose(putImage{OwnerType(9), 1, Avatar, "ten", files}, ErrNotFound)
 	propose(dropImage{Channel, 1, Banner}, nil)
 	propose(dropImage{Channel, 1, Banner}, nil)
-	propose(catalogtest.Rows{SQL: `UPDATE account SET display = 'Bob' WHERE id = 2`}, nil)
-	propose(catalogtest.Rows{SQL: `UPDATE account SET updated = 7 WHERE id = 1`}, nil)
-	propose(catalogtest.Rows{SQL: `UPDATE channel SET description = 'Music' WHERE id = 2`}, nil)
-	propose(catalogtest.Rows{SQL: `INSERT INTO settings (id, body) VALUES (1, '{"Name":"One","Short":""}')`}, nil)
-	propose(catalogtest.Rows{SQL: `UPDATE settings SET body = '{"Name":"Two"}'`}, nil)
-	propose(catalogtest.Rows{SQL: `UPDATE settings SET body = '{"Name":"Two","SetUp":true}'`}, nil)
-	propose(catalogtest.Rows{SQL: `DELETE FROM account WHERE id = 1`}, nil)
-	propose(catalogtest.Rows{SQL: `DELETE FROM channel WHERE id = 2`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `UPDATE account SET display = 'Bob' WHERE id = 2`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `UPDATE account SET updated = 7 WHERE id = 1`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `UPDATE channel SET description = 'Music' WHERE id = 2`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `INSERT INTO settings (id, body) VALUES (1, '{"Name":"One","Short":""}')`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `UPDATE settings SET body = '{"Name":"Two"}'`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `UPDATE settings SET body = '{"Name":"Two","SetUp":true}'`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `DELETE FROM account WHERE id = 1`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `DELETE FROM channel WHERE id = 2`}, nil)
 }

@@ -35,11 +35,11 @@ const (
 
 // Sizes returns the sizes stored for this kind of image, largest first. PeerTube's pages and apps
 // request these dimensions (server/core/initializers/constants.ts, ACTOR_IMAGES_SIZE).
-func (k Kind) Sizes() []poster.Fit {
+func (k Kind) Sizes() []poster.OutputSize {
 	if k == Banner {
-		return []poster.Fit{{Width: 1920, Height: 317, MaxBytes: 150_000}, {Width: 600, Height: 100, MaxBytes: 30_000}}
+		return []poster.OutputSize{{Width: 1920, Height: 317, MaxBytes: 150_000}, {Width: 600, Height: 100, MaxBytes: 30_000}}
 	}
-	return []poster.Fit{{Width: 600, Height: 600, MaxBytes: 48_000}, {Width: 120, Height: 120, MaxBytes: 10_000}, {Width: 48, Height: 48, MaxBytes: 4_000}}
+	return []poster.OutputSize{{Width: 600, Height: 600, MaxBytes: 48_000}, {Width: 120, Height: 120, MaxBytes: 10_000}, {Width: 48, Height: 48, MaxBytes: 4_000}}
 }
 
 // Slot identifies an image by its owner and kind.
@@ -169,7 +169,7 @@ func readAll(ctx context.Context, q state.Querier) (map[Slot]Image, error) {
 // File returns an image's JPEG data at the given width, or ErrNotFound.
 func (s *Store) File(ctx context.Context, name string, kind Kind, width int) ([]byte, error) {
 	return state.Find(ctx, s.reader, ErrNotFound, func(q state.Querier) ([]byte, error) {
-		return state.One(ctx, q, "image", ErrNotFound, state.Column[[]byte],
+		return state.One(ctx, q, "image", ErrNotFound, state.ScanColumn[[]byte],
 			`SELECT b.body FROM face f JOIN face_file b ON b.face = f.id WHERE f.name = ? AND f.kind = ? AND b.width = ?`, name, kind, width)
 	})
 }

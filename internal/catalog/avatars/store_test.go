@@ -47,7 +47,7 @@ func news(t *testing.T, s *fsmtest.State) (all []string) {
 func TestFaces(t *testing.T) {
 	s := fsmtest.New(t, register)
 	f := New(s, s)
-	for _, c := range []catalogtest.Rows{catalogtest.Person(1, "alice"), catalogtest.Person(2, "bob")} {
+	for _, c := range []catalogtest.SQLCommand{catalogtest.User(1, "alice"), catalogtest.User(2, "bob")} {
 		if _, err := s.Propose(t.Context(), c); err != nil {
 			t.Fatal(err)
 		}
@@ -91,7 +91,7 @@ func TestFaces(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if _, err := s.Propose(t.Context(), catalogtest.Rows{SQL: `DELETE FROM account WHERE id = 1`}); err != nil {
+	if _, err := s.Propose(t.Context(), catalogtest.SQLCommand{SQL: `DELETE FROM account WHERE id = 1`}); err != nil {
 		t.Fatal(err)
 	}
 	if all, err := f.All(t.Context()); err != nil || len(all) != 0 {

@@ -42,7 +42,7 @@ func (s *Store) Put(ctx context.Context, n NewComment) (Comment, error) {
 	if len(n.Activity) <= maxActivitySize {
 		cmd.Letter = n.Activity
 	}
-	if !n.Author.valid() || len(n.URL) > maxURL || (n.URL == "") != (cmd.Host == "") || n.Text == "" || utf8.RuneCountInString(n.Text) > MaxText {
+	if !n.Author.valid() || len(n.URL) > maxURL || (n.URL == "") != (cmd.Host == "") || n.Text == "" || utf8.RuneCountInString(n.Text) > MaxTextLength {
 		return Comment{}, ErrInvalid
 	}
 	if n.URL != "" {
@@ -93,7 +93,7 @@ func (p putComment) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 		if undone {
-			return nil, ErrUndone
+			return nil, ErrAlreadyDeleted
 		}
 	}
 	if err := p.checkLimits(tx); err != nil {
@@ -189,7 +189,7 @@ func (p putComment) checkLimits(tx *state.Tx) error {
 		return err
 	}
 	if !exists {
-		return ErrVideo
+		return ErrVideoNotFound
 	}
 	// The query checks the limits per video and per author. For a remote comment, it also checks
 	// the limits per host and the limit on all remote comments.
@@ -256,7 +256,7 @@ func (d deleteComment) Apply(tx *state.Tx) (any, error) {
 // replies. If a tombstone's parent is also a tombstone, the replies move up to the parent, so that
 // the child tombstone can be removed.
 func pruneTombstones(tx *state.Tx) error {
-	excessIDs, err := queryRows(context.Background(), tx, state.Column[int64], `SELECT id FROM remark WHERE state = 2 ORDER BY updated DESC, id DESC LIMIT -1 OFFSET ?`, maxTombstones)
+	excessIDs, err := queryRows(context.Background(), tx, state.ScanColumn[int64], `SELECT id FROM remark WHERE state = 2 ORDER BY updated DESC, id DESC LIMIT -1 OFFSET ?`, maxTombstones)
 	if err != nil {
 		return err
 	}
@@ -291,7 +291,7 @@ func (s *Store) DeleteByAuthor(ctx context.Context, author Author) error {
 func (s *Store) ForgetNamed(ctx context.Context, name string) (n int, err error) {
 	var authors []string
 	if err := s.reader.Read(ctx, func(q state.Querier) (err error) {
-		authors, err = queryRows(ctx, q, state.Column[string], `SELECT DISTINCT who FROM remark WHERE name = ? AND who <> ''`, name)
+		authors, err = queryRows(ctx, q, state.ScanColumn[string], `SELECT DISTINCT who FROM remark WHERE name = ? AND who <> ''`, name)
 		return err
 	}); err != nil {
 		return 0, err

@@ -34,11 +34,11 @@ func script(t *testing.T, s *fsmtest.State) {
 	const bea = "https://far.example/accounts/bea"
 	for i, name := range []string{"alice", "bob"} {
 		id := int64(i + 1)
-		propose(catalogtest.Person(id, name), nil)
+		propose(catalogtest.User(id, name), nil)
 		propose(catalogtest.Video(id, []string{one, other}[i], id), nil)
 	}
 	propose(putComment{Video: one, Who: "bob", Name: "bob", Text: "First"}, nil)
-	propose(putComment{Video: none, Who: "bob", Name: "bob", Text: "Nowhere"}, ErrVideo)
+	propose(putComment{Video: none, Who: "bob", Name: "bob", Text: "Nowhere"}, ErrVideoNotFound)
 	far := putComment{
 		Video: one, ReplyTo: 1, Who: bea, Host: "far.example", Name: "bea@far.example", Display: "Bea", Text: "Second",
 		URL: "https://far.example/notes/1", At: s.Now().Add(-time.Minute).UnixMilli(), Letter: []byte(`{"type":"Create"}`),
@@ -64,7 +64,7 @@ func script(t *testing.T, s *fsmtest.State) {
 	} {
 		propose(r, nil)
 	}
-	propose(putRating{Video: none, Who: "bob", Value: Like}, ErrVideo)
+	propose(putRating{Video: none, Who: "bob", Value: Like}, ErrVideoNotFound)
 	propose(putRating{Video: one, Who: "bob"}, nil)
 	propose(deleteComment{1}, nil)
 	propose(deleteComment{9}, ErrNotFound)
@@ -73,11 +73,11 @@ func script(t *testing.T, s *fsmtest.State) {
 	propose(far, nil) // it stays deleted
 	far.URL = "https://far.example/notes/2"
 	propose(retract{bea, "far.example", far.URL}, nil)
-	propose(far, ErrUndone)
+	propose(far, ErrAlreadyDeleted)
 	propose(retract{bea, "far.example", bea + "/likes/1"}, nil)
 	for range 2 { // the second time on purpose
 		propose(putRating{one, bea, "far.example", Like, bea + "/likes/1"}, nil)
 	}
-	propose(catalogtest.Rows{SQL: `DELETE FROM account WHERE id = 1`}, nil)
-	propose(catalogtest.Rows{SQL: `DELETE FROM video WHERE id = 2`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `DELETE FROM account WHERE id = 1`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `DELETE FROM video WHERE id = 2`}, nil)
 }

@@ -93,7 +93,7 @@ type Filter struct {
 }
 
 // ListItem is a comment with details of its video.
-type Listed struct {
+type ListItem struct {
 	Comment
 	VideoID   int64
 	VideoName string
@@ -102,7 +102,7 @@ type Listed struct {
 
 // List returns a page of comments for moderation, and the total number of matches. It omits deleted
 // comments.
-func (s *Store) List(ctx context.Context, f Filter) (all []Listed, total int, err error) {
+func (s *Store) List(ctx context.Context, f Filter) (all []ListItem, total int, err error) {
 	conditions, args := []string{`r.state <> 2`}, []any{}
 	add := func(wanted bool, condition string, arg any) {
 		if wanted {
@@ -131,7 +131,7 @@ func (s *Store) List(ctx context.Context, f Filter) (all []Listed, total int, er
 		if total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*)`+from, args...); err != nil {
 			return err
 		}
-		all, err = queryRows(ctx, q, func(row scanner) (l Listed, err error) {
+		all, err = queryRows(ctx, q, func(row scanner) (l ListItem, err error) {
 			l.Comment, err = scanComment(row, &l.VideoID, &l.VideoName, &l.Elsewhere)
 			return l, err
 		}, `SELECT `+columns+`, 0, 0, v.id, v.name, v.privacy = 9`+from+order+fmt.Sprintf(` LIMIT %d OFFSET %d`, min(f.Count, maxCount), max(f.Start, 0)), args...)

@@ -10,49 +10,49 @@ import (
 )
 
 // RatingValue is a like, a dislike or neither.
-type Value int
+type RatingValue int
 
 // The rating values.
 const (
-	Dislike Value = -1
-	None    Value = 0
-	Like    Value = 1
+	Dislike  RatingValue = -1
+	NoRating RatingValue = 0
+	Like     RatingValue = 1
 )
 
 // Rating is an author's rating of a video. The zero value means no rating.
 type Rating struct {
 	ID    int64 // changes whenever the rating changes
-	Value Value
+	Value RatingValue
 }
 
 // RatingChange holds a rating before and after an update.
-type Change struct{ Before, After Rating }
+type RatingChange struct{ Before, After Rating }
 
 // Rate sets an author's rating of a video, replacing any earlier one. It can return ErrInvalid,
 // ErrVideoNotFound or ErrFull.
-func (s *Store) Rate(ctx context.Context, video string, author Author, v Value) (Change, error) {
+func (s *Store) Rate(ctx context.Context, video string, author Author, v RatingValue) (RatingChange, error) {
 	return s.RateBy(ctx, video, author, v, "")
 }
 
 // RateBy is like Rate for a remote actor, with the ID of the rating's activity. If that activity
 // was undone before it arrived (see Retract), nothing changes.
-func (s *Store) RateBy(ctx context.Context, video string, author Author, v Value, activity string) (Change, error) {
+func (s *Store) RateBy(ctx context.Context, video string, author Author, v RatingValue, activity string) (RatingChange, error) {
 	if !author.valid() || v < Dislike || v > Like {
-		return Change{}, ErrInvalid
+		return RatingChange{}, ErrInvalid
 	}
 	existing, err := s.RatingOf(ctx, video, author)
 	if err != nil || existing.Value == v {
-		return Change{existing, existing}, err
+		return RatingChange{existing, existing}, err
 	}
-	return state.Do[Change](ctx, s.proposer, putRating{video, author.key(), author.host(), v, activity})
+	return state.Do[RatingChange](ctx, s.proposer, putRating{video, author.key(), author.host(), v, activity})
 }
 
 // putRating sets an author's rating of a video. The Who field is the author's key (see Author.key).
 type putRating struct {
-	Video string `json:"video"`
-	Who   string `json:"who"`
-	Host  string `json:"host,omitempty"`
-	Value Value  `json:"value"`
+	Video string      `json:"video"`
+	Who   string      `json:"who"`
+	Host  string      `json:"host,omitempty"`
+	Value RatingValue `json:"value"`
 	// Activity is the ID of the activity, for a remote rating.
 	Activity string `json:"activity,omitempty"`
 }
@@ -63,28 +63,28 @@ func (p putRating) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
 	previous, err := ratingOf(ctx, tx, p.Video, p.Who)
 	if err != nil || previous.Value == p.Value {
-		return Change{previous, previous}, err
+		return RatingChange{previous, previous}, err
 	}
 	// If the rating was undone before it arrived, ignore it. Delete the undo record too, because
 	// PeerTube reuses one activity ID for an actor's ratings of a video.
 	if p.Activity != "" {
 		undone, err := tx.Exec(`DELETE FROM remark_undone WHERE what = ? AND who = ? AND at >= ?`, p.Activity, p.Who, oldestRetraction(tx))
 		if err != nil || undone > 0 {
-			return Change{previous, previous}, err
+			return RatingChange{previous, previous}, err
 		}
 	}
 	if _, err := tx.Exec(`DELETE FROM remark_rating WHERE id = ?`, previous.ID); err != nil {
 		return nil, err
 	}
-	if p.Value == None {
-		return Change{Before: previous}, nil
+	if p.Value == NoRating {
+		return RatingChange{Before: previous}, nil
 	}
 	exists, err := state.Value[bool](ctx, tx, "comments and ratings", `SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ?)`, p.Video)
 	if err != nil {
 		return nil, err
 	}
 	if !exists {
-		return nil, ErrVideo
+		return nil, ErrVideoNotFound
 	}
 	// The query checks the limit per video. For a remote rating, it also checks the limit per host
 	// and the limit on all ratings.
@@ -102,7 +102,7 @@ func (p putRating) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	_, err = tx.Exec(`INSERT INTO remark_rating (id, video, who, host, value) VALUES (?, ?, ?, ?, ?)`, id, p.Video, p.Who, p.Host, p.Value)
-	return Change{previous, Rating{id, p.Value}}, err
+	return RatingChange{previous, Rating{id, p.Value}}, err
 }
 
 // RatingOf returns an author's rating of a video.

@@ -12,7 +12,7 @@ import (
 
 // MaxTextLength is the maximum length of a comment, in characters. Longer remote comments are
 // truncated.
-const MaxText = 3000
+const MaxTextLength = 3000
 
 // Limits. Remote comments are stored on every node, in rows of typically 400 bytes and at most
 // 13,000 bytes. The limits keep any one author or host from using up all the space. Raft commands
@@ -55,11 +55,11 @@ var maxRemoteComments = 50_000 // remote comments on all videos
 // Errors. errors.Is compares their codes.
 var (
 	ErrNotFound = &state.Refusal{Code: "comment_not_found", Text: "Comment not found. Reload the page."}
-	ErrInvalid  = &state.Refusal{Code: "comment_invalid", Text: fmt.Sprintf("A comment must be 1 to %d characters long.", MaxText)}
+	ErrInvalid  = &state.Refusal{Code: "comment_invalid", Text: fmt.Sprintf("A comment must be 1 to %d characters long.", MaxTextLength)}
 	ErrFull     = &state.Refusal{Code: "comments_full", Text: "The comment limit has been reached. Delete some comments first."}
 	// ErrAlreadyDeleted rejects a comment whose deletion arrived first.
-	ErrUndone = &state.Refusal{Code: "comment_undone", Text: "This comment has already been deleted."}
-	ErrVideo  = &state.Refusal{Code: "comment_video", Text: "This video no longer exists."}
+	ErrAlreadyDeleted = &state.Refusal{Code: "comment_undone", Text: "This comment has already been deleted."}
+	ErrVideoNotFound  = &state.Refusal{Code: "comment_video", Text: "This video no longer exists."}
 )
 
 // State is a comment's moderation state.
@@ -162,7 +162,7 @@ func Sanitize(text string) string {
 	for strings.Contains(text, "\n\n\n") {
 		text = strings.ReplaceAll(text, "\n\n\n", "\n\n")
 	}
-	return truncate(text, MaxText)
+	return truncate(text, MaxTextLength)
 }
 
 // truncate truncates text to at most the given number of characters.

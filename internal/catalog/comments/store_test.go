@@ -29,7 +29,11 @@ type stand struct {
 
 func start(t testing.TB) *stand {
 	t.Helper()
-	facts := fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); Register(reg); reg.Add(fill{}, catalogtest.Rows{}) })
+	facts := fsmtest.New(t, func(reg *state.Registry) {
+		catalog.Register(reg)
+		Register(reg)
+		reg.Add(fill{}, catalogtest.SQLCommand{})
+	})
 	s := &stand{New(facts, facts), catalog.New(facts, facts), facts, map[string]catalog.User{}, ""}
 	for _, name := range []string{"alice", "bob"} {
 		u, err := s.catalog.CreateUser(t.Context(), catalog.NewUser{Name: name, Role: catalog.RegularUser, PasswordHash: "x", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
@@ -215,7 +219,7 @@ func TestGone(t *testing.T) {
 	if now, _ := s.catalog.LastNews(t.Context()); now <= last {
 		t.Errorf("the news went back from %d to %d", last, now)
 	}
-	if _, err := s.Put(t.Context(), NewComment{Video: s.video, Author: Author{Name: "alice"}, Text: "Late"}); !errors.Is(err, ErrVideo) {
+	if _, err := s.Put(t.Context(), NewComment{Video: s.video, Author: Author{Name: "alice"}, Text: "Late"}); !errors.Is(err, ErrVideoNotFound) {
 		t.Error(err)
 	}
 }
@@ -223,9 +227,9 @@ func TestGone(t *testing.T) {
 func TestRatings(t *testing.T) {
 	s := start(t)
 	for _, tc := range []struct {
-		value Value
+		value RatingValue
 		want  string
-	}{{Like, "{{0 0} {1 1}} {0 1 0}"}, {Like, "{{1 1} {1 1}} {0 1 0}"}, {Dislike, "{{1 1} {2 -1}} {0 0 1}"}, {None, "{{2 -1} {0 0}} {0 0 0}"}, {Like, "{{0 0} {3 1}} {0 1 0}"}} {
+	}{{Like, "{{0 0} {1 1}} {0 1 0}"}, {Like, "{{1 1} {1 1}} {0 1 0}"}, {Dislike, "{{1 1} {2 -1}} {0 0 1}"}, {NoRating, "{{2 -1} {0 0}} {0 0 0}"}, {Like, "{{0 0} {3 1}} {0 1 0}"}} {
 		got, err := s.Rate(t.Context(), s.video, Author{Name: "bob"}, tc.value)
 		if err != nil {
 			t.Error(err)
@@ -278,7 +282,7 @@ func TestBounds(t *testing.T) {
 	for _, n := range []NewComment{
 		{Author: Author{Name: "bob"}},
 		{Text: "x"},
-		{Author: Author{Name: "bob"}, Text: strings.Repeat("é", MaxText+1)},
+		{Author: Author{Name: "bob"}, Text: strings.Repeat("é", MaxTextLength+1)},
 		{Author: bea, Text: "without an id"},
 		{Author: Author{Name: "bob"}, Text: "x", URL: "https://far.example/2"},
 		{Author: Author{Name: "bea", URL: bea.URL}, Text: "x", URL: "https://far.example/2"},
@@ -328,7 +332,7 @@ func TestSwept(t *testing.T) {
 	}
 	s.state.Advance(time.Hour)
 	for _, c := range []state.Command{
-		fill{Video: "another", N: maxTombstones, State: Deleted}, catalogtest.Rows{SQL: fmt.Sprintf(`UPDATE counter SET last = %d WHERE series = 'remark'`, commentsPerSweep-2)},
+		fill{Video: "another", N: maxTombstones, State: Deleted}, catalogtest.SQLCommand{SQL: fmt.Sprintf(`UPDATE counter SET last = %d WHERE series = 'remark'`, commentsPerSweep-2)},
 	} {
 		if _, err := s.state.Propose(t.Context(), c); err != nil {
 			t.Fatal(err)
@@ -366,7 +370,7 @@ func TestForeignBounds(t *testing.T) {
 
 func TestTidy(t *testing.T) {
 	for text, want := range map[string]string{
-		"  a\r\nb\x00\u202e \n\n\n\n\nc\n": "a\nb \n\nc", "\xff": "\uFFFD", " \n": "", strings.Repeat("é", 2*MaxText): strings.Repeat("é", MaxText),
+		"  a\r\nb\x00\u202e \n\n\n\n\nc\n": "a\nb \n\nc", "\xff": "\uFFFD", " \n": "", strings.Repeat("é", 2*MaxTextLength): strings.Repeat("é", MaxTextLength),
 	} {
 		same(t, text[:1], Sanitize(text), want)
 	}

@@ -21,12 +21,12 @@ func register(reg *state.Registry) {
 CREATE TABLE notice (id INTEGER PRIMARY KEY, at INTEGER NOT NULL) STRICT;
 CREATE TABLE moderation_request (id INTEGER PRIMARY KEY, state INTEGER NOT NULL, created INTEGER NOT NULL) STRICT;
 CREATE TABLE moderation_log (id INTEGER PRIMARY KEY, at INTEGER NOT NULL) STRICT;`}})
-	reg.Add(catalogtest.Rows{})
+	reg.Add(catalogtest.SQLCommand{})
 	Register(reg)
 }
 
 // rows are dated 1970 and 2096.
-var rows = catalogtest.Rows{SQL: `
+var rows = catalogtest.SQLCommand{SQL: `
 INSERT INTO notice VALUES (1, 1000), (2, 4000000000000);
 INSERT INTO moderation_request VALUES (1, 3, 1000), (2, 1, 1000);
 INSERT INTO moderation_log VALUES (1, 1000);`}

@@ -166,7 +166,7 @@ func (l *Library) Admit(id media.LiveID, token string) Access {
 		return Admitted
 	case errors.Is(err, auth.ErrMediaTokenExpired):
 		return Expired
-	case errors.Is(err, auth.ErrMediaToken):
+	case errors.Is(err, auth.ErrInvalidMediaToken):
 		return Forbidden
 	}
 	return Unavailable

@@ -42,7 +42,7 @@ func (s *shelf) CheckMediaToken(_ context.Context, v *catalog.Video, token strin
 	case "unreadable":
 		return context.DeadlineExceeded
 	}
-	return auth.ErrMediaToken
+	return auth.ErrInvalidMediaToken
 }
 
 func TestAdmit(t *testing.T) {
@@ -56,7 +56,7 @@ func TestAdmit(t *testing.T) {
 		{catalog.Private, "", Forbidden},
 		{catalog.Private, "good-3", Admitted},
 		{catalog.Internal, "good-3", Admitted},
-		{catalog.Protected, "good-2", Forbidden},
+		{catalog.PasswordProtected, "good-2", Forbidden},
 		{catalog.Private, "old", Expired},
 		{catalog.Private, "unreadable", Unavailable},
 		{catalog.RemotePublic, "", Unknown},

@@ -66,7 +66,7 @@ func (s *Store) applies(ctx context.Context, r release, event catalog.Event) (bo
 	} else if err != nil {
 		return false, err
 	}
-	return v.Access == r.Access && auth.CanHoldKey(u, &v), nil
+	return v.Access == r.Access && auth.CanManageStreamKey(u, &v), nil
 }
 
 // SetReleased sets catalog.Event.Released: true is Go live, and false returns the stream to

@@ -20,10 +20,10 @@ const (
 
 // Errors. errors.Is compares their codes.
 var (
-	ErrNotFound   = &state.Refusal{Code: "playlist_not_found", Text: "Playlist or playlist entry not found."}
-	ErrWatchLater = &state.Refusal{Code: "playlist_later", Text: "The “Watch later” playlist cannot be edited or deleted. You can only change its videos."}
-	ErrChannel    = &state.Refusal{Code: "playlist_channel", Text: "A public playlist must be assigned to one of your channels."}
-	ErrFull       = &state.Refusal{
+	ErrNotFound        = &state.Refusal{Code: "playlist_not_found", Text: "Playlist or playlist entry not found."}
+	ErrWatchLater      = &state.Refusal{Code: "playlist_later", Text: "The “Watch later” playlist cannot be edited or deleted. You can only change its videos."}
+	ErrChannelRequired = &state.Refusal{Code: "playlist_channel", Text: "A public playlist must be assigned to one of your channels."}
+	ErrFull            = &state.Refusal{
 		Code: "playlist_full", Text: fmt.Sprintf("Playlist limit reached. An account can have up to %d playlists with up to %d videos each.", maxPerAccount, maxVideos),
 	}
 )
@@ -73,7 +73,7 @@ func checkChannel(tx *state.Tx, account, channel int64, privacy catalog.Privacy)
 		return fmt.Errorf("look up playlist channel: %w", err)
 	}
 	if channel != 0 && !ownsChannel || channel == 0 && privacy == catalog.Public {
-		return ErrChannel
+		return ErrChannelRequired
 	}
 	return nil
 }
@@ -222,7 +222,7 @@ type move struct {
 func (move) Kind() string { return "playlists.video.move/1" }
 
 func (m move) Apply(tx *state.Tx) (any, error) {
-	elementIDs, err := state.List(context.Background(), tx, "playlist order", state.Column[int64], `SELECT id FROM playlist_video WHERE playlist = ? ORDER BY place`, m.Playlist)
+	elementIDs, err := state.List(context.Background(), tx, "playlist order", state.ScanColumn[int64], `SELECT id FROM playlist_video WHERE playlist = ? ORDER BY place`, m.Playlist)
 	if err != nil {
 		return nil, err
 	}

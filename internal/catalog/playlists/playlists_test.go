@@ -27,8 +27,8 @@ func register(reg *state.Registry) {
 }
 
 // user makes one with an account, a channel, and videos by the numbers from 10 times its own on.
-func user(n, videos int64) catalogtest.Rows {
-	rows := catalogtest.Person(n, fmt.Sprint("user", n))
+func user(n, videos int64) catalogtest.SQLCommand {
+	rows := catalogtest.User(n, fmt.Sprint("user", n))
 	for i := 10 * n; i < 10*n+videos; i++ {
 		rows.SQL += catalogtest.Video(i, fmt.Sprint("video-", i), n).SQL + ";"
 	}
@@ -54,12 +54,12 @@ func script(t *testing.T, s *fsmtest.State) {
 	propose(user(2, 1), nil)
 	propose(create{"a", 1, 1, "Boats", "", catalog.Public}, nil)
 	propose(create{"b", 2, 0, "Mine", "Of mine.", catalog.Private}, nil)
-	propose(create{"c", 1, 2, "Theirs", "", catalog.Unlisted}, ErrChannel)
-	propose(create{"c", 1, 0, "Nowhere", "", catalog.Public}, ErrChannel)
+	propose(create{"c", 1, 2, "Theirs", "", catalog.Unlisted}, ErrChannelRequired)
+	propose(create{"c", 1, 0, "Nowhere", "", catalog.Public}, ErrChannelRequired)
 	propose(create{"c", 9, 0, "Nobody's", "", catalog.Private}, ErrNotFound)
 	propose(change{ID: boats, Name: &name}, nil)
-	propose(change{ID: boats, Channel: &none}, ErrChannel)
-	propose(change{ID: mine, Privacy: &public}, ErrChannel)
+	propose(change{ID: boats, Channel: &none}, ErrChannelRequired)
+	propose(change{ID: mine, Privacy: &public}, ErrChannelRequired)
 	propose(change{ID: later1, Name: &name}, ErrWatchLater)
 	propose(change{ID: 99}, ErrNotFound)
 	for _, v := range []int64{10, 11, 12, 13, 20} {
@@ -75,15 +75,15 @@ func script(t *testing.T, s *fsmtest.State) {
 	propose(move{boats, 4, 2, 0}, ErrNotFound)
 	propose(setTimes{boats, 2, &ten, nil}, nil)
 	propose(setTimes{later2, 2, &ten, nil}, ErrNotFound)
-	propose(catalogtest.Rows{SQL: `DELETE FROM video WHERE id = 12`}, nil)
-	propose(catalogtest.Rows{SQL: `DELETE FROM channel WHERE id = 1`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `DELETE FROM video WHERE id = 12`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `DELETE FROM channel WHERE id = 1`}, nil)
 	propose(drop{mine}, nil)
 	propose(drop{mine}, ErrNotFound)
 	propose(drop{later1}, ErrWatchLater)
-	propose(catalogtest.Rows{SQL: `DELETE FROM user WHERE id = 2`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `DELETE FROM user WHERE id = 2`}, nil)
 
 	const at = "https://far.example/video-playlists/f"
-	propose(catalogtest.Rows{SQL: `INSERT INTO account (id, name, display, description, user_id, created, updated) VALUES (7, 'eve@far.example', '', '', NULL, 0, 0);
+	propose(catalogtest.SQLCommand{SQL: `INSERT INTO account (id, name, display, description, user_id, created, updated) VALUES (7, 'eve@far.example', '', '', NULL, 0, 0);
 		INSERT INTO channel (id, name, display, description, support, account_id, created, updated) VALUES (7, 'boats@far.example', '', '', '', 7, 0, 0)`}, nil)
 	propose(putRemote{at, "f", 7, 7, "Far", "Away.", 1, 2, []remoteElement{{11, &ten, nil}, {99, nil, nil}, {10, nil, nil}}}, nil)
 	propose(putRemote{at, "f", 7, 0, "Farther", "", 1, 3, []remoteElement{{13, nil, nil}}}, nil)

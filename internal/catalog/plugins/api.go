@@ -66,7 +66,7 @@ func (s *Store) Operations(throttle func(*api.Call) error) []api.Operation {
 				return api.None{}, s.Configure(c.Context(), pluginName(c), &b.Enabled, nil)
 			}),
 		api.HandleJSON(api.Operation{ID: "configurePlugin", Method: "PUT", Path: itemPath + "/settings", Access: api.Admin, Summary: "Replace a plugin's settings with a JSON object of keys and values."},
-			api.MaxAnonymousText, s.configurePlugin),
+			api.MaxAnonymousTextBytes, s.configurePlugin),
 		api.Handle(api.Operation{ID: "removePlugin", Method: "DELETE", Path: itemPath, Access: api.Admin, Summary: "Remove a plugin with its settings and its data for all videos."},
 			func(c *api.Call, _, _ *api.None) (api.None, error) {
 				return api.None{}, s.Remove(c.Context(), pluginName(c))
@@ -77,7 +77,7 @@ func (s *Store) Operations(throttle func(*api.Call) error) []api.Operation {
 				if err := throttle(c); err != nil {
 					return err
 				}
-				return api.NotFound(s.SetData(c.Context(), c.Request.PathValue("name"), c.Video.ID, body), "The plugin is not installed or is disabled.")
+				return api.ConvertNotFound(s.SetData(c.Context(), c.Request.PathValue("name"), c.Video.ID, body), "The plugin is not installed or is disabled.")
 			}),
 	}
 }
@@ -116,7 +116,7 @@ func (s *Store) installPlugin(c *api.Call) error {
 		return ErrTooLarge
 	}
 	if kind, _, _ := mime.ParseMediaType(c.Request.Header.Get("Content-Type")); kind == api.TypeMultipart {
-		return c.UnsupportedType()
+		return c.UnsupportedMediaType()
 	}
 	archive, err := api.ReadAtMost(c.Request.Body, MaxArchiveSize)
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {

@@ -163,7 +163,7 @@ func (s *Store) SetData(ctx context.Context, name string, video int64, data json
 // readValue runs a query and returns the single column of its first row, if there is a row.
 func (s *Store) readValue(ctx context.Context, query string, args ...any) (value []byte, found bool, err error) {
 	err = s.reader.Read(ctx, func(q state.Querier) error {
-		rows, err := state.List(ctx, q, "plugin content", state.Column[[]byte], query, args...)
+		rows, err := state.List(ctx, q, "plugin content", state.ScanColumn[[]byte], query, args...)
 		if found = len(rows) > 0; found {
 			value = rows[0]
 		}

@@ -50,7 +50,7 @@ func script(t *testing.T, db *fsmtest.State) {
 			t.Fatalf("video %d has data %q, want %q", video, got, want)
 		}
 	}
-	must(db.Propose(ctx, catalogtest.Person(1, "alice")))
+	must(db.Propose(ctx, catalogtest.User(1, "alice")))
 	must(db.Propose(ctx, catalogtest.Video(1, "one", 1)))
 	must(db.Propose(ctx, catalogtest.Video(2, "two", 1)))
 
@@ -64,7 +64,7 @@ func script(t *testing.T, db *fsmtest.State) {
 	want(s.SetData(ctx, "hello", 2, []byte(`null`)), nil)
 	wantData(2, "")
 	want(s.SetData(ctx, "hello", 2, []byte(`[2]`)), nil)
-	must(db.Propose(ctx, catalogtest.Rows{SQL: `DELETE FROM video WHERE id = 2`}))
+	must(db.Propose(ctx, catalogtest.SQLCommand{SQL: `DELETE FROM video WHERE id = 2`}))
 	wantData(2, "")
 
 	want(s.Configure(ctx, "hello", new(false), nil), nil)

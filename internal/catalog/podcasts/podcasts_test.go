@@ -54,7 +54,7 @@ func ownerScript(t *testing.T, db *fsmtest.State) {
 
 func run(t *testing.T, db *fsmtest.State, steps []step) {
 	s := New(db, db)
-	if _, err := db.Propose(t.Context(), catalogtest.Person(1, "alice")); err != nil {
+	if _, err := db.Propose(t.Context(), catalogtest.User(1, "alice")); err != nil {
 		t.Fatal(err)
 	}
 	stored := Default

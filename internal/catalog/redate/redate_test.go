@@ -51,8 +51,8 @@ func script(t *testing.T, s *fsmtest.State) {
 			t.Errorf("%s: got %q, %v; want %q", query, got, err, want)
 		}
 	}
-	propose(catalogtest.Person(1, "alice"), catalogtest.Video(1, "old", 1), catalogtest.Video(2, "new", 1), catalogtest.Video(3, "live", 1),
-		catalogtest.Rows{SQL: `
+	propose(catalogtest.User(1, "alice"), catalogtest.Video(1, "old", 1), catalogtest.Video(2, "new", 1), catalogtest.Video(3, "live", 1),
+		catalogtest.SQLCommand{SQL: `
 UPDATE video SET published = 60000 * CASE id WHEN 1 THEN 2 WHEN 2 THEN 12 ELSE 5 END;
 UPDATE video SET name = 'Radio - 1970-01-01 00:10 UTC' WHERE id = 2;
 INSERT INTO session VALUES (1, 'a', 3, 60000, 120000, 1, 0, 'old', ''), (2, 'b', 3, 600000, 720000, 1, 0, 'new', ''), (3, 'c', 3, 300000, 0, 1, 0, '', '');
@@ -158,7 +158,7 @@ func TestWatcher(t *testing.T) {
 		"was ahead, set by an admin": {state: 40 * day, then: func(n *node) {
 			ctx, cancel := context.WithTimeout(n.t.Context(), time.Second)
 			defer cancel()
-			n.ClockSet()
+			n.NotifyClockSet()
 			_ = n.Run(ctx)
 		}},
 		"may be behind": {state: 40 * day, then: func(*node) {}, want: [3]time.Duration{40 * day, 40 * day, 40 * day}},

@@ -72,7 +72,7 @@ func New(c Cluster, system *clock.Clock, earliest time.Time, log *slog.Logger) *
 
 // NotifyClockSet reports that an admin has set the system clock, which allows the Watcher to move
 // the cluster's time back.
-func (w *Watcher) ClockSet() {
+func (w *Watcher) NotifyClockSet() {
 	select {
 	case w.clockSet <- struct{}{}:
 	default:

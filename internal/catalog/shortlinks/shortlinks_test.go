@@ -46,14 +46,14 @@ func script(t *testing.T, db *fsmtest.State) {
 			t.Errorf("Resolve(%q) = %q, %v; want %q", name, got, err, want)
 		}
 	}
-	apply(catalogtest.Person(1, "alice"), catalogtest.Video(1, "one", 1), catalogtest.Video(2, "two", 1))
+	apply(catalogtest.User(1, "alice"), catalogtest.Video(1, "one", 1), catalogtest.Video(2, "two", 1))
 	one, two := &catalog.Video{ID: 1, Privacy: catalog.Public}, &catalog.Video{ID: 2, Privacy: catalog.Public}
 	add(one, Link{Name: "Fête d’été"}, nil)
 	add(two, Link{Name: "fete-dete"}, ErrTaken)
 	add(two, Link{Name: "../admin"}, ErrName)
 	leads("FETE-dete", "one")
 
-	apply(catalogtest.Rows{SQL: `UPDATE video SET privacy = 2 WHERE id = 1`})
+	apply(catalogtest.SQLCommand{SQL: `UPDATE video SET privacy = 2 WHERE id = 1`})
 	one.Privacy = catalog.Unlisted
 	leads("fete-dete", "")
 	add(one, Link{Name: "fete-dete"}, ErrGuessable)
@@ -70,7 +70,7 @@ func script(t *testing.T, db *fsmtest.State) {
 	if all, err := s.List(ctx, 1); err != nil || len(all) != 4 || all[0].Name != "ccc" {
 		t.Errorf("List = %v, %v", all, err)
 	}
-	apply(catalogtest.Rows{SQL: `DELETE FROM video WHERE id = 1`})
+	apply(catalogtest.SQLCommand{SQL: `DELETE FROM video WHERE id = 1`})
 	leads("aaa", "")
 }
 

@@ -38,10 +38,10 @@ func TestPlaysAndGain(t *testing.T) { script(t, fsmtest.New(t, register)) }
 func script(t *testing.T, db *fsmtest.State) {
 	ctx, s, start := t.Context(), New(db, db), time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, c := range []state.Command{
-		catalogtest.Person(1, "alice"), catalogtest.Video(1, "live", 1),
-		catalogtest.Rows{SQL: `INSERT INTO session VALUES (1, 's', 1, 1, 0, 1, 0, '', '')`},
+		catalogtest.User(1, "alice"), catalogtest.Video(1, "live", 1),
+		catalogtest.SQLCommand{SQL: `INSERT INTO session VALUES (1, 's', 1, 1, 0, 1, 0, '', '')`},
 		// A log that is nearly full.
-		catalogtest.Rows{SQL: fmt.Sprintf(`INSERT INTO play VALUES (1, 1, 1, 'oldest', '', '', 0, 0, 0), (1, %d, 2, 'old', '', '', 0, 0, 0)`, maxPlays-2)},
+		catalogtest.SQLCommand{SQL: fmt.Sprintf(`INSERT INTO play VALUES (1, 1, 1, 'oldest', '', '', 0, 0, 0), (1, %d, 2, 'old', '', '', 0, 0, 0)`, maxPlays-2)},
 	} {
 		_, err := db.Propose(ctx, c)
 		must(t, err)

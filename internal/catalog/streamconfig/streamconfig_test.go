@@ -33,7 +33,7 @@ func script(t *testing.T, db *fsmtest.State) {
 			t.Fatal(err)
 		}
 	}
-	exec := func(rows catalogtest.Rows) {
+	exec := func(rows catalogtest.SQLCommand) {
 		t.Helper()
 		_, err := db.Propose(ctx, rows)
 		must(err)
@@ -44,10 +44,10 @@ func script(t *testing.T, db *fsmtest.State) {
 			t.Fatalf("List(%q) = %v, %v; want %v", name, got, err, want)
 		}
 	}
-	exec(catalogtest.Person(1, "alice"))
+	exec(catalogtest.User(1, "alice"))
 	exec(catalogtest.Video(1, "stream", 1))
 	exec(catalogtest.Video(2, "upload", 1))
-	exec(catalogtest.Rows{SQL: `INSERT INTO live (video_id, key, permanent, save_replay, replay_privacy, latency, takeover, declared)
+	exec(catalogtest.SQLCommand{SQL: `INSERT INTO live (video_id, key, permanent, save_replay, replay_privacy, latency, takeover, declared)
 		VALUES (1, 'key', 1, 1, 0, 1, 0, '')`})
 
 	if err := s.Set(ctx, "upload", "pull", 1, false); !errors.Is(err, catalog.ErrNotFound) {
@@ -68,7 +68,7 @@ func script(t *testing.T, db *fsmtest.State) {
 	must(s.Delete(ctx, "stream", "radio"))
 	check("", pull)
 
-	exec(catalogtest.Rows{SQL: `DELETE FROM video WHERE id = 1`})
+	exec(catalogtest.SQLCommand{SQL: `DELETE FROM video WHERE id = 1`})
 	var rows int
 	must(db.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT count(*) FROM stream_config`).Scan(&rows)

@@ -33,7 +33,7 @@ func script(t *testing.T, s *fsmtest.State) {
 	}
 	const boats, trains = "https://far.example/video-channels/boats", "https://far.example/video-channels/trains"
 	for i, name := range []string{"alice", "bob", "carol"} {
-		propose(catalogtest.Person(int64(i+1), name), nil)
+		propose(catalogtest.User(int64(i+1), name), nil)
 	}
 	for _, user := range []int64{1, 2, 3} {
 		propose(putSubscription{user, "alice_channel", ""}, nil)
@@ -42,8 +42,8 @@ func script(t *testing.T, s *fsmtest.State) {
 	propose(putSubscription{2, "Carol_Channel", ""}, nil)
 	propose(putSubscription{2, "carol_channel", ""}, nil)
 	propose(putSubscription{1, "trains@far.example", trains}, nil)
-	propose(putSubscription{1, "nobody_channel", ""}, ErrChannel)
-	propose(putSubscription{9, "alice_channel", ""}, ErrChannel)
+	propose(putSubscription{1, "nobody_channel", ""}, ErrChannelNotFound)
+	propose(putSubscription{9, "alice_channel", ""}, ErrChannelNotFound)
 	propose(dropSubscription{1, "boats@far.example"}, nil)
 	propose(dropSubscription{1, "boats@far.example"}, nil)
 	propose(putFeed{1, "one", false}, nil)
@@ -52,6 +52,6 @@ func script(t *testing.T, s *fsmtest.State) {
 	propose(putFeed{2, "four", true}, nil)
 	propose(forgetChannel{trains}, nil)
 	propose(forgetChannel{trains}, nil)
-	propose(catalogtest.Rows{SQL: `DELETE FROM channel WHERE id = 3`}, nil)
-	propose(catalogtest.Rows{SQL: `DELETE FROM user WHERE id = 1`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `DELETE FROM channel WHERE id = 3`}, nil)
+	propose(catalogtest.SQLCommand{SQL: `DELETE FROM user WHERE id = 1`}, nil)
 }

@@ -35,7 +35,7 @@ func (s *Subscriptions) FeedOf(ctx context.Context, token string) (int64, error)
 // RenewFeeds replaces every user's feed token, which invalidates the old ones.
 func (s *Subscriptions) RenewFeeds(ctx context.Context) error {
 	users, err := state.Get(ctx, s.reader, func(q state.Querier) ([]int64, error) {
-		return state.List(ctx, q, "feeds", state.Column[int64], `SELECT user FROM subscription_feed ORDER BY user`)
+		return state.List(ctx, q, "feeds", state.ScanColumn[int64], `SELECT user FROM subscription_feed ORDER BY user`)
 	})
 	for _, user := range users {
 		if _, err := s.RenewFeed(ctx, user); err != nil {

@@ -32,7 +32,7 @@ func (s *Subscriptions) List(ctx context.Context, user int64) ([]Subscription, e
 func (s *Subscriptions) Names(ctx context.Context, user int64) ([]string, error) {
 	names := []string{}
 	err := s.reader.Read(ctx, func(q state.Querier) error {
-		all, err := state.List(ctx, q, "subscriptions", state.Column[string], `SELECT channel FROM subscription WHERE user = ? ORDER BY channel`, user)
+		all, err := state.List(ctx, q, "subscriptions", state.ScanColumn[string], `SELECT channel FROM subscription WHERE user = ? ORDER BY channel`, user)
 		names = append(names[:0], all...)
 		return err
 	})

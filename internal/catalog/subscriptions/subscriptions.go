@@ -21,8 +21,8 @@ const (
 
 // Errors. errors.Is compares their codes.
 var (
-	ErrChannel = &state.Refusal{Code: "channel_not_found", Text: "Channel not found."}
-	ErrFull    = &state.Refusal{
+	ErrChannelNotFound = &state.Refusal{Code: "channel_not_found", Text: "Channel not found."}
+	ErrFull            = &state.Refusal{
 		Code: "subscriptions_full",
 		Text: fmt.Sprintf("You have reached the limit of %d subscriptions. Unsubscribe from a channel first.", maxPerUser),
 	}
@@ -54,7 +54,7 @@ func New(p state.Proposer, r state.Reader) *Subscriptions {
 // ErrChannelNotFound, ErrFull or ErrInstanceFull.
 func (s *Subscriptions) Subscribe(ctx context.Context, user int64, c Channel) error {
 	if !c.valid() {
-		return ErrChannel
+		return ErrChannelNotFound
 	}
 	_, err := state.Do[bool](ctx, s.proposer, putSubscription{user, c.Name, c.URL})
 	return err
@@ -98,7 +98,7 @@ func (p putSubscription) checkLimits(tx *state.Tx) error {
 	}
 	switch {
 	case !exists:
-		return ErrChannel
+		return ErrChannelNotFound
 	case subscribed:
 		return nil
 	case userFull:
@@ -153,5 +153,5 @@ func (f forgetChannel) Apply(tx *state.Tx) (any, error) {
 
 // queryValue runs a query that returns one value. It returns the zero value if there is no row.
 func queryValue[T any](ctx context.Context, q state.Querier, query string, args ...any) (T, error) {
-	return state.One(ctx, q, "subscriptions", nil, state.Column[T], query, args...)
+	return state.One(ctx, q, "subscriptions", nil, state.ScanColumn[T], query, args...)
 }

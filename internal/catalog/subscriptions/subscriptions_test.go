@@ -163,7 +163,7 @@ func TestBounds(t *testing.T) {
 	s.subscribe(t, s.alice, Channel{"c1@far.example", "https://far.example/c1@far.example"}) // known
 	s.subscribe(t, s.bob, boats)
 	for _, c := range []Channel{{}, {Name: "nobody"}, {Name: "a@b.example"}, {"alice_channel", boats.URL}, {strings.Repeat("x", 501) + "@b", boats.URL}} {
-		if err := s.Subscribe(t.Context(), s.bob, c); !errors.Is(err, ErrChannel) {
+		if err := s.Subscribe(t.Context(), s.bob, c); !errors.Is(err, ErrChannelNotFound) {
 			t.Errorf("%.50v: %v", c, err)
 		}
 	}

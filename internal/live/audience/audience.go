@@ -17,7 +17,7 @@ import (
 type Address uint64
 
 // Heartbeat reports that a viewer is still watching. A player sends one every HeartbeatInterval.
-type Sign struct {
+type Heartbeat struct {
 	Video    string        // UUID; the caller has checked that the video exists
 	Duration time.Duration // length of the video; 0 for a live stream
 	// Session is the player's session ID. A player without a session ID is identified by its
@@ -75,7 +75,7 @@ func (a *Audience) Address(ip netip.Addr) Address {
 
 // Watch records a heartbeat and reports whether it is from a new viewer. A heartbeat that exceeds a
 // limit is ignored and counted in a metric.
-func (a *Audience) Watch(heartbeat Sign, at time.Time) (isNewViewer bool) {
+func (a *Audience) Watch(heartbeat Heartbeat, at time.Time) (isNewViewer bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	at = a.advance(at)
@@ -168,7 +168,7 @@ func (a *Audience) advance(at time.Time) time.Time {
 }
 
 // key returns the hash that identifies a viewer of a video.
-func (a *Audience) key(heartbeat Sign) uint64 {
+func (a *Audience) key(heartbeat Heartbeat) uint64 {
 	type session struct {
 		video, name string
 		from        Address

@@ -61,7 +61,7 @@ func TestViews(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			a := newAudience(t, DefaultConfig())
 			for _, s := range tc.signs {
-				a.Watch(Sign{Video: concert, Session: "x", Duration: seconds(tc.duration), Position: seconds(s.position)}, day.Add(seconds(s.at)))
+				a.Watch(Heartbeat{Video: concert, Session: "x", Duration: seconds(tc.duration), Position: seconds(s.position)}, day.Add(seconds(s.at)))
 			}
 			if got := a.TakeViews(day.Add(2 * time.Hour))[concert]; got != tc.want {
 				t.Errorf("%d views, want %d", got, tc.want)
@@ -80,7 +80,7 @@ func hour() (all []sign) {
 // watch lets a session watch for a while, with a sign every Beat.
 func watch(a *Audience, video, session string, from time.Time, length time.Duration) {
 	for d := time.Duration(0); d <= length; d += HeartbeatInterval {
-		a.Watch(Sign{Video: video, Session: session, Position: d}, from.Add(d))
+		a.Watch(Heartbeat{Video: video, Session: session, Position: d}, from.Add(d))
 	}
 }
 
@@ -114,12 +114,12 @@ func TestCount(t *testing.T) {
 	a := newAudience(t, DefaultConfig())
 	at := func(s float64) time.Time { return day.Add(seconds(s)) }
 	beat := func(session string, s float64) bool {
-		return a.Watch(Sign{Video: concert, Session: session}, at(s))
+		return a.Watch(Heartbeat{Video: concert, Session: session}, at(s))
 	}
 	if !beat("x", 0) || beat("x", 5) || !beat("y", 6) {
 		t.Error("who is new is not told")
 	}
-	a.Watch(Sign{Video: talk, Session: "x"}, at(6))
+	a.Watch(Heartbeat{Video: talk, Session: "x"}, at(6))
 	for _, tc := range []struct {
 		s             float64
 		concert, talk int
@@ -142,11 +142,11 @@ func TestCount(t *testing.T) {
 func TestPlayerWithoutName(t *testing.T) {
 	a := newAudience(t, DefaultConfig())
 	here, there := a.Address(netip.MustParseAddr("192.0.2.1")), a.Address(netip.MustParseAddr("192.0.2.2"))
-	a.Watch(Sign{Video: concert, From: here}, day)
-	a.Watch(Sign{Video: concert, From: here}, day)
-	a.Watch(Sign{Video: concert, From: there}, day)
-	a.Watch(Sign{Video: concert, From: here, Session: "x"}, day)
-	a.Watch(Sign{Video: concert, From: there, Session: "x"}, day)
+	a.Watch(Heartbeat{Video: concert, From: here}, day)
+	a.Watch(Heartbeat{Video: concert, From: here}, day)
+	a.Watch(Heartbeat{Video: concert, From: there}, day)
+	a.Watch(Heartbeat{Video: concert, From: here, Session: "x"}, day)
+	a.Watch(Heartbeat{Video: concert, From: there, Session: "x"}, day)
 	if n := a.Count(concert, day); n != 3 {
 		t.Errorf("%d viewers, want 3", n)
 	}
@@ -181,12 +181,12 @@ func TestInventedSessions(t *testing.T) {
 	attacker, other := Address(1), Address(2)
 	now := day
 	for i := range 10_000 {
-		a.Watch(Sign{Video: concert, Session: fmt.Sprint(i), From: attacker}, now)
+		a.Watch(Heartbeat{Video: concert, Session: fmt.Sprint(i), From: attacker}, now)
 	}
 	if n := a.Count(concert, now); n != 20 {
 		t.Errorf("%d viewers from one address", n)
 	}
-	if !a.Watch(Sign{Video: concert, Session: "honest", From: other}, now) {
+	if !a.Watch(Heartbeat{Video: concert, Session: "honest", From: other}, now) {
 		t.Error("another address is kept out")
 	}
 	// Keeping them alive is bounded, too: no more than the beats of so many viewers.
@@ -194,8 +194,8 @@ func TestInventedSessions(t *testing.T) {
 	for s := range 600 {
 		now = day.Add(time.Duration(s) * time.Second)
 		for i := range 100 {
-			a.Watch(Sign{Video: concert, Session: fmt.Sprint(s, i%20), From: attacker}, now)
-			a.Watch(Sign{Video: concert, Session: fmt.Sprint(i), From: attacker}, now)
+			a.Watch(Heartbeat{Video: concert, Session: fmt.Sprint(s, i%20), From: attacker}, now)
+			a.Watch(Heartbeat{Video: concert, Session: fmt.Sprint(i), From: attacker}, now)
 		}
 		most = max(most, a.Count(concert, now))
 	}
@@ -212,7 +212,7 @@ func TestBounds(t *testing.T) {
 	a := newAudience(t, cfg)
 	for i := range 2000 {
 		watch(a, concert, fmt.Sprint(i), day.Add(time.Duration(i)*time.Millisecond), 0)
-		a.Watch(Sign{Video: concert, Session: "s", From: Address(i)}, day)
+		a.Watch(Heartbeat{Video: concert, Session: "s", From: Address(i)}, day)
 	}
 	if n := a.Total(day); n != cfg.MaxViewers {
 		t.Errorf("%d viewers, want %d", n, cfg.MaxViewers)
@@ -220,10 +220,10 @@ func TestBounds(t *testing.T) {
 	if n := len(a.limiter.byAddress); n > cfg.MaxViewers {
 		t.Errorf("%d addresses are kept", n)
 	}
-	if a.Watch(Sign{Video: talk, Session: "late", From: 1}, day); a.Count(talk, day) != 0 {
+	if a.Watch(Heartbeat{Video: talk, Session: "late", From: 1}, day); a.Count(talk, day) != 0 {
 		t.Error("beyond the bound")
 	}
-	if a.Watch(Sign{Video: concert, Session: "0", From: 1}, day); testutil.ToFloat64(a.refused) < 1500 {
+	if a.Watch(Heartbeat{Video: concert, Session: "0", From: 1}, day); testutil.ToFloat64(a.refused) < 1500 {
 		t.Errorf("%v signs are counted as refused", testutil.ToFloat64(a.refused))
 	}
 	for i := range 3000 {
@@ -241,20 +241,20 @@ func TestBounds(t *testing.T) {
 // TestNothingKept holds that no address outlives its minute.
 func TestNothingKept(t *testing.T) {
 	a := newAudience(t, DefaultConfig())
-	a.Watch(Sign{Video: concert, Session: "x", From: 7}, day)
+	a.Watch(Heartbeat{Video: concert, Session: "x", From: 7}, day)
 	if len(a.limiter.byAddress) != 1 {
 		t.Fatal("the address is not counted")
 	}
 	for _, forget := range []func(time.Time){
 		func(at time.Time) { a.TakeViews(at) },
 		func(at time.Time) { a.Count(talk, at) },
-		func(at time.Time) { a.Watch(Sign{Video: concert, Session: "y", From: 8}, at) },
+		func(at time.Time) { a.Watch(Heartbeat{Video: concert, Session: "y", From: 8}, at) },
 	} {
 		forget(a.limiter.windowStart.Add(limitWindow))
 		if _, kept := a.limiter.byAddress[7]; kept {
 			t.Error("an address is kept for longer than a minute")
 		}
-		a.Watch(Sign{Video: concert, Session: "x", From: 7}, a.now)
+		a.Watch(Heartbeat{Video: concert, Session: "x", From: 7}, a.now)
 	}
 }
 
@@ -266,7 +266,7 @@ func TestConcurrentUse(t *testing.T) {
 			for i := range 100 {
 				at := day.Add(time.Duration(i) * time.Second)
 				for _, video := range []string{concert, talk} {
-					a.Watch(Sign{Video: video, Session: fmt.Sprint(g), From: Address(g), Position: at.Sub(day)}, at)
+					a.Watch(Heartbeat{Video: video, Session: fmt.Sprint(g), From: Address(g), Position: at.Sub(day)}, at)
 				}
 				a.Count(concert, at)
 				a.RestoreViews(a.TakeViews(at))
@@ -287,7 +287,7 @@ func TestConcurrentUse(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	a := New(DefaultConfig(), reg)
-	a.Watch(Sign{Video: concert, Session: "x"}, time.Now())
+	a.Watch(Heartbeat{Video: concert, Session: "x"}, time.Now())
 	want := "# HELP shoal_audience_viewers Current viewers across all videos.\n# TYPE shoal_audience_viewers gauge\nshoal_audience_viewers 1\n"
 	if err := testutil.GatherAndCompare(reg, strings.NewReader(want), "shoal_audience_viewers"); err != nil {
 		t.Error(err)
@@ -311,12 +311,12 @@ func BenchmarkWatch(b *testing.B) {
 	names := make([]string, 100_000)
 	for i := range names {
 		names[i] = fmt.Sprintf("session-%d", i)
-		a.Watch(Sign{Video: concert, Session: names[i], From: Address(i)}, day)
+		a.Watch(Heartbeat{Video: concert, Session: names[i], From: Address(i)}, day)
 	}
 	b.ReportAllocs()
 	i := 0
 	for b.Loop() {
-		a.Watch(Sign{Video: concert, Session: names[i%len(names)], From: Address(i), Position: time.Duration(i)}, day.Add(time.Duration(i)*50*time.Microsecond))
+		a.Watch(Heartbeat{Video: concert, Session: names[i%len(names)], From: Address(i), Position: time.Duration(i)}, day.Add(time.Duration(i)*50*time.Microsecond))
 		i++
 	}
 }

@@ -12,21 +12,21 @@ import (
 // joinedViewers holds the viewers for whom the node generates heartbeats. One goroutine generates
 // all of the heartbeats, because a timer per viewer would wake the process far more often.
 type joinedViewers struct {
-	mu       sync.Mutex          // acquired before Audience.mu
-	joinedAt map[*Sign]time.Time // when each viewer joined, keyed by its heartbeat
-	stop     chan struct{}       // ends the goroutine, which runs while there are viewers
+	mu       sync.Mutex               // acquired before Audience.mu
+	joinedAt map[*Heartbeat]time.Time // when each viewer joined, keyed by its heartbeat
+	stop     chan struct{}            // ends the goroutine, which runs while there are viewers
 	stopped  chan struct{}
 }
 
 // Join counts a viewer whose player sends no heartbeats, until release is called.
 func (a *Audience) Join(video string, t Transport, from netip.Addr) (release func()) {
-	heartbeat, now := &Sign{Video: video, Session: rand.Text(), From: a.Address(from), Transport: t}, time.Now()
+	heartbeat, now := &Heartbeat{Video: video, Session: rand.Text(), From: a.Address(from), Transport: t}, time.Now()
 	a.Watch(*heartbeat, now)
 	j := &a.joined
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if len(j.joinedAt) == 0 {
-		j.joinedAt, j.stop, j.stopped = map[*Sign]time.Time{}, make(chan struct{}), make(chan struct{})
+		j.joinedAt, j.stop, j.stopped = map[*Heartbeat]time.Time{}, make(chan struct{}), make(chan struct{})
 		go a.generateHeartbeats(j.stop, j.stopped)
 	}
 	j.joinedAt[heartbeat] = now
@@ -53,7 +53,7 @@ func (a *Audience) generateHeartbeats(stop <-chan struct{}, stopped chan<- struc
 
 // leave removes a viewer that Join added. After the last such viewer, it stops the heartbeat
 // goroutine.
-func (a *Audience) leave(heartbeat *Sign) {
+func (a *Audience) leave(heartbeat *Heartbeat) {
 	j := &a.joined
 	j.mu.Lock()
 	delete(j.joinedAt, heartbeat)

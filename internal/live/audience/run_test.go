@@ -52,7 +52,7 @@ func TestRun(t *testing.T) {
 		go func() { done <- a.Run(ctx, b, slog.New(slog.DiscardHandler)) }()
 		watch := func(video, session string) {
 			for at := range 3 {
-				a.Watch(Sign{Video: video, Session: session, Position: time.Duration(at) * 5 * time.Second}, time.Now())
+				a.Watch(Heartbeat{Video: video, Session: session, Position: time.Duration(at) * 5 * time.Second}, time.Now())
 				time.Sleep(5 * time.Second)
 			}
 		}

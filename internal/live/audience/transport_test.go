@@ -21,9 +21,9 @@ func TestTransports(t *testing.T) {
 			}
 		}
 		leave := a.Join("v", WHEP, netip.IPv6Loopback())
-		a.Watch(Sign{Video: "v", Session: "page", Transport: WHEP}, time.Now())
+		a.Watch(Heartbeat{Video: "v", Session: "page", Transport: WHEP}, time.Now())
 		expect(0, 2)
-		a.Watch(Sign{Video: "v", Session: "page"}, time.Now())
+		a.Watch(Heartbeat{Video: "v", Session: "page"}, time.Now())
 		expect(1, 1)
 		time.Sleep(time.Minute)
 		expect(0, 1)
@@ -46,8 +46,8 @@ func TestTransports(t *testing.T) {
 func TestMovedViewerIsNoNewView(t *testing.T) {
 	a, start := New(DefaultConfig(), prometheus.NewRegistry()), time.Now()
 	for _, d := range []time.Duration{0, minWatchTime} {
-		a.Watch(Sign{Video: "v", Session: "new", Position: d}, start.Add(d))
-		a.Watch(Sign{Video: "v", Session: "moved", Position: d, Counted: true}, start.Add(d))
+		a.Watch(Heartbeat{Video: "v", Session: "new", Position: d}, start.Add(d))
+		a.Watch(Heartbeat{Video: "v", Session: "moved", Position: d, Counted: true}, start.Add(d))
 	}
 	if viewers, views := a.Count("v", start), a.TakeViews(start)["v"]; viewers != 2 || views != 1 {
 		t.Errorf("%d viewers and %d views, want 2 and 1", viewers, views)

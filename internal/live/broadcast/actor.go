@@ -323,7 +323,7 @@ func (a *actor) startRecording(ctx context.Context, open *OpenBroadcast, stream 
 }
 
 // sessionEnded is called once when a session ends, after its last chunk.
-func (a *actor) sessionEnded(s *Session, departure Departure) {
+func (a *actor) sessionEnded(s *Session, departure DisconnectReason) {
 	a.lives.sessionEnds.WithLabelValues(departure.String()).Inc()
 	hasFallback := s.FallbackFollows()
 	a.mu.Lock()
@@ -334,7 +334,7 @@ func (a *actor) sessionEnded(s *Session, departure Departure) {
 	now := time.Now()
 	a.session = nil
 	a.delivered.extend(s.delivered)
-	a.vitals.Departed(now, departure != Lost)
+	a.vitals.Disconnected(now, departure != Lost)
 	a.sourceLost = departure == Lost
 	a.lives.Log.Info("encoder disconnected", "live", a.settings.Name, "epoch", s.epoch.String(), "departure", departure.String(),
 		"lasted", now.Sub(a.stateChangedAt).Round(time.Second))
@@ -349,7 +349,7 @@ func (a *actor) sessionEnded(s *Session, departure Departure) {
 		a.scheduleEnd(0, reasonCleanStop)
 	case hasFallback:
 		a.scheduleEnd(max(a.lives.Config.Grace, fallbackGrace), reasonLost)
-	case departure == Goodbye:
+	case departure == CleanStop:
 		a.scheduleEnd(0, reasonCleanStop)
 	default:
 		a.scheduleEnd(a.lives.Config.Grace, reasonLost)

@@ -27,17 +27,17 @@ func TestBreak(t *testing.T) {
 	const quarter = 15 * time.Minute
 	for _, tc := range []struct {
 		name      string
-		departure Departure
+		departure DisconnectReason
 		limit     time.Duration // of the broadcast
 		changeTo  time.Duration // the setting after two minutes
 		want      time.Duration // until the end
 	}{
-		{"clean stop", Goodbye, 0, quarter, quarter},
+		{"clean stop", CleanStop, 0, quarter, quarter},
 		{"lost connection", Lost, 0, quarter, quarter},
-		{"extended", Goodbye, 0, time.Hour, time.Hour},
-		{"shortened", Goodbye, 0, 3 * time.Minute, 3 * time.Minute},
-		{"duration limit", Goodbye, 10 * time.Minute, quarter, 10 * time.Minute},
-		{"unreadable setting", Goodbye, time.Hour, -1, time.Hour},
+		{"extended", CleanStop, 0, time.Hour, time.Hour},
+		{"shortened", CleanStop, 0, 3 * time.Minute, 3 * time.Minute},
+		{"duration limit", CleanStop, 10 * time.Minute, quarter, 10 * time.Minute},
+		{"unreadable setting", CleanStop, time.Hour, -1, time.Hour},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -62,7 +62,7 @@ func TestNoFillersUntilAllNodesAreUpgraded(t *testing.T) {
 		f := newFixture(t)
 		defer f.close()
 		for _, upgraded := range []bool{false, true} {
-			f.lives.CanFill = func() bool { return upgraded }
+			f.lives.SupportsFillers = func() bool { return upgraded }
 			f.publish().Close(Lost)
 			synctest.Wait()
 			stream, _ := f.hub.Stream(id)
@@ -78,7 +78,7 @@ func TestOneBroadcastAcrossBreaksAndRestart(t *testing.T) {
 		f := newFixture(t)
 		allowBreaks(f, 15*time.Minute)
 		for range 3 {
-			f.publish().Close(Goodbye)
+			f.publish().Close(CleanStop)
 			time.Sleep(10 * time.Minute)
 		}
 		f.close()
@@ -90,7 +90,7 @@ func TestOneBroadcastAcrossBreaksAndRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Minute)
-		f.publish().Close(Goodbye)
+		f.publish().Close(CleanStop)
 		synctest.Wait()
 		if f.book.ends() != 0 {
 			t.Fatal("the broadcast ended during a break")
@@ -110,7 +110,7 @@ func TestNoBreakWithoutMedia(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		f.want(Ended, true)
 	})
 }

@@ -37,7 +37,7 @@ type Cluster interface {
 	// stream's position. It returns within two seconds. It returns ErrSuperseded if another node
 	// claimed the stream first. It can also return the error from ClaimConditions.May or any error
 	// of state.Proposer.
-	Take(context.Context, media.LiveID, Terms) (media.Epoch, media.Position, error)
+	Take(context.Context, media.LiveID, ClaimConditions) (media.Epoch, media.Position, error)
 	// Provisional claims a stream without quorum, using an epoch and a position that are higher
 	// than any that this node has seen.
 	Provisional(context.Context, media.LiveID) (media.Epoch, media.Position, error)
@@ -53,7 +53,7 @@ type Cluster interface {
 }
 
 // ClaimConditions must hold for Cluster.Take to claim a stream.
-type Terms struct {
+type ClaimConditions struct {
 	// Last, if set, is the epoch that the caller expects the latest claim to have. If the latest
 	// claim has another epoch, the new claim fails with ErrSuperseded.
 	Last *media.Epoch
@@ -122,7 +122,7 @@ func limitEpoch(r Recording, n uint64) {
 
 // Backfiller is a Recorder that can backfill a recording. If it began to record a broadcast late,
 // it fetches the missing start from another node.
-type Catcher interface {
+type Backfiller interface {
 	// Catch backfills a running recording. It fetches all segments below the given media sequence
 	// number from another node that is also recording the broadcast. The caller retries after an
 	// error.

@@ -67,7 +67,7 @@ func (o *others) Certain(context.Context) error {
 
 func (o *others) Dead(_ context.Context, node string) bool { return !o.Alive(node) }
 
-func (o *others) Take(_ context.Context, _ media.LiveID, t Terms) (media.Epoch, media.Position, error) {
+func (o *others) Take(_ context.Context, _ media.LiveID, t ClaimConditions) (media.Epoch, media.Position, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if t.Last != nil && *t.Last != o.owner.Epoch {
@@ -252,7 +252,7 @@ func TestEncoderOfAnotherNode(t *testing.T) {
 					if st, _ := h.lives.Get(id); st.Node != "a" || st.Session != "s" {
 						t.Errorf("%+v", st)
 					}
-					s.Close(Goodbye)
+					s.Close(CleanStop)
 				}
 				time.Sleep(2 * time.Minute)
 				if ended := h.book.ends(); ended != 0 && tc.want != nil {
@@ -378,7 +378,7 @@ func TestShadowRecordsAndGoesOn(t *testing.T) {
 		if len(h.recorder.count().began) != 1 || h.recorder.count().finished != 0 || !slices.Equal(h.notes(), []string{"hold", "release"}) {
 			t.Errorf("%v, recordings %v, %d finished", h.notes(), h.recorder.count().began, h.recorder.count().finished)
 		}
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		time.Sleep(time.Second)
 		if h.book.ends() != 1 || h.recorder.count().finished != 1 || h.recorder.count().recovered != 0 {
 			t.Errorf("%d ends, %d finished, %d recovered", h.book.ends(), h.recorder.count().finished, h.recorder.count().recovered)
@@ -402,7 +402,7 @@ func TestBroadcastEndedByAnotherNodeGoesOnAsANewOne(t *testing.T) {
 			t.Errorf("%v, recordings %v, %d finished", after.State, h.recorder.count().began, h.recorder.count().finished)
 		}
 		h.unit(s)
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		time.Sleep(time.Second)
 		if h.book.opened() != 0 {
 			t.Error("the new one was not ended")
@@ -475,7 +475,7 @@ func TestSettlingWaitsForAKeyframeAndBeginsAClock(t *testing.T) {
 		if w := after.Info; w.Init == nil || w.Init.Epoch != (media.Epoch{N: 1}) {
 			t.Errorf("the stream is in %v", w.Init)
 		}
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		time.Sleep(time.Second)
 		if h.book.ends() != 1 {
 			t.Errorf("%d ends", h.book.ends())
@@ -489,7 +489,7 @@ func TestEndWithoutAMajorityIsWrittenLater(t *testing.T) {
 		h.book.refusing(state.ErrUnavailable)
 		h.others.set(func() { h.others.lost = true })
 		s := h.publish()
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		time.Sleep(10 * time.Second)
 		h.want(Ended, true)
 		if h.book.ends() != 0 {

@@ -26,7 +26,7 @@ func TestOneBroadcastOverALoss(t *testing.T) {
 		if again, _ := f.lives.Get(id); again.Session != first.Session || !again.Started.Equal(first.Started) {
 			t.Error("the return began another broadcast")
 		}
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		f.want(Ended, true)
 		if len(f.recorder.began) != 1 || f.recorder.finished != 1 || len(f.book.ended) != 1 {
 			t.Errorf("recordings %v, finished %d, ends %d", f.recorder.began, f.recorder.finished, len(f.book.ended))
@@ -71,7 +71,7 @@ func TestBroadcastGoesOnAfterARestart(t *testing.T) {
 		if after, _ := f.lives.Get(id); after.Session != before.Session {
 			t.Error("the encoder's return began another broadcast")
 		}
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		f.want(Ended, true)
 		f.close()
 		if len(f.book.ended) != 1 || f.recorder.recovered != 0 {
@@ -102,7 +102,7 @@ func TestEndIsWrittenUntilItHolds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.book.fail = 5
-		f.publish().Close(Goodbye)
+		f.publish().Close(CleanStop)
 		time.Sleep(10 * time.Second)
 		f.want(Ended, true)
 		if len(f.book.ended) != 1 {
@@ -112,7 +112,7 @@ func TestEndIsWrittenUntilItHolds(t *testing.T) {
 
 		f = newFixture(t)
 		f.book.fail = 1 << 30
-		f.publish().Close(Goodbye)
+		f.publish().Close(CleanStop)
 		time.Sleep(10 * time.Second)
 		f.lives.cancelWork() // as Close does when its time is up
 		f.close()
@@ -184,7 +184,7 @@ func TestBitRateLimit(t *testing.T) {
 		if err := feed(1000); err != nil {
 			t.Errorf("afterwards: %v", err)
 		}
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		f.close()
 	})
 }
@@ -210,20 +210,20 @@ func TestRestless(t *testing.T) {
 		}
 		time.Sleep(runsWindow)
 		for i := range maxRuns + 1 {
-			if err := s.Begin(media.Begin{}); errors.Is(err, ErrTooManyRuns) != (i == maxRuns) {
+			if err := s.Begin(media.Begin{}); errors.Is(err, ErrTooManyDiscontinuities) != (i == maxRuns) {
 				t.Fatalf("run %d: %v", i, err)
 			}
 		}
 		s.Close(Expelled)
 		s = f.publish()
-		if err := s.Begin(media.Begin{}); !errors.Is(err, ErrTooManyRuns) {
+		if err := s.Begin(media.Begin{}); !errors.Is(err, ErrTooManyDiscontinuities) {
 			t.Errorf("after it came back: %v", err)
 		}
 		time.Sleep(runsWindow)
 		if err := s.Begin(media.Begin{}); err != nil {
 			t.Errorf("a minute later: %v", err)
 		}
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		f.close()
 	})
 }
@@ -237,7 +237,7 @@ func TestNewestWins(t *testing.T) {
 		<-old.Done()
 		old.Close(Lost)
 		f.want(Running, false)
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		f.close()
 	})
 }
@@ -245,10 +245,10 @@ func TestNewestWins(t *testing.T) {
 func TestLiveIsForgottenAfterItsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
-		f.publish().Close(Goodbye)
+		f.publish().Close(CleanStop)
 		time.Sleep(endedRetention - time.Second)
 		f.want(Ended, true)
-		f.publish().Close(Goodbye) // another broadcast keeps it
+		f.publish().Close(CleanStop) // another broadcast keeps it
 		time.Sleep(endedRetention - time.Second)
 		f.want(Ended, true)
 		time.Sleep(2 * time.Second)
@@ -256,7 +256,7 @@ func TestLiveIsForgottenAfterItsEnd(t *testing.T) {
 		if _, ok := f.lives.Get(id); ok || len(f.hub.Streams()) != 0 {
 			t.Error("it is still in memory")
 		}
-		f.publish().Close(Goodbye)
+		f.publish().Close(CleanStop)
 		f.close()
 	})
 }
@@ -269,7 +269,7 @@ func TestExpelledEncoderMayComeBack(t *testing.T) {
 		<-s.Done()
 		s.Close(Lost)
 		f.want(Interrupted, false)
-		f.publish().Close(Goodbye)
+		f.publish().Close(CleanStop)
 		f.want(Ended, true)
 		f.close()
 	})
@@ -281,7 +281,7 @@ func TestLiveGoesOnWithoutItsRecording(t *testing.T) {
 		f.recorder.err = errors.New("no room")
 		s := f.publish()
 		f.want(Running, false)
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		f.want(Ended, true)
 		f.close()
 	})
@@ -374,7 +374,7 @@ func TestWhatIsRecordedIsDecidedAtTheStart(t *testing.T) {
 		f.book.decide = func(l *Live) { l.Record = false }
 		f.publish().Close(Lost)
 		time.Sleep(time.Second)
-		f.publish().Close(Goodbye)
+		f.publish().Close(CleanStop)
 		f.want(Ended, true)
 		if len(f.recorder.began) != 0 {
 			t.Errorf("recordings: %v", f.recorder.began)
@@ -388,7 +388,7 @@ func TestEncoderConnectsWhileEndFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.book.fail = 1 << 30
-		f.publish().Close(Goodbye)
+		f.publish().Close(CleanStop)
 		time.AfterFunc(10*time.Second, f.lives.cancelWork)
 		f.want(Ended, true)
 		s := f.publish()

@@ -54,7 +54,7 @@ func (s *Session) switchAt(u *media.Unit, pending *epochSwitch) error {
 		return err
 	}
 	if t := s.track(u.Track); t != nil {
-		s.shift = media.Ticks(u.DTS, t.Timescale)
+		s.shift = media.TicksToDuration(u.DTS, t.Timescale)
 	}
 	begin := s.run
 	begin.Reason, begin.Origin = "settled", begin.Origin+s.shift

@@ -112,7 +112,7 @@ func (a *actor) claimForFallback(ctx context.Context, c Cluster) (media.Epoch, m
 	if standingIn && owner != "" && !c.Dead(ctx, owner) {
 		return media.Epoch{}, media.Position{}, ErrFallbackNotNeeded
 	}
-	terms := Terms{May: requireNoEncoders}
+	terms := ClaimConditions{May: requireNoEncoders}
 	if lastEpoch.P == 0 { // the last claim was committed, not provisional
 		terms.Last = &lastEpoch
 	}

@@ -31,7 +31,7 @@ func TestFallback(t *testing.T) {
 		f.unit(source)
 		f.fallback(ErrFallbackNotNeeded)
 		before, _ := f.lives.Get(id)
-		source.Close(Goodbye)
+		source.Close(CleanStop)
 		f.want(Interrupted, false)
 
 		fallback := f.fallback(nil)

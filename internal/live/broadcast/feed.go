@@ -94,7 +94,7 @@ func (f *Feed) moveIfDue(current *Session, u *media.Unit) error {
 		return nil
 	}
 	current.paused = !f.rehearsing
-	current.Close(Goodbye)
+	current.Close(CleanStop)
 	f.session.Store(next)
 	f.rehearsing, f.onBreak = !f.rehearsing, !f.rehearsing
 	f.Announced(f.announced)
@@ -102,7 +102,7 @@ func (f *Feed) moveIfDue(current *Session, u *media.Unit) error {
 	// The next session's clock starts at u.
 	run, shift := current.run, time.Duration(0)
 	if t := current.track(u.Track); t != nil {
-		shift = media.Ticks(u.DTS, t.Timescale)
+		shift = media.TicksToDuration(u.DTS, t.Timescale)
 	}
 	run.Reason, run.Origin = "released", run.Origin+shift
 	err = next.Begin(run)
@@ -178,7 +178,7 @@ func (f *Feed) EndAlternate(track uint32) { f.session.Load().EndAlternate(track)
 func (f *Feed) Flush(flush func() error) { f.session.Load().Flush(flush) }
 
 // Close closes the current session.
-func (f *Feed) Close(d Departure) { f.session.Load().Close(d) }
+func (f *Feed) Close(d DisconnectReason) { f.session.Load().Close(d) }
 
 // Done returns a channel that is closed when the server disconnects the encoder. The channel stays
 // the same when the feed moves to another session.

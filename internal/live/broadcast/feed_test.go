@@ -73,7 +73,7 @@ func (r *rehearsal) broadcast() (frames string) {
 	if !ok {
 		return ""
 	}
-	r.feed.Close(Goodbye)
+	r.feed.Close(CleanStop)
 	for _, s := range stream.Window(media.Main).Segments {
 		frames += payloads(s)
 	}

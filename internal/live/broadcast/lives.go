@@ -56,7 +56,7 @@ type Options struct {
 	// SupportsFillers reports whether every node supports filler segments (see
 	// live.FillerDuration). While it returns false, no fillers are inserted during breaks, because
 	// nodes would number the following segments differently. A nil SupportsFillers counts as true.
-	CanFill func() bool
+	SupportsFillers func() bool
 	// Shadows fetches the streams for which this node is the shadow (backup node). May be nil.
 	Shadows Shadows
 	// InUse reports whether another component feeds or needs a stream. If so, the stream stays in

@@ -155,7 +155,7 @@ func TestLifeOfALive(t *testing.T) {
 
 		s = f.publish() // a new broadcast on the same live
 		f.want(Running, false)
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		f.want(Ended, true)
 		f.close()
 	})
@@ -190,7 +190,7 @@ func testRefusals(t *testing.T) {
 	if err := publish("secret"); !errors.Is(err, ErrKeyInUse) {
 		t.Errorf("second encoder: %v", err)
 	}
-	s.Close(Goodbye)
+	s.Close(CleanStop)
 	f.close()
 	if err := publish("secret"); !errors.Is(err, ErrStopping) {
 		t.Errorf("after Close: %v", err)
@@ -218,7 +218,7 @@ func TestSilentEncoderIsReplaced(t *testing.T) {
 		old.Close(Lost)
 		f.want(Running, false) // the late end of the old one changes nothing
 		f.unit(s)
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		f.want(Ended, true)
 		f.close()
 	})
@@ -247,7 +247,7 @@ func TestBackBeforeTheOldConnectionIsGone(t *testing.T) {
 		}()
 		s := f.publish()
 		f.want(Running, false)
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		f.close()
 	})
 }

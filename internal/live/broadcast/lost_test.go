@@ -21,7 +21,7 @@ func TestLostSources(t *testing.T) {
 		expect("lost", 1)
 		s := f.publish()
 		expect("back", 0)
-		s.Close(Goodbye)
+		s.Close(CleanStop)
 		expect("stopped cleanly", 0)
 		f.publish().Close(Lost)
 		if err := f.lives.End(t.Context(), id); err != nil {

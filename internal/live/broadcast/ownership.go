@@ -53,13 +53,13 @@ func (a *actor) claim(ctx context.Context, settings *Live, isFallback bool) (med
 		return nil
 	}
 	// Take makes the claim. It calls veto first, with the stream's encoders on other nodes.
-	e, at, err := c.Take(ctx, a.id, Terms{May: veto})
+	e, at, err := c.Take(ctx, a.id, ClaimConditions{May: veto})
 	if errors.Is(err, ErrKeyInUse) {
 		// As in displaceEncoder, the other encoder may be about to disconnect.
 		if retry.Sleep(ctx, disconnectWait) != nil {
 			return e, at, ctx.Err()
 		}
-		e, at, err = c.Take(ctx, a.id, Terms{May: veto})
+		e, at, err = c.Take(ctx, a.id, ClaimConditions{May: veto})
 	}
 	if err != nil && isQuorumError(err) && ctx.Err() == nil && a.lives.Provisional {
 		a.lives.Log.Warn("no quorum; accepting stream provisionally", "live", settings.Name, "error", err)
@@ -105,7 +105,7 @@ func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
 	}
 	err := errOwnerAlive
 	if owner == "" || c.Dead(ctx, owner) {
-		epoch, _, err = c.Take(ctx, a.id, Terms{Last: &epoch, May: requireNoEncoders})
+		epoch, _, err = c.Take(ctx, a.id, ClaimConditions{Last: &epoch, May: requireNoEncoders})
 	}
 	if uncommitted && reason == reasonEndedByUser && errors.Is(err, state.ErrNoQuorum) {
 		return nil // the broadcast began here before a restart, and no other node knows of it
@@ -213,7 +213,7 @@ func (a *actor) skipAhead(ctx context.Context, c Cluster) error {
 	if err != nil || owner.Node != c.Self() || !a.isOpen() || !a.hasSession() {
 		return err
 	}
-	e, at, err := c.Take(ctx, a.id, Terms{Last: &owner.Epoch, May: requireNoEncoders})
+	e, at, err := c.Take(ctx, a.id, ClaimConditions{Last: &owner.Epoch, May: requireNoEncoders})
 	if errors.Is(err, errOwnerAlive) {
 		return nil // the other node has yet to yield the stream or take it over
 	}

@@ -104,7 +104,7 @@ func TestANodeThatIsKilledBeforeItsBroadcastIsKnown(t *testing.T) {
 					if !b.has(session) {
 						t.Error("the encoder goes on in another broadcast")
 					}
-					s.Close(Goodbye)
+					s.Close(CleanStop)
 				}
 				time.Sleep(2 * time.Minute)
 				if b.ends() != 1 || b.opened() != 0 || len(h.lives.journal.list()) != 0 {
@@ -128,7 +128,7 @@ func TestEncodersComeAndGoWithoutAMajority(t *testing.T) {
 			time.Sleep(20 * time.Second)
 			st, _ := h.lives.Get(id)
 			sessions = append(sessions, st.Session)
-			s.Close(Goodbye)
+			s.Close(CleanStop)
 			time.Sleep(30 * time.Second) // its end cannot be written, and does not keep the next one out
 		}
 		if slices.Sort(sessions); len(slices.Compact(sessions)) != 3 {
@@ -149,7 +149,7 @@ func TestAShortLivedLiveIsOverWithoutAMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := lonely(t, t.TempDir(), nil, &joiner{recorder: &recorder{}})
 		h.book.live.Permanent = false
-		h.publish().Close(Goodbye)
+		h.publish().Close(CleanStop)
 		time.Sleep(30 * time.Second)
 		_, err := h.lives.Publish(t.Context(), Request{Key: "secret"})
 		if no, ok := errors.AsType[*Refusal](err); !ok || no.Reason != "ended" {

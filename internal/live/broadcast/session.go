@@ -20,22 +20,22 @@ var ErrExpelled = errors.New("the encoder session has ended")
 var ErrBitRate = errors.New("the bit rate exceeds this instance's limit: lower it in the encoder")
 
 // ErrTooManyDiscontinuities means that the encoder's media has too many discontinuities.
-var ErrTooManyRuns = errors.New("the encoder's timestamps or settings change too often: restart it and send only one stream with this stream key")
+var ErrTooManyDiscontinuities = errors.New("the encoder's timestamps or settings change too often: restart it and send only one stream with this stream key")
 
 // DisconnectReason is the reason why an encoder disconnected.
-type Departure uint8
+type DisconnectReason uint8
 
 // The reasons for a disconnect.
 const (
-	Goodbye  Departure = iota + 1 // a clean stop, such as RTMP's FCUnpublish or deleteStream
-	Lost                          // the connection broke or timed out
-	Expelled                      // closed by the server: a violation, a takeover or shutdown
+	CleanStop DisconnectReason = iota + 1 // such as RTMP's FCUnpublish or deleteStream
+	Lost                                  // the connection broke or timed out
+	Expelled                              // by the server: a violation, a takeover or shutdown
 )
 
 // String returns the name used in metrics and logs.
-func (d Departure) String() string {
+func (d DisconnectReason) String() string {
 	switch d {
-	case Goodbye:
+	case CleanStop:
 		return "goodbye"
 	case Lost:
 		return "lost"
@@ -110,7 +110,7 @@ func (s *Session) Begin(b media.Begin) error {
 		return err
 	}
 	if s.begun && !s.actor.allowRun(time.Now()) {
-		return fmt.Errorf("more than %d discontinuities in %v: %w", maxRuns, runsWindow, ErrTooManyRuns)
+		return fmt.Errorf("more than %d discontinuities in %v: %w", maxRuns, runsWindow, ErrTooManyDiscontinuities)
 	}
 	s.begun = true
 	s.actor.lives.Log.Info("media started", "live", s.Name(), "epoch", s.epoch.String(), "reason", b.Reason, "tracks", len(b.Tracks))
@@ -158,7 +158,7 @@ func (s *Session) Unit(u media.Unit) error {
 }
 
 // Close flushes the cutter and ends the session. Later calls do nothing.
-func (s *Session) Close(d Departure) {
+func (s *Session) Close(d DisconnectReason) {
 	if s.closed {
 		return
 	}
@@ -166,7 +166,7 @@ func (s *Session) Close(d Departure) {
 	if s.closedErr() != nil {
 		d = Expelled
 	}
-	if err := s.cutter.Close(); err != nil && !errors.Is(err, live.ErrEpoch) && !errors.Is(err, ErrExpelled) {
+	if err := s.cutter.Close(); err != nil && !errors.Is(err, live.ErrStaleEpoch) && !errors.Is(err, ErrExpelled) {
 		s.actor.lives.Log.Error("failed to flush final segment", "live", s.Name(), "error", err)
 	}
 	s.actor.sessionEnded(s, d)
@@ -236,10 +236,10 @@ func (o output) Begin(i *media.Init) error {
 	// Compute how many filler segments precede this run. The number must not be lower than the
 	// number that any node has listed.
 	local := o.stream.Position().Omitted
-	canFill := o.actor.lives.CanFill
+	canFill := o.actor.lives.SupportsFillers
 	i.Fillers, i.CountsFillers = max(o.omitted.Fillers, local.Fillers), canFill == nil || canFill()
 	if o.resumed && i.Index == 0 {
-		i.Fillers = max(i.Fillers, o.stream.FillersOnReturn())
+		i.Fillers = max(i.Fillers, o.stream.FillersOnReconnect())
 		if local.Away == 0 { // this node has not seen the break itself
 			i.Fillers = max(i.Fillers, live.FillersSince(o.omitted, time.Since(o.claimedAt)))
 		}

@@ -74,7 +74,7 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 // backfill fetches, in the background, what the owner recorded before this node became the shadow.
 // Otherwise that media would be unavailable if the owner were lost.
 func (l *Lives) backfill(shadow *shadowState, session, owner string) {
-	catcher, ok := l.Recorder.(Catcher)
+	backfiller, ok := l.Recorder.(Backfiller)
 	l.mu.Lock()
 	ok = ok && !shadow.backfilled && !shadow.backfilling && time.Since(shadow.lastAttempt) >= retryInterval
 	if ok {
@@ -86,7 +86,7 @@ func (l *Lives) backfill(shadow *shadowState, session, owner string) {
 		return
 	}
 	l.goBackground(func(ctx context.Context) {
-		err := catcher.Catch(ctx, session, owner, from)
+		err := backfiller.Catch(ctx, session, owner, from)
 		if err != nil && ctx.Err() == nil {
 			l.Log.Debug("cannot fetch start of recording yet", "session", session, "node", owner, "error", err)
 		}

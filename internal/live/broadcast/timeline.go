@@ -44,9 +44,9 @@ func timelineEnd(stream *live.Stream) time.Duration {
 			for _, c := range p.Chunks {
 				ticks := c.DTS + c.Duration
 				if unpadded && c.Track == video.ID {
-					ticks += max(0, bframes.FrameOffset(c.Data))
+					ticks += max(0, bframes.CompositionOffset(c.Data))
 				}
-				end = max(end, media.Ticks(ticks, c.Timescale))
+				end = max(end, media.TicksToDuration(ticks, c.Timescale))
 			}
 		}
 	}

@@ -130,7 +130,7 @@ func (l *Limiter) Status() Status {
 }
 
 // CanAdmitViewer reports whether AdmitViewer would admit a viewer now. It reserves nothing.
-func (l *Limiter) Fits(bitRate int64) bool {
+func (l *Limiter) CanAdmitViewer(bitRate int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.exhaustedBudget(bitRate) == ""

@@ -37,7 +37,7 @@ func hasLoudMP3(s *media.Segment) bool {
 				return false
 			}
 			for sample := range c.Samples() {
-				if mpegaudio.MinPeak(sample.Payload) > loudPeak {
+				if mpegaudio.PeakLowerBound(sample.Payload) > loudPeak {
 					return true
 				}
 			}

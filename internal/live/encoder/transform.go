@@ -57,7 +57,7 @@ func StartAt(ms int64) Transform {
 
 // JumpTimestamps adds ms, which may be negative, to the timestamps of all packets from the given
 // time onward. Their send times do not change.
-func Jump(at time.Duration, ms int64) Transform {
+func JumpTimestamps(at time.Duration, ms int64) Transform {
 	return stateless(func(p *Packet) bool {
 		if p.Due >= at {
 			p.Time += ms
@@ -73,7 +73,7 @@ func Drop(t Type, interval Interval) Transform {
 
 // StartTrackLate makes a track start only at time d. It drops the track's earlier frames and delays
 // its sequence header. The metadata still announces the track.
-func Late(t Type, d time.Duration) Transform {
+func StartTrackLate(t Type, d time.Duration) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
 			var held []Packet
@@ -103,7 +103,7 @@ func Late(t Type, d time.Duration) Transform {
 
 // ReduceFrameRate lowers the frame rate by keeping n of every m video frames, plus all keyframes.
 // The result does not decode correctly, so it is only for testing timing.
-func Keep(n, m int, interval Interval) Transform {
+func ReduceFrameRate(n, m int, interval Interval) Transform {
 	return stateful(func() func(*Packet) bool {
 		i := -1
 		return func(p *Packet) bool {
@@ -118,7 +118,7 @@ func Keep(n, m int, interval Interval) Transform {
 
 // DropRandomFrames simulates a variable frame rate by dropping each video frame other than a
 // keyframe with the given probability. The same seed drops the same frames.
-func Thin(probability float64, seed uint64, interval Interval) Transform {
+func DropRandomFrames(probability float64, seed uint64, interval Interval) Transform {
 	return stateful(func() func(*Packet) bool {
 		random := rand.New(rand.NewPCG(seed, 0))
 		return func(p *Packet) bool {
@@ -163,7 +163,7 @@ func Freeze(at, length time.Duration, mode ResumeMode) Transform {
 
 // DelayTrack delays sending one track's frames without changing their timestamps, which simulates
 // bad interleaving.
-func Lag(t Type, delay time.Duration) Transform {
+func DelayTrack(t Type, delay time.Duration) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
 			var late []Packet // in order of Due
@@ -198,7 +198,7 @@ func Lag(t Type, delay time.Duration) Transform {
 
 // InsertEmptyTags inserts an empty tag after every nth frame of type t, as some encoders do to keep
 // the connection alive.
-func Empty(t Type, n int) Transform {
+func InsertEmptyTags(t Type, n int) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
 			i := 0

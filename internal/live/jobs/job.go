@@ -59,14 +59,14 @@ func (f failure) Unwrap() error { return f.error }
 
 // NewError wraps a job's error with a reason code such as "unauthorized". The web UI shows each
 // reason as a translated message.
-func Fail(reason string, err error) error { return failure{err, reason} }
+func NewError(reason string, err error) error { return failure{err, reason} }
 
 // WithReason is like NewError, but looks up the reason in a map from reasons to sentinel errors. It
 // uses the reason whose sentinel matches err. If no sentinel matches, it returns err unchanged.
 func WithReason(err error, reasons map[string]error) error {
 	for reason, sentinel := range reasons {
 		if errors.Is(err, sentinel) {
-			return Fail(reason, err)
+			return NewError(reason, err)
 		}
 	}
 	return err

@@ -106,7 +106,7 @@ func (c *testCluster) expect(after time.Duration, state State, want ...string) [
 
 func withCluster(t *testing.T, spec Spec[string], test func(*testCluster)) {
 	db := fsmtest.New(t, func(reg *state.Registry) { catalogtest.Register(reg); streamconfig.Register(reg) })
-	for _, rows := range []catalogtest.Rows{catalogtest.Person(1, "alice"), catalogtest.Video(1, "stream", 1), {
+	for _, rows := range []catalogtest.SQLCommand{catalogtest.User(1, "alice"), catalogtest.Video(1, "stream", 1), {
 		SQL: `INSERT INTO live (video_id, key, permanent, save_replay, replay_privacy, latency, takeover, declared) VALUES (1, 'key', 1, 1, 0, 1, 0, '')`,
 	}} {
 		if _, err := db.Propose(t.Context(), rows); err != nil {
@@ -119,7 +119,7 @@ func withCluster(t *testing.T, spec Spec[string], test func(*testCluster)) {
 			spec.Name, spec.Run = "job", func(ctx context.Context, j *Job, value string) error {
 				c.change(func() { c.starts++ })
 				if value == "fail" {
-					return Fail("unauthorized", errors.New("wrong password"))
+					return NewError("unauthorized", errors.New("wrong password"))
 				}
 				c.change(func() { c.running[id+":"+value] = true })
 				defer c.change(func() { delete(c.running, id+":"+value) })

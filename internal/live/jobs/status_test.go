@@ -19,7 +19,7 @@ func TestWireFormat(t *testing.T) {
 		cluster: oldCluster{open: rpctest.Peer(t, "jobs", request, reply)},
 		jobs:    map[jobID]*Job{{"s", "pull", "p"}: {status: status}},
 	}
-	rpctest.Ask(t, s.Serve, request, reply)
+	rpctest.CheckHandler(t, s.Serve, request, reply)
 	if got, err := s.remoteStatus(t.Context(), "old", statusRequest{"s", "pull"}); err != nil || got["p"] != status {
 		t.Errorf("got %+v, %v", got, err)
 	}

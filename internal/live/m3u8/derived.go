@@ -26,23 +26,23 @@ func UsesTS(r media.RenditionID, codecs string) bool {
 //
 //	main-7-123.ts      segment 123 as MPEG-TS
 //	main-7-123_4.mp4   the fourth filler of the break after segment 123
-type Derived struct {
+type DerivedName struct {
 	Name
 	Filler uint32 // counts from 1; 0 for the segment itself
 	TS     bool
 }
 
 // ClassicName returns the name under which classic playlists list a segment.
-func ClassicName(r media.RenditionID, s live.MergedSegment) Derived {
+func ClassicName(r media.RenditionID, s live.MergedSegment) DerivedName {
 	ts := len(s.Init.Tracks) == 1 && UsesTS(r, s.Init.Tracks[0].Codec.RFC6381())
-	return Derived{SegmentName(r, s.Epoch, s.First, s.Count), s.Filler, ts}
+	return DerivedName{SegmentName(r, s.Epoch, s.First, s.Count), s.Filler, ts}
 }
 
 // IsOriginal reports whether d names a stored file rather than a generated file.
-func (d Derived) IsOriginal() bool { return d.Filler == 0 && !d.TS }
+func (d DerivedName) IsOriginal() bool { return d.Filler == 0 && !d.TS }
 
 // Append appends the name to dst.
-func (d Derived) Append(dst []byte) []byte {
+func (d DerivedName) Append(dst []byte) []byte {
 	dst = d.Name.Append(dst)
 	dst = dst[:len(dst)-len(extension)]
 	if d.Filler > 0 {
@@ -55,16 +55,16 @@ func (d Derived) Append(dst []byte) []byte {
 }
 
 // String returns the file name.
-func (d Derived) String() string { return string(d.Append(nil)) }
+func (d DerivedName) String() string { return string(d.Append(nil)) }
 
 // ParseDerivedName is the inverse of DerivedName.Append, and accepts no other spelling.
-func ParseDerived(s string) (d Derived, ok bool) {
+func ParseDerivedName(s string) (d DerivedName, ok bool) {
 	if d.Name, ok = ParseName(s); ok {
 		return d, true
 	}
 	if s, d.TS = strings.CutSuffix(s, tsExtension); !d.TS {
 		if s, ok = strings.CutSuffix(s, extension); !ok {
-			return Derived{}, false
+			return DerivedName{}, false
 		}
 	}
 	// A node ID may contain underscores, so only an underscore after the last dash starts a
@@ -72,18 +72,18 @@ func ParseDerived(s string) (d Derived, ok bool) {
 	if at := strings.LastIndexByte(s, '_'); at > strings.LastIndexByte(s, '-') {
 		n, ok := ParseNumber(s[at+1:], math.MaxUint32)
 		if !ok || n == 0 {
-			return Derived{}, false
+			return DerivedName{}, false
 		}
 		s, d.Filler = s[:at], uint32(n)
 	}
 	if d.Name, ok = ParseName(s + extension); !ok || d.Sort != SegmentFile {
-		return Derived{}, false
+		return DerivedName{}, false
 	}
 	return d, true
 }
 
 // appendTSSegmentTags is appendSegmentTags for an MPEG-TS segment.
-func appendTSSegmentTags(dst []byte, name Derived, s *media.Segment, afterMP4 bool) []byte {
+func appendTSSegmentTags(dst []byte, name DerivedName, s *media.Segment, afterMP4 bool) []byte {
 	if s.Discontinuity {
 		dst = append(dst, "#EXT-X-DISCONTINUITY\n"...)
 	}

@@ -194,8 +194,10 @@ func TestNoAllocation(t *testing.T) {
 		"classic":      func() { AppendPartless(dst, classic) },
 		"multivariant": func() { AppendMultivariant(dst, v...) },
 		"steered":      func() { AppendSteered(dst, "steering.json", ways, v...) },
-		"manifest":     func() { AppendManifest(dst, &SteeringManifest{TTL: 10, Reload: "steering.json", Priority: ids}) },
-		"name":         func() { ParseName("main-7.2.node-123.4.mp4") },
+		"manifest": func() {
+			AppendSteeringManifest(dst, &SteeringManifest{TTL: 10, Reload: "steering.json", Priority: ids})
+		},
+		"name": func() { ParseName("main-7.2.node-123.4.mp4") },
 	} {
 		if n := testing.AllocsPerRun(100, f); n > 0 {
 			t.Errorf("%s allocates %v times", name, n)

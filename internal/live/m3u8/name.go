@@ -36,7 +36,7 @@ type Name struct {
 }
 
 // MaxMergedSegments is the maximum number of segments in a MergedFile: about a minute.
-const MaxMerged = 25
+const MaxMergedSegments = 25
 
 // SegmentName returns the name of count consecutive segments as one file.
 func SegmentName(r media.RenditionID, e media.Epoch, first uint64, count uint32) Name {
@@ -125,7 +125,7 @@ func ParseName(s string) (n Name, ok bool) {
 	}
 	if first, count, isMerged := strings.Cut(file, "x"); isMerged {
 		n.Number, ok = ParseNumber(first, math.MaxInt64)
-		c, valid := ParseNumber(count, MaxMerged)
+		c, valid := ParseNumber(count, MaxMergedSegments)
 		n.Sort, n.Part = MergedFile, uint32(c)
 		return n, ok && valid && c > 1
 	}

@@ -19,7 +19,7 @@ const RewindQuery = "rewind=1"
 const MaxRewind = 2 * time.Hour
 
 // HasRewindQuery reports whether a raw query contains RewindQuery.
-func HasRewind(query string) bool { return hasPair(query, RewindQuery) }
+func HasRewindQuery(query string) bool { return hasPair(query, RewindQuery) }
 
 func hasPair(query, want string) bool {
 	for pair := range strings.SplitSeq(query, "&") {

@@ -16,7 +16,7 @@ const MaxPathwayLength = 64
 
 // IsPathwayID reports whether s is a valid pathway ID: letters, digits, dots, dashes and
 // underscores (the draft, section 4.4.6.6).
-func IsPathway(s string) bool {
+func IsPathwayID(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; !isAlphanumeric(c) && c != '-' && c != '.' && c != '_' {
 			return false
@@ -100,7 +100,7 @@ type SteeringManifest struct {
 }
 
 // AppendSteeringManifest appends a steering manifest.
-func AppendManifest(dst []byte, m *SteeringManifest) []byte {
+func AppendSteeringManifest(dst []byte, m *SteeringManifest) []byte {
 	dst = append(dst, `{"VERSION":1,"TTL":`...)
 	dst = strconv.AppendInt(dst, int64(m.TTL), 10)
 	dst = append(dst, `,"RELOAD-URI":"`...)

@@ -76,7 +76,7 @@ func TestManifestText(t *testing.T) {
 		{300, "https://b.example:8443/steering.json", []string{"x"}},
 	} {
 		var got map[string]any
-		if err := json.Unmarshal(AppendManifest(nil, &m), &got); err != nil {
+		if err := json.Unmarshal(AppendSteeringManifest(nil, &m), &got); err != nil {
 			t.Fatal(err)
 		}
 		want := map[string]any{"VERSION": 1.0, "TTL": float64(m.TTL), "RELOAD-URI": m.Reload, "PATHWAY-PRIORITY": []any{}}
@@ -93,7 +93,7 @@ func TestIsPathway(t *testing.T) {
 	for s, want := range map[string]bool{
 		"": false, "a": true, "A.b-c_9": true, "a b": false, `a"`: false, "a,b": false, "é": false, strings.Repeat("a", 64): true, strings.Repeat("a", 65): false,
 	} {
-		if IsPathway(s) != want {
+		if IsPathwayID(s) != want {
 			t.Errorf("%q: %v", s, !want)
 		}
 	}

@@ -39,7 +39,7 @@ const (
 )
 
 // HasMirrorQuery reports whether a raw query contains MirrorQuery.
-func HasMirror(query string) bool { return hasPair(query, MirrorQuery) }
+func HasMirrorQuery(query string) bool { return hasPair(query, MirrorQuery) }
 
 // TrimMirrorSuffix returns a file name or path without the suffix that MirrorQuery adds.
 func TrimMirrorSuffix(name string) string {

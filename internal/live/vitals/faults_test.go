@@ -100,8 +100,8 @@ func TestHealthy(t *testing.T) {
 		{"a small bit rate", with(func(s *stream) { s.bits = 150_000 }), nil},
 		{"the demo clip", demo.Loop(), nil},
 		{"a clock that wraps", usual.packets(), []encoder.Transform{encoder.StartAt(1<<32 - 5000)}},
-		{"a clock that jumps", usual.packets(), []encoder.Transform{encoder.Jump(50*time.Second, 3_600_000), encoder.Jump(100*time.Second, -7_200_000)}},
-		{"bad interleaving", usual.packets(), []encoder.Transform{encoder.Lag(encoder.Audio, 150*time.Millisecond)}},
+		{"a clock that jumps", usual.packets(), []encoder.Transform{encoder.JumpTimestamps(50*time.Second, 3_600_000), encoder.JumpTimestamps(100*time.Second, -7_200_000)}},
+		{"bad interleaving", usual.packets(), []encoder.Transform{encoder.DelayTrack(encoder.Audio, 150*time.Millisecond)}},
 		{"times that tremble", usual.packets(), []encoder.Transform{stamped(3)}},
 		{"jitter of 300 ms", usual.packets(), []encoder.Transform{jitter(300 * time.Millisecond)}},
 		{"a network that becomes slower", usual.packets(), []encoder.Transform{delayed(func(d time.Duration) time.Duration {
@@ -115,7 +115,7 @@ func TestHealthy(t *testing.T) {
 		{"one lost frame a minute", usual.packets(), []encoder.Transform{change(func(p *encoder.Packet) bool {
 			return p.Type != encoder.Video || !p.IsFrame() || p.IsKeyframe() || p.Time%60_000 > 33
 		})}},
-		{"half the frame rate from now on", usual.packets(), []encoder.Transform{encoder.Keep(1, 2, stretch(60, 0))}},
+		{"half the frame rate from now on", usual.packets(), []encoder.Transform{encoder.ReduceFrameRate(1, 2, stretch(60, 0))}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			d := play(t, encoder.Apply(tc.seq, tc.do...), 6_000_000, 180)
@@ -195,7 +195,7 @@ func TestFindings(t *testing.T) {
 			code: NoKeyframe, severity: Error, from: between{62, 64}, to: between{94, 98}, values: map[string]between{"seconds": {4, 33}},
 		},
 		{
-			name: "a third of the frames left out", seq: usual.packets(), do: []encoder.Transform{encoder.Thin(0.33, 1, in)},
+			name: "a third of the frames left out", seq: usual.packets(), do: []encoder.Transform{encoder.DropRandomFrames(0.33, 1, in)},
 			code: FrameRateVariable, severity: Warning, from: between{64, 72}, to: between{98, 108},
 			values: map[string]between{"rate": {15, 30}, "percent": {20, 60}}, also: []string{FramesMissing},
 		},
@@ -204,7 +204,7 @@ func TestFindings(t *testing.T) {
 			code: FrameRateVariable, severity: Warning, from: between{7, 12}, values: map[string]between{"rate": {29, 31}, "percent": {25, 90}},
 		},
 		{
-			name: "a tenth of the frames left out", seq: usual.packets(), do: []encoder.Transform{encoder.Thin(0.1, 1, in)},
+			name: "a tenth of the frames left out", seq: usual.packets(), do: []encoder.Transform{encoder.DropRandomFrames(0.1, 1, in)},
 			code: FramesMissing, severity: Warning, from: between{62, 65}, to: between{98, 112},
 			values: map[string]between{"count": {3, 50}, "percent": {1, 15}},
 		},
@@ -265,7 +265,7 @@ func TestFindings(t *testing.T) {
 			values: map[string]between{"usual": {2.5e6, 2.7e6}},
 		},
 		{
-			name: "the network carries less", seq: usual.packets(), do: []encoder.Transform{sized(in, 30), encoder.Thin(0.5, 1, in)},
+			name: "the network carries less", seq: usual.packets(), do: []encoder.Transform{sized(in, 30), encoder.DropRandomFrames(0.5, 1, in)},
 			code: BitRateCollapsed, severity: Warning, from: between{62, 64}, to: between{94, 100},
 			values: map[string]between{"late": {1, 1}}, also: []string{FramesMissing, FrameRateVariable},
 		},

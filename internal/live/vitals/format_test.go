@@ -70,7 +70,7 @@ func TestBitRateIsReportedBeforeAndAfterRejection(t *testing.T) {
 	}
 	want(BitRateOverLimit)
 	m.Reject(Rejection{Code: RejectedBitRate}, at)
-	m.Departed(at, true)
+	m.Disconnected(at, true)
 	want(RejectedBitRate)
 	if m.Connected(at, 0); m.RejectionText() != "" {
 		t.Error("the rejection outlived the next connection")

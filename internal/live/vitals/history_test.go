@@ -10,7 +10,7 @@ func TestHistory(t *testing.T) {
 	for range 2 { // an encoder connects, sends nothing and is lost
 		m.Connected(at, 0)
 		at = at.Add(time.Minute)
-		m.Departed(at, false)
+		m.Disconnected(at, false)
 	}
 	m.Connected(at, 0)
 	counts := map[string]int{}

@@ -85,7 +85,7 @@ func (m *Monitor) Connected(at time.Time, bitRateLimit int64) {
 
 // Disconnected records the end of the encoder's connection. The boolean argument is false only if
 // the connection was lost, which suggests a bad network.
-func (m *Monitor) Departed(at time.Time, cleanStop bool) {
+func (m *Monitor) Disconnected(at time.Time, cleanStop bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.connected {

@@ -26,7 +26,7 @@ func TestReconnecting(t *testing.T) {
 	at := func(s int) time.Time { return day.Add(time.Duration(s) * time.Second) }
 	loss := func(s int, goodbye bool) {
 		m.Connected(at(s), 0)
-		m.Departed(at(s+20), goodbye)
+		m.Disconnected(at(s+20), goodbye)
 	}
 	has := func(s int, want bool) {
 		t.Helper()
@@ -46,10 +46,10 @@ func TestReconnecting(t *testing.T) {
 	has(131, true) // still while it is back
 	has(379, true)
 	has(381, false)
-	m.Departed(at(390), false)
+	m.Disconnected(at(390), false)
 	has(391, true)
 	has(421, false)
-	m.Departed(at(422), false) // it is gone already
+	m.Disconnected(at(422), false) // it is gone already
 	has(423, false)
 	for s := 500; s < 1000; s += 25 {
 		loss(s, false)
@@ -71,7 +71,7 @@ func TestNextEncoder(t *testing.T) {
 	if got := codes(m.Report(day.Add(60 * time.Second))); !slices.Equal(got, []string{NoKeyframe, BitRateOverLimit, NoAudio}) {
 		t.Errorf("found are %v", got)
 	}
-	m.Departed(day.Add(60*time.Second), true)
+	m.Disconnected(day.Add(60*time.Second), true)
 	gone := m.Report(day.Add(60 * time.Second))
 	if len(gone.Findings) != 0 || gone.Connected || gone.BitRate != 0 || gone.FrameRate != 0 || gone.KeyInterval != 0 || gone.Limit != 0 {
 		t.Errorf("without an encoder: %+v", gone)
@@ -153,7 +153,7 @@ func TestNothingComes(t *testing.T) {
 func TestStrangeCalls(t *testing.T) {
 	m := New()
 	in := newIntake(t, m)
-	m.Departed(day, false)
+	m.Disconnected(day, false)
 	m.Unit(&media.Unit{Track: 1}, day)
 	m.Begin(media.Begin{Tracks: []media.Track{{ID: 1, Codec: picture{}, Timescale: 90000}}}, day)
 	if r := m.Report(day); r.Connected || len(r.Findings) > 0 {
@@ -188,7 +188,7 @@ func TestConcurrentUse(t *testing.T) {
 		})
 	}
 	all.Wait()
-	m.Departed(day.Add(20*time.Second), false)
+	m.Disconnected(day.Add(20*time.Second), false)
 	if r := m.Report(day.Add(20 * time.Second)); r.Connected || len(r.Samples) == 0 {
 		t.Errorf("at the end: connected %v, %d samples", r.Connected, len(r.Samples))
 	}

@@ -20,7 +20,7 @@ func IsPadded(c media.Codec) bool {
 
 // CompositionOffset returns the composition offset of a video chunk as segmenter/cmaf writes it, in
 // the track's timescale. It returns 0 if there is none.
-func FrameOffset(chunk []byte) int64 {
+func CompositionOffset(chunk []byte) int64 {
 	const (
 		boxHeader = 8
 		// trunSize is the size of a trun box with one size and one offset, at the end of the moof.

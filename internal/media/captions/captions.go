@@ -18,10 +18,10 @@ import (
 
 // Input limits. A three-hour film has about 3,000 cues in 200 KB.
 const (
-	MaxText   = 2 << 20 // bytes
-	maxCues   = 50000
-	maxOutput = 4 * MaxText
-	maxTime   = 100 * time.Hour
+	MaxFileSize = 2 << 20 // bytes
+	maxCues     = 50000
+	maxOutput   = 4 * MaxFileSize
+	maxTime     = 100 * time.Hour
 )
 
 // ErrFormat reports an invalid caption file. Its text can be shown to the user.
@@ -52,7 +52,7 @@ func Convert(text []byte, lang string) ([]byte, error) {
 
 // ConvertLenient is like Convert, but skips invalid cues. It is for remote files, which the user
 // cannot correct.
-func Clean(text []byte) ([]byte, error) {
+func ConvertLenient(text []byte) ([]byte, error) {
 	vtt, err := convert(text, "en")
 	if vtt == nil {
 		return nil, err
@@ -63,7 +63,7 @@ func Clean(text []byte) ([]byte, error) {
 // convert returns the usable cues as WebVTT, or nil if there are none. It also returns the first
 // error, so both results can be non-nil.
 func convert(text []byte, lang string) ([]byte, error) {
-	if len(text) > MaxText {
+	if len(text) > MaxFileSize {
 		return nil, errTooLarge
 	}
 	lines, decodeErr := decodeLines(text, lang)
@@ -88,7 +88,7 @@ func formatTimestamp(d time.Duration) string {
 }
 
 // Compress compresses captions, which are stored on every node.
-func Pack(text []byte) ([]byte, error) {
+func Compress(text []byte) ([]byte, error) {
 	var out bytes.Buffer
 	w, err := flate.NewWriter(&out, flate.BestCompression)
 	if err == nil {
@@ -103,7 +103,7 @@ func Pack(text []byte) ([]byte, error) {
 
 // Decompress reverses Compress. It fails if the result is larger than Convert and ConvertLenient
 // can produce.
-func Unpack(packed []byte) ([]byte, error) {
+func Decompress(packed []byte) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(packed)), maxOutput+1))
 	if err == nil && len(text) > maxOutput {
 		err = ErrFormat

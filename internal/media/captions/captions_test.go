@@ -22,13 +22,13 @@ var cases = map[string]struct{ in, want string }{
 	"a line without end": {"0:01.000 --> 0:02.000\n" + strings.Repeat("x", 600), "WEBVTT\n\n00:00:01.000 --> 00:00:02.000\n" + strings.Repeat("x", 600) + "\n"},
 	"no captions":        {"#EXTM3U\n", ""},
 	"nothing":            {"", ""},
-	"too much":           {strings.Repeat("x", MaxText+1), ""},
+	"too much":           {strings.Repeat("x", MaxFileSize+1), ""},
 }
 
 func TestClean(t *testing.T) {
 	t.Parallel()
 	for name, tc := range cases {
-		got, err := Clean([]byte(tc.in))
+		got, err := ConvertLenient([]byte(tc.in))
 		if string(got) != tc.want || errors.Is(err, ErrFormat) != (tc.want == "") {
 			t.Errorf("%s: %q, %v; want %q", name, got, err, tc.want)
 		}
@@ -42,19 +42,19 @@ func FuzzClean(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, in []byte) {
-		once, err := Clean(in)
+		once, err := ConvertLenient(in)
 		if err != nil {
 			return
 		}
-		twice, err := Clean(once)
+		twice, err := ConvertLenient(once)
 		if err != nil || !bytes.Equal(once, twice) {
 			t.Fatalf("%q becomes %q, then %q, %v", in, once, twice, err)
 		}
-		packed, err := Pack(once)
+		packed, err := Compress(once)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again, err := Unpack(packed); err != nil || !bytes.Equal(again, once) {
+		if again, err := Decompress(packed); err != nil || !bytes.Equal(again, once) {
 			t.Fatalf("%q, %v", again, err)
 		}
 	})

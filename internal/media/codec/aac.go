@@ -141,11 +141,11 @@ func (c *AAC) FrameTicks(timescale uint32) int64 {
 }
 
 // Access reads a raw frame. The payload is data; the error wraps ErrAACUnit.
-func (c *AAC) Access(data []byte) (media.Access, error) {
+func (c *AAC) Access(data []byte) (media.ParsedUnit, error) {
 	if len(data) > maxAACFrame {
-		return media.Access{}, fmt.Errorf("%w: %d bytes exceeds the maximum of %d", ErrAACUnit, len(data), maxAACFrame)
+		return media.ParsedUnit{}, fmt.Errorf("%w: %d bytes exceeds the maximum of %d", ErrAACUnit, len(data), maxAACFrame)
 	}
-	return media.Access{Payload: data, Key: len(data) > 0}, nil
+	return media.ParsedUnit{Payload: data, Key: len(data) > 0}, nil
 }
 
 // Silence returns one silent frame for the channel configuration. The caller must not modify it.

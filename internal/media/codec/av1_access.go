@@ -57,14 +57,14 @@ func cutOBU(data []byte) (o obu, rest []byte, err error) {
 // Access reads a temporal unit in the low-overhead format and returns it as the ISOBMFF binding
 // requires (section 2.4): without delimiters and padding, and with the sequence header before each
 // keyframe. The error wraps ErrAV1Unit or ErrAV1Config.
-func (c *AV1) Access(data []byte) (media.Access, error) {
-	var access media.Access
+func (c *AV1) Access(data []byte) (media.ParsedUnit, error) {
+	var access media.ParsedUnit
 	active, hasFrame := c, false
 	out := make([]byte, 0, len(data))
 	for len(data) > 0 {
 		o, rest, err := cutOBU(data)
 		if err != nil {
-			return media.Access{}, fmt.Errorf("%w: %w", ErrAV1Unit, err)
+			return media.ParsedUnit{}, fmt.Errorf("%w: %w", ErrAV1Unit, err)
 		}
 		data = rest
 		switch o.kind() {
@@ -73,7 +73,7 @@ func (c *AV1) Access(data []byte) (media.Access, error) {
 		case obuSequenceHeader:
 			if access.Next == nil && !bytes.Equal(o.payload, c.header) {
 				if active, err = newAV1(o.payload); err != nil {
-					return media.Access{}, err
+					return media.ParsedUnit{}, err
 				}
 				access.Next = active
 			}

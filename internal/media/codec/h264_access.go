@@ -46,9 +46,9 @@ func nalType(nal []byte) byte {
 // video otherwise.
 //
 // Errors wrap ErrH264Unit, or ErrH264Config for unusable parameter sets.
-func (c *H264) Access(data []byte) (media.Access, error) {
+func (c *H264) Access(data []byte) (media.ParsedUnit, error) {
 	var (
-		access     media.Access
+		access     media.ParsedUnit
 		sets       h264Sets
 		from, to   int  // range of the kept units, while contiguous
 		needsCopy  bool // the kept units are not contiguous
@@ -58,7 +58,7 @@ func (c *H264) Access(data []byte) (media.Access, error) {
 	for pos := 0; pos < len(data); {
 		nal, end, err := nalAt(data, pos)
 		if err != nil {
-			return media.Access{}, err
+			return media.ParsedUnit{}, err
 		}
 		t := nalType(nal)
 		switch {
@@ -73,7 +73,7 @@ func (c *H264) Access(data []byte) (media.Access, error) {
 			sets.pps = append(sets.pps, nal)
 		}
 		if len(sets.sps) > maxSPS || len(sets.pps) > maxPPS {
-			return media.Access{}, fmt.Errorf("%w: too many parameter sets", ErrH264Unit)
+			return media.ParsedUnit{}, fmt.Errorf("%w: too many parameter sets", ErrH264Unit)
 		}
 		if belongsInSample(nal) {
 			if size == 0 {
@@ -89,7 +89,7 @@ func (c *H264) Access(data []byte) (media.Access, error) {
 	if len(sets.sps)+len(sets.pps) > 0 {
 		next, err := c.withNewSets(data, sets)
 		if err != nil {
-			return media.Access{}, err
+			return media.ParsedUnit{}, err
 		}
 		active, access.Next = next, next
 	}

@@ -40,9 +40,9 @@ func inH265Sample(nal []byte) bool {
 // Access reads NAL units with 4-byte lengths. A clean random access (CRA) picture is a recovery
 // point, not a keyframe, because the leading pictures after it refer to earlier pictures. The error
 // wraps ErrH265Unit or ErrH265Config.
-func (c *H265) Access(data []byte) (media.Access, error) {
+func (c *H265) Access(data []byte) (media.ParsedUnit, error) {
 	var (
-		access          media.Access
+		access          media.ParsedUnit
 		inBand          h265Sets
 		size, keptBytes int
 		hasPicture      bool
@@ -58,12 +58,12 @@ func (c *H265) Access(data []byte) (media.Access, error) {
 		}
 	}
 	if size != len(data) {
-		return media.Access{}, fmt.Errorf("%w: truncated NAL unit", ErrH265Unit)
+		return media.ParsedUnit{}, fmt.Errorf("%w: truncated NAL unit", ErrH265Unit)
 	}
 	if sets, changed := c.mergeSets(inBand); changed {
 		next, err := newH265(sets)
 		if err != nil {
-			return media.Access{}, err
+			return media.ParsedUnit{}, err
 		}
 		access.Next = next
 	}

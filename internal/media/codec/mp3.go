@@ -119,15 +119,15 @@ func (c *MP3) FrameTicks(timescale uint32) int64 {
 }
 
 // Access reads one frame, with its header. The error wraps ErrMP3.
-func (c *MP3) Access(data []byte) (media.Access, error) {
+func (c *MP3) Access(data []byte) (media.ParsedUnit, error) {
 	h, err := parseMP3Header(data)
 	if err != nil {
-		return media.Access{}, err
+		return media.ParsedUnit{}, err
 	}
 	if h.size != len(data) {
-		return media.Access{}, fmt.Errorf("%w: frame has %d bytes but declares %d", ErrMP3, len(data), h.size)
+		return media.ParsedUnit{}, fmt.Errorf("%w: frame has %d bytes but declares %d", ErrMP3, len(data), h.size)
 	}
-	access := media.Access{Payload: data, Key: true}
+	access := media.ParsedUnit{Payload: data, Key: true}
 	if h.rate != c.SampleRate() || h.channels != c.Channels() {
 		access.Next, err = asCodec(NewMP3(data))
 	}

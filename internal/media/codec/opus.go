@@ -81,12 +81,12 @@ func (c *Opus) SampleEntry() codecs.Codec { return &c.entry }
 func (c *Opus) FrameTicks(timescale uint32) int64 { return int64(timescale) / 50 }
 
 // Access reads one packet. The error wraps ErrOpusUnit.
-func (c *Opus) Access(data []byte) (media.Access, error) {
+func (c *Opus) Access(data []byte) (media.ParsedUnit, error) {
 	samples := opus.PacketDuration2(data)
 	if samples <= 0 || samples > maxOpusSamples || len(data) > maxOpusPacket {
-		return media.Access{}, fmt.Errorf("%w: %d samples in %d bytes", ErrOpusUnit, samples, len(data))
+		return media.ParsedUnit{}, fmt.Errorf("%w: %d samples in %d bytes", ErrOpusUnit, samples, len(data))
 	}
-	return media.Access{Payload: data, Key: true, Samples: samples}, nil
+	return media.ParsedUnit{Payload: data, Key: true, Samples: samples}, nil
 }
 
 // Silence returns 20 ms of silence. The caller must not modify it.

@@ -56,7 +56,7 @@ func FuzzAmplify(f *testing.F) {
 	f.Fuzz(func(t *testing.T, frame []byte, db float64) {
 		before, _ := ParseHeader(frame)
 		Amplify(frame, db)
-		if math.IsNaN(MinPeak(frame)) {
+		if math.IsNaN(PeakLowerBound(frame)) {
 			t.Error("the peak is not a number")
 		}
 		if after, _ := ParseHeader(frame); after != before {

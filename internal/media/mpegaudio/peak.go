@@ -19,7 +19,7 @@ var (
 // It reads only the side information (ISO/IEC 11172-3, sections 2.4.1.7 and 2.4.3.4), and assumes
 // the largest scale factors that the side information allows. It returns -Inf if it cannot compute
 // a bound, for example if the data is not a whole MPEG-1 Layer III frame.
-func MinPeak(frame []byte) float64 {
+func PeakLowerBound(frame []byte) float64 {
 	const unityGain, lastLowBand = 210, 10
 	side, granules := sideInfo(frame)
 	peak := math.Inf(-1)

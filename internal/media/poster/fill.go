@@ -11,7 +11,7 @@ import (
 )
 
 // OutputSize gives the dimensions and the file size limit of an image that Fill creates.
-type Fit struct {
+type OutputSize struct {
 	Width, Height int // pixels
 	MaxBytes      int // maximum file size in bytes
 }
@@ -24,7 +24,7 @@ var jpegQualities = []int{jpegQuality, 60, 40, 20, 5, 1}
 // because most logos are designed for a white background. Each result is derived from the previous
 // result, so the largest OutputSize must come first. Formats, limits and errors are those of
 // FromImage.
-func Fill(r io.Reader, fits ...Fit) ([][]byte, error) {
+func Fill(r io.Reader, fits ...OutputSize) ([][]byte, error) {
 	return withImage(r, func(src image.Image) (all [][]byte, err error) {
 		all = make([][]byte, len(fits))
 		for i, f := range fits {
@@ -37,7 +37,7 @@ func Fill(r io.Reader, fits ...Fit) ([][]byte, error) {
 }
 
 // fill returns src scaled and cropped to f, both as a JPEG file and as an image.
-func (f Fit) fill(src image.Image) (file []byte, scaled image.Image, err error) {
+func (f OutputSize) fill(src image.Image) (file []byte, scaled image.Image, err error) {
 	dst := image.NewRGBA(image.Rect(0, 0, f.Width, f.Height))
 	draw.Draw(dst, dst.Bounds(), image.White, image.Point{}, draw.Src)
 	w, h := float64(src.Bounds().Dx()), float64(src.Bounds().Dy())

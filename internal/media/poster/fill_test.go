@@ -16,7 +16,7 @@ func TestFill(t *testing.T) {
 	if _, err := dice.Read(noise.Pix); err != nil {
 		t.Fatal(err)
 	}
-	fits := []Fit{{150, 150, 3_000}, {48, 48, 5_000}}
+	fits := []OutputSize{{150, 150, 3_000}, {48, 48, 5_000}}
 	for name, c := range map[string]struct {
 		picture []byte
 		corners [4]color.Color // nil for any
@@ -57,7 +57,7 @@ func TestFillRefuses(t *testing.T) {
 		"no image":  {[]byte("An image"), ErrFormat},
 		"too large": {make([]byte, MaxBytes+1), ErrSize},
 	} {
-		if _, err := Fill(bytes.NewReader(c.picture), Fit{48, 48, 5000}); !errors.Is(err, c.want) {
+		if _, err := Fill(bytes.NewReader(c.picture), OutputSize{48, 48, 5000}); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -37,7 +37,7 @@ func MPEGTS(segment []byte, sampleRate uint32) []byte {
 	var start, next int64
 	flush := func() {
 		if len(frames) > 0 {
-			w.writePES(uint64(ticks(media.Ticks(start, sampleRate), clockRate)), frames)
+			w.writePES(uint64(ticks(media.TicksToDuration(start, sampleRate), clockRate)), frames)
 			frames = frames[:0]
 		}
 	}

@@ -90,7 +90,7 @@ func TestPacketStuffing(t *testing.T) {
 func TestSilenceContinuesTheAudio(t *testing.T) {
 	c, segment, frames := mp3Segment(t, []byte{0xff, 0xfb, 0x90, 0x00}, 44100)
 	next := int64(44100 + len(frames)*1152)
-	end := media.Ticks(next, 44100) - 60*time.Millisecond // of the video
+	end := media.TicksToDuration(next, 44100) - 60*time.Millisecond // of the video
 	f, err := NewFiller([]media.Track{{ID: 2, Codec: c, Timescale: 44100}}, nil, segment, end)
 	if err != nil {
 		t.Fatal(err)
@@ -109,7 +109,7 @@ func TestSilenceContinuesTheAudio(t *testing.T) {
 			}
 		}
 	}
-	if got := media.Ticks(next, 44100) - end; (got - 200*time.Second).Abs() > 27*time.Millisecond {
+	if got := media.TicksToDuration(next, 44100) - end; (got - 200*time.Second).Abs() > 27*time.Millisecond {
 		t.Errorf("100 fillers last %v", got)
 	}
 }

@@ -158,7 +158,7 @@ func (m *Manager) Ready(context.Context) error {
 
 // Diagnose is like Ready, but on failure it returns the certificate authority's last error if there
 // is one.
-func (m *Manager) Problem() error {
+func (m *Manager) Diagnose() error {
 	err := m.Ready(context.Background())
 	if failure := m.lastFailure.Load(); err != nil && failure != nil {
 		return *failure
@@ -177,7 +177,7 @@ func (m *Manager) recordFailure(_ context.Context, event string, data map[string
 
 // TLSConfig returns a listener configuration that also answers the tls-alpn-01 challenge (RFC
 // 8737).
-func (m *Manager) TLS() *tls.Config {
+func (m *Manager) TLSConfig() *tls.Config {
 	c := m.certConfig.TLSConfig()
 	c.MinVersion = tls.VersionTLS12
 	c.NextProtos = append([]string{"h2", "http/1.1"}, c.NextProtos...)
@@ -191,7 +191,9 @@ func (m *Manager) HasCertificate(name string) bool {
 
 // HTTPChallengeHandler answers http-01 challenges (RFC 8555, section 8.3) for a certificate that
 // any node has requested, and passes other requests to h.
-func (m *Manager) Challenges(h http.Handler) http.Handler { return m.issuer.HTTPChallengeHandler(h) }
+func (m *Manager) HTTPChallengeHandler(h http.Handler) http.Handler {
+	return m.issuer.HTTPChallengeHandler(h)
+}
 
 // Close stops the manager's goroutines.
 func (m *Manager) Close() {

@@ -53,7 +53,7 @@ func TestRecovery(t *testing.T) {
 	}
 
 	m := boot()
-	server.Config.Handler = m.Challenges(http.NotFoundHandler())
+	server.Config.Handler = m.HTTPChallengeHandler(http.NotFoundHandler())
 	server.Start()
 	cluster.down.Store(true)
 	run(t, m)

@@ -92,7 +92,7 @@ func authority(t *testing.T, httpPort, tlsPort int) (directory, roots string) {
 	}
 	c := exec.Command(foreign.Tool(t, "pebble@v2.10.0"), "-config", file("config.json", config), "-dnsserver", names(t))
 	c.Env = append(os.Environ(), "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0")
-	foreign.Start(t, c, foreign.Listens(at), 20*time.Second)
+	foreign.Start(t, c, foreign.ListeningProbe(at), 20*time.Second)
 	return "https://" + at + "/dir", roots
 }
 
@@ -135,7 +135,7 @@ func TestPebble(t *testing.T) {
 				for _, s := range []struct {
 					server *http.Server
 					l      net.Listener
-				}{{&http.Server{Handler: m.Challenges(answer)}, hosts[i].http}, {&http.Server{Handler: answer, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}, tls.NewListener(hosts[i].https, m.TLS())}} {
+				}{{&http.Server{Handler: m.HTTPChallengeHandler(answer)}, hosts[i].http}, {&http.Server{Handler: answer, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}, tls.NewListener(hosts[i].https, m.TLSConfig())}} {
 					done := make(chan struct{})
 					go func() {
 						_ = s.server.Serve(s.l)

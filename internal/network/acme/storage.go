@@ -82,7 +82,7 @@ func (s *storage) keys(ctx context.Context, key string) (all []string, err error
 		query, args = `SELECT key FROM acme_file ORDER BY key`, nil
 	}
 	return state.Get(ctx, s.reader, func(q state.Querier) ([]string, error) {
-		return state.List(ctx, q, "certificate files", state.Column[string], query, args...)
+		return state.List(ctx, q, "certificate files", state.ScanColumn[string], query, args...)
 	})
 }
 

@@ -100,7 +100,7 @@ func (c *Client) Token(ctx context.Context, request TokenRequest) (t Token, err 
 }
 
 // Join implements Node.
-func (c *Client) Join(ctx context.Context, j Join) error {
+func (c *Client) Join(ctx context.Context, j JoinRequest) error {
 	return c.call(ctx, http.MethodPost, "/join", j, nil)
 }
 
@@ -110,7 +110,7 @@ func (c *Client) Pair(ctx context.Context, discard bool) (p Pairing, err error) 
 }
 
 // Add implements Node.
-func (c *Client) Add(ctx context.Context, a Add) error {
+func (c *Client) Add(ctx context.Context, a AddRequest) error {
 	return c.call(ctx, http.MethodPost, "/add", a, nil)
 }
 
@@ -135,7 +135,7 @@ func (c *Client) Remove(ctx context.Context, node string) error {
 }
 
 // Revoke implements Node.
-func (c *Client) Revoke(ctx context.Context, request Revoke) (r Revoked, err error) {
+func (c *Client) Revoke(ctx context.Context, request RevokeRequest) (r RevokeResult, err error) {
 	return r, c.call(ctx, http.MethodPost, "/revoke", request, &r)
 }
 

@@ -32,10 +32,11 @@ func (f *fake) Status(_ context.Context, hash bool) (Status, error) {
 func (f *fake) Token(_ context.Context, q TokenRequest) (Token, error) {
 	return Token{Token: "T-" + q.Role, Expires: time.Unix(int64(q.TTL/time.Second), 0).UTC()}, f.note("token")
 }
-func (f *fake) Join(_ context.Context, j Join) error      { return f.note("join " + j.Token) }
-func (f *fake) Promote(_ context.Context, n string) error { return f.note("promote " + n) }
-func (f *fake) PromoteAlone(context.Context) error        { return f.note("alone") }
-func (f *fake) Remove(_ context.Context, n string) error  { return f.note("remove " + n) }
+
+func (f *fake) Join(_ context.Context, j JoinRequest) error { return f.note("join " + j.Token) }
+func (f *fake) Promote(_ context.Context, n string) error   { return f.note("promote " + n) }
+func (f *fake) PromoteAlone(context.Context) error          { return f.note("alone") }
+func (f *fake) Remove(_ context.Context, n string) error    { return f.note("remove " + n) }
 func (f *fake) Drain(_ context.Context, n string, on bool) error {
 	if on {
 		return f.note("drain " + n)
@@ -44,10 +45,10 @@ func (f *fake) Drain(_ context.Context, n string, on bool) error {
 }
 
 func (f *fake) Pair(context.Context, bool) (Pairing, error) { return Pairing{Code: "C"}, f.err }
-func (f *fake) Add(_ context.Context, a Add) error          { return f.note("add " + a.Code) }
+func (f *fake) Add(_ context.Context, a AddRequest) error   { return f.note("add " + a.Code) }
 
-func (f *fake) Revoke(_ context.Context, q Revoke) (Revoked, error) {
-	return Revoked{Removed: q.Nodes}, f.err
+func (f *fake) Revoke(_ context.Context, q RevokeRequest) (RevokeResult, error) {
+	return RevokeResult{Removed: q.Nodes}, f.err
 }
 
 func (f *fake) Password(_ context.Context, p Password) (Password, error) {
@@ -82,7 +83,7 @@ func start(t *testing.T, data string, n Node) *Client {
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
-		if _, err := os.Stat(filepath.Join(data, File)); !errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Stat(filepath.Join(data, SocketName)); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("the socket is left behind (%v)", err)
 		}
 	})
@@ -96,7 +97,7 @@ func TestEveryQuestion(t *testing.T) {
 		t.Fatal(err)
 	}
 	c, ctx := start(t, data, f), t.Context()
-	i, err := os.Stat(filepath.Join(data, File))
+	i, err := os.Stat(filepath.Join(data, SocketName))
 	if err != nil || i.Mode().Perm() != 0o600 {
 		t.Errorf("the socket is %v (%v)", i.Mode(), err)
 	}
@@ -112,14 +113,14 @@ func TestEveryQuestion(t *testing.T) {
 	if p, err := c.Pair(ctx, true); err != nil || p.Code != "C" {
 		t.Errorf("pair: %+v, %v", p, err)
 	}
-	if r, err := c.Revoke(ctx, Revoke{Nodes: []string{"b"}}); err != nil || len(r.Removed) != 1 {
+	if r, err := c.Revoke(ctx, RevokeRequest{Nodes: []string{"b"}}); err != nil || len(r.Removed) != 1 {
 		t.Errorf("revoke: %+v, %v", r, err)
 	}
 	if p, err := c.Password(ctx, Password{User: "root"}); err != nil || p.Password != "made" {
 		t.Errorf("password: %+v, %v", p, err)
 	}
 	for _, err := range []error{
-		c.Join(ctx, Join{Token: "T"}), c.Add(ctx, Add{Code: "C"}),
+		c.Join(ctx, JoinRequest{Token: "T"}), c.Add(ctx, AddRequest{Code: "C"}),
 		c.Promote(ctx, "b/c"), c.Remove(ctx, "b"), c.Drain(ctx, "b", true), c.Drain(ctx, "b", false), c.PromoteAlone(ctx),
 	} {
 		if err != nil {
@@ -137,7 +138,7 @@ func TestEveryQuestion(t *testing.T) {
 		t.Errorf("it was asked %s, want %s", got, want)
 	}
 	f.err = errors.New("not today, try tomorrow")
-	for name, err := range map[string]error{"join": c.Join(ctx, Join{}), "backup": c.Backup(ctx, &b, false)} {
+	for name, err := range map[string]error{"join": c.Join(ctx, JoinRequest{}), "backup": c.Backup(ctx, &b, false)} {
 		if err == nil || err.Error() != "not today, try tomorrow" {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -15,12 +15,12 @@ type Node interface {
 	// Token creates a join token. The first call also creates the cluster's certificate authority.
 	Token(context.Context, TokenRequest) (Token, error)
 	// Join abandons the node's own state and joins another cluster. The node then restarts.
-	Join(context.Context, Join) error
+	Join(context.Context, JoinRequest) error
 	// Pair is like Join, but returns a pairing code. A member of the other cluster passes that code
 	// to Add.
 	Pair(ctx context.Context, discard bool) (Pairing, error)
 	// Add dials a node that has a pairing code and adds it to this node's cluster.
-	Add(context.Context, Add) error
+	Add(context.Context, AddRequest) error
 	// Promote makes a node a voter.
 	Promote(ctx context.Context, node string) error
 	// PromoteAlone makes this node the only voter in a new generation of the cluster, and restarts
@@ -29,7 +29,7 @@ type Node interface {
 	// Remove permanently removes a node from the cluster.
 	Remove(ctx context.Context, node string) error
 	// Revoke removes stolen nodes and replaces the secrets that they held.
-	Revoke(context.Context, Revoke) (Revoked, error)
+	Revoke(context.Context, RevokeRequest) (RevokeResult, error)
 	// Drain moves all streams and recordings off a node and returns when the node is empty. Passing
 	// false ends the drain, so that the node accepts streams and recordings again.
 	Drain(ctx context.Context, node string, on bool) error
@@ -55,7 +55,7 @@ type Token struct {
 }
 
 // JoinRequest is a request to join a cluster.
-type Join struct {
+type JoinRequest struct {
 	Token     string   `json:"token"`
 	Addresses []string `json:"addresses"` // host:port; empty for discovery
 	// Discard moves the node's existing data aside. Without it, a node that has data cannot join.
@@ -70,14 +70,14 @@ type Pairing struct {
 }
 
 // AddRequest is a request to add a node that has a pairing code.
-type Add struct {
+type AddRequest struct {
 	Code    string `json:"code"`
 	Address string `json:"address"` // host with an optional port; empty for discovery
 	Role    string `json:"role"`    // "media", "witness" or "" for media
 }
 
 // RevokeRequest is a request to remove stolen nodes and replace the cluster's secrets.
-type Revoke struct {
+type RevokeRequest struct {
 	Nodes []string `json:"nodes"` // IDs; may be empty
 	// Force also removes the nodes that cannot get new credentials now.
 	Force          bool `json:"force"`
@@ -85,7 +85,7 @@ type Revoke struct {
 }
 
 // RevokeResult is the result of a revocation.
-type Revoked struct {
+type RevokeResult struct {
 	Pending   bool            `json:"pending"` // the revocation is still in progress
 	Removed   []string        `json:"removed"` // names of the removed nodes
 	Kept      []string        `json:"kept"`    // names of the remaining nodes

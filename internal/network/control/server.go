@@ -15,7 +15,7 @@ import (
 )
 
 // SocketName is the socket's name in the data directory.
-const File = "shoal.sock"
+const SocketName = "shoal.sock"
 
 // maxRequestBytes bounds what the command line sends, in bytes.
 const maxRequestBytes = 64 << 10
@@ -72,7 +72,7 @@ func Listen(dataDir string) (net.Listener, error) {
 // shortPath returns a path to the socket that fits the 107-byte limit of unix(7), however long the
 // directory's path is. The path is valid until the caller calls the returned function.
 func shortPath(dataDir string) (path string, done func(), err error) {
-	path = filepath.Join(dataDir, File)
+	path = filepath.Join(dataDir, SocketName)
 	if len(path) <= 100 {
 		return path, func() {}, nil
 	}
@@ -80,7 +80,7 @@ func shortPath(dataDir string) (path string, done func(), err error) {
 	if err != nil {
 		return "", nil, fmt.Errorf("open data directory: %w", err)
 	}
-	return fmt.Sprintf("/proc/self/fd/%d/%s", d.Fd(), File), func() { _ = d.Close() }, nil
+	return fmt.Sprintf("/proc/self/fd/%d/%s", d.Fd(), SocketName), func() { _ = d.Close() }, nil
 }
 
 // Serve handles requests until Close.
@@ -97,7 +97,7 @@ func (s *Server) Close(ctx context.Context, dataDir string) error {
 	if err != nil {
 		err = errors.Join(err, s.http.Close())
 	}
-	if removeErr := os.Remove(filepath.Join(dataDir, File)); removeErr != nil && !errors.Is(removeErr, fs.ErrNotExist) {
+	if removeErr := os.Remove(filepath.Join(dataDir, SocketName)); removeErr != nil && !errors.Is(removeErr, fs.ErrNotExist) {
 		err = errors.Join(err, removeErr)
 	}
 	return err

@@ -22,10 +22,10 @@ import (
 
 const (
 	// DefaultLimit is the default maximum response size in bytes.
-	Limit = 1 << 20
+	DefaultLimit = 1 << 20
 	// DefaultTimeout is the default time limit for a request, including redirects and the response
 	// body.
-	Timeout = 10 * time.Second
+	DefaultTimeout = 10 * time.Second
 
 	maxRedirects   = 3
 	maxHeaderBytes = 32 << 10
@@ -34,9 +34,9 @@ const (
 
 // Errors returned by Do, in addition to ErrForbidden, *StatusError and network errors.
 var (
-	ErrTooLarge = errors.New("response is too large")
-	ErrRedirect = errors.New("redirect not allowed")
-	ErrAddress  = errors.New("invalid HTTP URL")
+	ErrTooLarge   = errors.New("response is too large")
+	ErrRedirect   = errors.New("redirect not allowed")
+	ErrInvalidURL = errors.New("invalid HTTP URL")
 )
 
 // StatusError reports a non-2xx response.
@@ -67,7 +67,7 @@ func Temporary(err error) bool {
 		}
 		return s.Status >= 500
 	}
-	return err != nil && !errors.Is(err, ErrForbidden) && !errors.Is(err, ErrTooLarge) && !errors.Is(err, ErrRedirect) && !errors.Is(err, ErrAddress)
+	return err != nil && !errors.Is(err, ErrForbidden) && !errors.Is(err, ErrTooLarge) && !errors.Is(err, ErrRedirect) && !errors.Is(err, ErrInvalidURL)
 }
 
 // Options configures a Client.
@@ -98,7 +98,7 @@ func New(o Options) *Client {
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
 			DialContext: c.dial, TLSClientConfig: &tls.Config{RootCAs: o.Roots, MinVersion: tls.VersionTLS12}, ForceAttemptHTTP2: true,
-			TLSHandshakeTimeout: 5 * time.Second, ResponseHeaderTimeout: Timeout, IdleConnTimeout: 30 * time.Second,
+			TLSHandshakeTimeout: 5 * time.Second, ResponseHeaderTimeout: DefaultTimeout, IdleConnTimeout: 30 * time.Second,
 			MaxIdleConns: 64, MaxIdleConnsPerHost: 2, MaxConnsPerHost: o.PerHost, MaxResponseHeaderBytes: maxHeaderBytes,
 		},
 	}
@@ -149,11 +149,11 @@ type Response struct {
 func (c *Client) Do(ctx context.Context, r Request) (*Response, error) {
 	limit := r.Limit
 	if limit == 0 {
-		limit = Limit
+		limit = DefaultLimit
 	}
 	timeout := r.Timeout
 	if timeout == 0 {
-		timeout = Timeout
+		timeout = DefaultTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -183,7 +183,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*Response, error) {
 func (c *Client) parseURL(s string) (*url.URL, error) {
 	u, err := url.Parse(s)
 	if err != nil || len(s) > maxURLLength || u.Host == "" || u.Hostname() == "" || u.User != nil || u.Opaque != "" {
-		return nil, ErrAddress
+		return nil, ErrInvalidURL
 	}
 	u.Fragment, u.RawFragment = "", ""
 	switch {
@@ -192,7 +192,7 @@ func (c *Client) parseURL(s string) (*url.URL, error) {
 	case u.Scheme == "http":
 		return nil, fmt.Errorf("%w: HTTPS is required for %s", ErrForbidden, u.Host)
 	}
-	return nil, ErrAddress
+	return nil, ErrInvalidURL
 }
 
 // roundTrip sends one request and returns either the response or the redirect target.
@@ -209,7 +209,7 @@ func (c *Client) roundTrip(ctx context.Context, r *Request, u *url.URL, limit in
 	}
 	req, err := http.NewRequestWithContext(ctx, r.Method, u.String(), body)
 	if err != nil {
-		return nil, nil, ErrAddress
+		return nil, nil, ErrInvalidURL
 	}
 	req.Header.Set("User-Agent", c.o.UserAgent)
 	if r.Accept != "" {

@@ -105,7 +105,7 @@ func TestForbidden(t *testing.T) {
 		}
 	}
 	for _, u := range []string{"", "/path", "ftp://127.0.0.1" + port, "https:///x", "https://user:pw@127.0.0.1" + port, "https://" + port, "file://" + t.TempDir(), s.URL + "/" + strings.Repeat("a", maxURLLength), "javascript:1"} {
-		if _, err := c.Do(t.Context(), Request{URL: u}); !errors.Is(err, ErrAddress) {
+		if _, err := c.Do(t.Context(), Request{URL: u}); !errors.Is(err, ErrInvalidURL) {
 			t.Errorf("%.40q: %v", u, err)
 		}
 	}

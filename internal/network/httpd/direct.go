@@ -17,7 +17,7 @@ type Direct interface {
 	// AnswerDirect writes the response to r. It runs in the connection's goroutine and may block,
 	// but only briefly, because it is not notified if the client disconnects. If it returns false,
 	// r is discarded and net/http gets the connection with the original request.
-	AnswerDirect(ctx context.Context, h *Head, r *Raw) bool
+	AnswerDirect(ctx context.Context, h *Head, r *RawResponse) bool
 }
 
 // Head is the part of a request that a Direct sees. Path needs no decoding, because requests with a
@@ -31,7 +31,7 @@ type Head struct {
 }
 
 // RawResponse is a response in wire format.
-type Raw struct {
+type RawResponse struct {
 	Status int
 	// Fields holds the header lines, each ending in CRLF. It must include Content-Length. The
 	// Server adds Date, Connection and X-Content-Type-Options.

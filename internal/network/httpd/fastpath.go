@@ -51,7 +51,7 @@ type directRoute struct {
 
 func newFastPath(ctx context.Context, o Options, m *middleware) *fastPath {
 	routes := []*directRoute{{Direct: o.Direct, prefix: o.DirectPrefix}}
-	for prefix, d := range o.MoreDirect {
+	for prefix, d := range o.DirectByPrefix {
 		routes = append(routes, &directRoute{Direct: d, prefix: prefix})
 	}
 	return &fastPath{
@@ -194,7 +194,7 @@ type fastConn struct {
 	buffered int      // unconsumed bytes in buf
 	header   []byte   // the response header; header, bufs and raw are reused
 	bufs     [][]byte // header and body
-	raw      Raw
+	raw      RawResponse
 	route    *directRoute // the route of the current request
 
 	readDeadlineSetAt, writeDeadlineSetAt time.Time

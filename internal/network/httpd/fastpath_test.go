@@ -22,7 +22,7 @@ import (
 // echo answers with what it saw, in two pieces, and holds a request for as long as its query says.
 type echo struct{ held chan struct{} }
 
-func (e echo) AnswerDirect(_ context.Context, h *Head, r *Raw) bool {
+func (e echo) AnswerDirect(_ context.Context, h *Head, r *RawResponse) bool {
 	switch {
 	case h.Query == "decline":
 		r.Status, r.Size = http.StatusTeapot, 7
@@ -344,7 +344,7 @@ func TestFrontSurvivesAPanic(t *testing.T) {
 // releasing is an echo that reports when its body has been sent.
 type releasing struct{ done chan struct{} }
 
-func (d releasing) AnswerDirect(ctx context.Context, h *Head, r *Raw) bool {
+func (d releasing) AnswerDirect(ctx context.Context, h *Head, r *RawResponse) bool {
 	r.Done = func() { d.done <- struct{}{} }
 	return echo{}.AnswerDirect(ctx, h, r)
 }
@@ -353,7 +353,7 @@ func TestMoreDirect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		second := releasing{make(chan struct{}, 2)}
 		_, ln, stop := start(http.NotFoundHandler(), slog.New(slog.DiscardHandler),
-			Options{Direct: echo{}, DirectPrefix: mediaPrefix, MoreDirect: map[string]Direct{"/second/": second}})
+			Options{Direct: echo{}, DirectPrefix: mediaPrefix, DirectByPrefix: map[string]Direct{"/second/": second}})
 		c := ln.dial()
 		defer c.Close()
 		br := bufio.NewReader(c)

@@ -21,7 +21,7 @@ const (
 // HTTP3Acceptor passes HTTP/3 connections from a QUIC socket to a Server. The socket may be opened
 // before the Server exists.
 type HTTP3Acceptor struct {
-	limiter *listen.Places
+	limiter *listen.ConnLimiter
 	tls     atomic.Pointer[tls.Config] // nil while connections are rejected
 	server  atomic.Pointer[Server]     // must be stored before the tls field
 }
@@ -29,7 +29,7 @@ type HTTP3Acceptor struct {
 // NewHTTP3Acceptor returns an acceptor of at most limit connections. It rejects them until Run
 // is called.
 func NewHTTP3Acceptor(limit int, m *listen.Metrics) *HTTP3Acceptor {
-	return &HTTP3Acceptor{limiter: m.Places("http3", min(limit, maxHTTP3Conns), min(limit, maxHTTP3PerAddress))}
+	return &HTTP3Acceptor{limiter: m.NewConnLimiter("http3", min(limit, maxHTTP3Conns), min(limit, maxHTTP3PerAddress))}
 }
 
 // ConfigForClient implements tls.Config.GetConfigForClient.

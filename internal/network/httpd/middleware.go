@@ -39,7 +39,7 @@ type middleware struct {
 func newMiddleware(o Options) *middleware {
 	f := obs.Must(o.Metrics)
 	m := &middleware{
-		next: o.Handler, log: o.Log, sent: cmp.Or(o.Sent, new(atomic.Int64)),
+		next: o.Handler, log: o.Log, sent: cmp.Or(o.BytesSent, new(atomic.Int64)),
 		writeTimeout: o.WriteTimeout, bodyTimeout: o.BodyTimeout, maxBody: o.MaxBody, isLongRequest: o.IsLongRequest, proxies: o.Proxies,
 		requests: f.CounterVec("shoal_httpd_requests_total", "HTTP requests by route, method and status.", "route", "method", "code"),
 		bytes:    f.Counter("shoal_httpd_response_bytes_total", "Bytes sent in HTTP response bodies."),

@@ -62,10 +62,10 @@ type Options struct {
 	DirectPrefix string
 	// DirectByPrefix holds further handlers like Direct, by path prefix. The prefixes must not
 	// overlap.
-	MoreDirect map[string]Direct
+	DirectByPrefix map[string]Direct
 
 	// BytesSent, if set, counts the bytes of response bodies while they are written.
-	Sent *atomic.Int64
+	BytesSent *atomic.Int64
 
 	// HTTP3Port, if set, is the UDP port for HTTP/3, which is advertised to TLS clients.
 	HTTP3Port uint16

@@ -30,7 +30,7 @@ const (
 
 // CAFile is the path, within the data directory, of the local CA certificate that viewers'
 // devices must trust.
-const AuthorityFile = "tls/ca.pem"
+const CAFile = "tls/ca.pem"
 
 // The CA's validity period. caNotBefore is also the earliest time assumed on a machine without a
 // hardware clock.
@@ -41,7 +41,7 @@ var (
 
 // SharedSecretFunc gets or creates a cluster-wide secret. It returns the value that is
 // stored under name. If there is none, it stores and returns its second argument.
-type Shared func(name, created string) (string, error)
+type SharedSecretFunc func(name, created string) (string, error)
 
 // localCA is the local certificate authority (CA) that issues this node's certificate. All nodes of
 // an instance share one CA. Its directory contains:
@@ -55,7 +55,7 @@ type Shared func(name, created string) (string, error)
 type localCA struct {
 	dir          string
 	hosts        []string
-	sharedSecret Shared
+	sharedSecret SharedSecretFunc
 	now          func() time.Time
 	addrs        func() ([]net.Addr, error)
 	log          *slog.Logger

@@ -15,7 +15,7 @@ import (
 )
 
 // instance is what the nodes of one know together.
-func instance() Shared {
+func instance() SharedSecretFunc {
 	known := map[string]string{}
 	return func(name, made string) (string, error) {
 		if known[name] == "" {

@@ -8,7 +8,7 @@ const MachineBits, SiteBits = 64, 48
 
 // ClientPrefix returns the prefix that counts as one client: a whole IPv4 address, or the first
 // ipv6Bits bits of an IPv6 address. It returns the zero Prefix for an invalid address.
-func Network(ip netip.Addr, ipv6Bits int) netip.Prefix {
+func ClientPrefix(ip netip.Addr, ipv6Bits int) netip.Prefix {
 	ip = ip.Unmap().WithZone("")
 	bits := 32
 	if ip.Is6() {

@@ -16,12 +16,12 @@ func TestNetwork(t *testing.T) {
 		{"fe80::1%eth0", "fe80::/64", "fe80::/48"},
 	} {
 		for bits, want := range map[int]string{MachineBits: tc.want, SiteBits: tc.site} {
-			if got := Network(netip.MustParseAddr(tc.addr), bits); got != netip.MustParsePrefix(want) {
+			if got := ClientPrefix(netip.MustParseAddr(tc.addr), bits); got != netip.MustParsePrefix(want) {
 				t.Errorf("%s counts as %v, want %s", tc.addr, got, want)
 			}
 		}
 	}
-	if got := Network(netip.Addr{}, MachineBits); got.IsValid() {
+	if got := ClientPrefix(netip.Addr{}, MachineBits); got.IsValid() {
 		t.Errorf("no address counts as %v", got)
 	}
 }

@@ -47,7 +47,7 @@ type client struct {
 // room, add returns it, and the caller must close it.
 func (p *pool) add(c *conn, from net.Addr) (victim *conn, ok bool) {
 	tcp, _ := from.(*net.TCPAddr)
-	network := Network(tcp.AddrPort().Addr(), SiteBits)
+	network := ClientPrefix(tcp.AddrPort().Addr(), SiteBits)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	owner := p.clients[network]

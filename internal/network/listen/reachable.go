@@ -7,7 +7,7 @@ import (
 
 // ReachableAddrs returns the host:port addresses at which other machines can reach a socket. For a
 // wildcard IP, these are up to eight of the machine's addresses.
-func Reachable(ip net.IP, port int) (all []string) {
+func ReachableAddrs(ip net.IP, port int) (all []string) {
 	if ip != nil && !ip.IsUnspecified() {
 		return []string{net.JoinHostPort(ip.String(), strconv.Itoa(port))}
 	}

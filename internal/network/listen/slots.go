@@ -51,7 +51,7 @@ func (c *SlotCounter) InUse() int {
 }
 
 // clientNetwork returns the network that counts as one client.
-func clientNetwork(addr net.Addr) netip.Prefix { return Network(HostOf(addr), MachineBits) }
+func clientNetwork(addr net.Addr) netip.Prefix { return ClientPrefix(HostOf(addr), MachineBits) }
 
 // HostOf returns the IP address of a TCP or UDP address, without a zone. For any other kind of
 // address, it returns the zero Addr.
@@ -64,7 +64,7 @@ func HostOf(addr net.Addr) netip.Addr {
 
 // ConnLimiter limits and counts open connections. It is for connections that have no TCP listener,
 // such as HTTP/3 connections on a shared UDP socket.
-type Places struct {
+type ConnLimiter struct {
 	slots SlotCounter
 
 	open              prometheus.Gauge
@@ -73,8 +73,8 @@ type Places struct {
 
 // NewConnLimiter returns a connection limiter that allows maxTotal connections, and maxPerClient
 // for each IPv4 address or IPv6 /64. Its metrics use name as the listener label.
-func (m *Metrics) Places(name string, maxTotal, maxPerClient int) *Places {
-	return &Places{
+func (m *Metrics) NewConnLimiter(name string, maxTotal, maxPerClient int) *ConnLimiter {
+	return &ConnLimiter{
 		slots: SlotCounter{MaxTotal: maxTotal, MaxPerClient: maxPerClient},
 		open:  m.open.WithLabelValues(name), accepted: m.accepted.WithLabelValues(name), refused: m.refused.WithLabelValues(name),
 	}
@@ -82,7 +82,7 @@ func (m *Metrics) Places(name string, maxTotal, maxPerClient int) *Places {
 
 // Take reserves a slot for the client at addr, or returns false if a limit is reached. The returned
 // function frees the slot, and may be called more than once.
-func (p *Places) Take(addr net.Addr) (release func(), ok bool) {
+func (p *ConnLimiter) Take(addr net.Addr) (release func(), ok bool) {
 	releaseSlot, ok := p.slots.Take(addr)
 	if !ok {
 		p.refused.Inc()

@@ -60,7 +60,7 @@ func TestCensus(t *testing.T) {
 
 func TestPlaces(t *testing.T) {
 	m := NewMetrics(prometheus.NewRegistry())
-	p := m.Places("http3", 2, 1)
+	p := m.NewConnLimiter("http3", 2, 1)
 	from := &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1)}
 	leave, ok := p.Take(from)
 	if !ok {

@@ -69,13 +69,13 @@ func (c TLSConfig) Enabled() bool { return c.LocalCA || c.ACME || c.Cert != "" }
 // files are reloaded when they change. Local CA certificates are reissued at half their lifetime or
 // when the machine's addresses change. The first argument is the node's data directory. The
 // SharedSecretFunc is used only for the local CA. For ACME, use internal/network/acme instead.
-func (c TLSConfig) ServerTLS(dataDir string, shared Shared, log *slog.Logger) (*tls.Config, error) {
+func (c TLSConfig) ServerTLS(dataDir string, shared SharedSecretFunc, log *slog.Logger) (*tls.Config, error) {
 	return c.ServerTLSWithAliases(dataDir, shared, nil, log)
 }
 
 // ServerTLSWithAliases is like ServerTLS. Certificates of the local CA also cover the .local names
 // and private addresses that the aliases function currently returns.
-func (c TLSConfig) ServerTLSWithAliases(dataDir string, shared Shared, aliases func() []string, log *slog.Logger) (*tls.Config, error) {
+func (c TLSConfig) ServerTLSWithAliases(dataDir string, shared SharedSecretFunc, aliases func() []string, log *slog.Logger) (*tls.Config, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}

@@ -128,7 +128,7 @@ type Board struct {
 	Held func() []HeldStream
 	// Told returns the remote viewer counts, which other instances have reported to this node. It
 	// may be nil, and must be set before Run.
-	Told func() []Told
+	Told func() []RemoteViewerCount
 
 	o      Options
 	system systemStats
@@ -238,7 +238,7 @@ func (c *statusCache) get(node string, raw []byte) (SoftState, bool) {
 	if !ok || entry.raw != string(raw) {
 		entry.raw = string(raw)
 		var err error
-		entry.status, err = ParseSoft(raw)
+		entry.status, err = ParseSoftState(raw)
 		entry.ok = err == nil
 		c.byNode[node] = entry
 	}

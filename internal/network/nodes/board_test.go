@@ -145,7 +145,7 @@ func TestPicture(t *testing.T) {
 	told := slices.Clone(n.told)
 	n.soft[otherID] = []byte("nonsense")
 	n.mu.Unlock()
-	if s, err := ParseSoft(told[0]); err != nil || s.Viewers != 4 || len(s.Held) != 1 {
+	if s, err := ParseSoftState(told[0]); err != nil || s.Viewers != 4 || len(s.Held) != 1 {
 		t.Errorf("the others are told %+v, %v", s, err)
 	}
 	if p, _ := b.Picture(t.Context()); p.Nodes[1].Soft != nil || !p.Nodes[1].Alive {
@@ -158,10 +158,12 @@ func TestWatching(t *testing.T) {
 	early, late := time.Unix(1_790_000_000, 0), time.Unix(1_790_000_090, 0)
 	const theirs, few = "3a57c0de-0000-4000-8000-000000000001", "3a57c0de-0000-4000-8000-000000000002"
 	n := newNetwork()
-	n.set(otherID, &SoftState{Held: []HeldStream{{Live: liveA, Viewers: 5}}, Told: []Told{{liveA, 20, time.Time{}}, {theirs, 70, late}, {few, 2, time.Time{}}}}, true)
-	n.set(thirdID, &SoftState{Held: []HeldStream{{Live: liveA, Viewers: 1000}}, Told: []Told{{liveA, 1000, time.Time{}}}}, false)
+	n.set(otherID, &SoftState{Held: []HeldStream{{Live: liveA, Viewers: 5}}, Told: []RemoteViewerCount{{liveA, 20, time.Time{}}, {theirs, 70, late}, {few, 2, time.Time{}}}}, true)
+	n.set(thirdID, &SoftState{Held: []HeldStream{{Live: liveA, Viewers: 1000}}, Told: []RemoteViewerCount{{liveA, 1000, time.Time{}}}}, false)
 	b := newBoard(three(n))
-	b.Told = func() []Told { return []Told{{liveA, 300, time.Time{}}, {theirs, 50, early}, {few, 1, time.Time{}}} }
+	b.Told = func() []RemoteViewerCount {
+		return []RemoteViewerCount{{liveA, 300, time.Time{}}, {theirs, 50, early}, {few, 1, time.Time{}}}
+	}
 	if n := b.Watching(liveA, 3); n != 3 {
 		t.Errorf("%d watch before anybody has looked", n)
 	}

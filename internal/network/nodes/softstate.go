@@ -15,12 +15,12 @@ import (
 )
 
 // MaxSoftStateSize is the maximum size of an encoded SoftState in bytes. Heartbeats carry it.
-const MaxSoft = 8 << 10
+const MaxSoftStateSize = 8 << 10
 
 // MaxHeldStreams limits the streams in a SoftState. The streams that the node ingests have
 // priority, followed by the streams with the most viewers. An entry takes at most 22 bytes plus 3
 // for its upstream node, which leaves room in MaxSoftStateSize for the other fields.
-const MaxHeld = 300
+const MaxHeldStreams = 300
 
 // maxSources limits the upstream nodes in a SoftState. A node is unlikely to have more.
 const maxSources = 16
@@ -29,7 +29,7 @@ const maxSources = 16
 const maxVersionBytes = 64
 
 // ErrInvalidSoftState reports that a node's status cannot be decoded.
-var ErrSoft = errors.New("cannot decode node status: the nodes may be running incompatible versions")
+var ErrInvalidSoftState = errors.New("cannot decode node status: the nodes may be running incompatible versions")
 
 // SoftState is a node's soft state: the status that it reports in heartbeats, at most twice a
 // second, outside the replicated state. Unknown values are zero, except for Temperature.
@@ -54,7 +54,7 @@ type SoftState struct {
 	Held []HeldStream
 	// Told lists the remote viewer counts, which other instances have reported to this node. The
 	// encoding omits the counts that do not fit.
-	Told []Told
+	Told []RemoteViewerCount
 	// Connectivity is nil if the node's release does not report it.
 	Connectivity *Connectivity
 }
@@ -74,7 +74,7 @@ type HeldStream struct {
 
 // RemoteViewerCount is the number of a video's viewers that remote instances have
 // reported to this node.
-type Told struct {
+type RemoteViewerCount struct {
 	Video   string // its UUID, in the canonical form
 	Viewers int
 	// Until is set if Viewers is a total from the video's origin instance, and is the time at which
@@ -157,10 +157,10 @@ func (s *SoftState) Append(dst []byte) []byte {
 	}
 	e.numbers(fieldViewers, clamp(float64(s.Viewers), maxViewers))
 	held := e.held(s.Held)
-	e.connectivity(s.Connectivity, MaxSoft-(len(e.dst)-len(dst)))
-	e.remoteViewers(s.Told, MaxSoft-(len(e.dst)-len(dst)))
-	e.deliveries(fieldDelivery, held, MaxSoft-(len(e.dst)-len(dst)))
-	e.deliveries(fieldPlayers, held, MaxSoft-(len(e.dst)-len(dst)))
+	e.connectivity(s.Connectivity, MaxSoftStateSize-(len(e.dst)-len(dst)))
+	e.remoteViewers(s.Told, MaxSoftStateSize-(len(e.dst)-len(dst)))
+	e.deliveries(fieldDelivery, held, MaxSoftStateSize-(len(e.dst)-len(dst)))
+	e.deliveries(fieldPlayers, held, MaxSoftStateSize-(len(e.dst)-len(dst)))
 	return e.dst
 }
 
@@ -213,11 +213,11 @@ func (e *encoder) space(number uint64, s Space) {
 // MaxHeldStreams streams with the highest priority, and omits streams with an invalid UUID.
 func (e *encoder) held(all []HeldStream) (written []HeldStream) {
 	all = slices.DeleteFunc(slices.Clone(all), func(h HeldStream) bool { _, ok := parseUUID(h.Live); return !ok })
-	if len(all) > MaxHeld {
+	if len(all) > MaxHeldStreams {
 		slices.SortFunc(all, func(a, b HeldStream) int {
 			return cmp.Or(-cmp.Compare(streamFlags(a)&flagOwned, streamFlags(b)&flagOwned), -cmp.Compare(a.Viewers, b.Viewers), cmp.Compare(a.Live, b.Live))
 		})
-		all = all[:MaxHeld]
+		all = all[:MaxHeldStreams]
 	}
 	slices.SortFunc(all, func(a, b HeldStream) int { return cmp.Compare(a.Live, b.Live) })
 	e.field = e.field[:0]
@@ -261,9 +261,11 @@ func (e *encoder) sources(all []HeldStream) {
 const maxRemoteCountSize, remoteCountHeaderSize = 16 + 5 + 6, 1 + 2
 
 // remoteViewers writes the remote viewer counts that fit in the available bytes, largest first.
-func (e *encoder) remoteViewers(all []Told, availableBytes int) {
-	all = slices.DeleteFunc(slices.Clone(all), func(t Told) bool { _, ok := parseUUID(t.Video); return !ok })
-	slices.SortFunc(all, func(a, b Told) int { return cmp.Or(-cmp.Compare(a.Viewers, b.Viewers), cmp.Compare(a.Video, b.Video)) })
+func (e *encoder) remoteViewers(all []RemoteViewerCount, availableBytes int) {
+	all = slices.DeleteFunc(slices.Clone(all), func(t RemoteViewerCount) bool { _, ok := parseUUID(t.Video); return !ok })
+	slices.SortFunc(all, func(a, b RemoteViewerCount) int {
+		return cmp.Or(-cmp.Compare(a.Viewers, b.Viewers), cmp.Compare(a.Video, b.Video))
+	})
 	all = all[:min(len(all), max(availableBytes-remoteCountHeaderSize, 0)/maxRemoteCountSize)]
 	if len(all) == 0 {
 		return
@@ -292,16 +294,16 @@ func streamFlags(h HeldStream) (b byte) {
 
 // ParseSoftState decodes the output of Append from this or a later release. The data comes from
 // another node, so all values are range-checked. It returns ErrInvalidSoftState for invalid input.
-func ParseSoft(b []byte) (s SoftState, err error) {
+func ParseSoftState(b []byte) (s SoftState, err error) {
 	s.Temperature = math.NaN()
-	if len(b) == 0 || len(b) > MaxSoft || b[0] != softVersion {
-		return SoftState{}, ErrSoft
+	if len(b) == 0 || len(b) > MaxSoftStateSize || b[0] != softVersion {
+		return SoftState{}, ErrInvalidSoftState
 	}
 	d := decoder{rest: b[1:]}
 	for len(d.rest) > 0 && !d.failed {
-		number, length := d.number(math.MaxUint64), d.number(MaxSoft)
+		number, length := d.number(math.MaxUint64), d.number(MaxSoftStateSize)
 		if d.failed || length > uint64(len(d.rest)) {
-			return SoftState{}, ErrSoft
+			return SoftState{}, ErrInvalidSoftState
 		}
 		field := decoder{rest: d.rest[:length]}
 		d.rest = d.rest[length:]
@@ -309,7 +311,7 @@ func ParseSoft(b []byte) (s SoftState, err error) {
 		d.failed = field.failed
 	}
 	if d.failed {
-		return SoftState{}, ErrSoft
+		return SoftState{}, ErrInvalidSoftState
 	}
 	return s, nil
 }
@@ -382,7 +384,7 @@ func (d *decoder) space() Space {
 func (d *decoder) held() []HeldStream {
 	var all []HeldStream
 	for len(d.rest) > 0 && !d.failed {
-		if len(d.rest) < 17 || len(all) == MaxHeld {
+		if len(d.rest) < 17 || len(all) == MaxHeldStreams {
 			d.failed = true
 			break
 		}
@@ -413,13 +415,13 @@ func (d *decoder) sources(all []HeldStream) {
 	}
 }
 
-func (d *decoder) remoteViewers() (all []Told) {
+func (d *decoder) remoteViewers() (all []RemoteViewerCount) {
 	for len(d.rest) > 0 && !d.failed {
 		if len(d.rest) < 16 {
 			d.failed = true
 			break
 		}
-		t := Told{Video: formatUUID([16]byte(d.rest))}
+		t := RemoteViewerCount{Video: formatUUID([16]byte(d.rest))}
 		d.rest = d.rest[16:]
 		t.Viewers = int(d.number(maxViewers))
 		if until := d.number(maxSeconds); until > 0 {

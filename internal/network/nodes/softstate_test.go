@@ -21,7 +21,7 @@ func whole() SoftState {
 		Load: 1.25, Cores: 4, Temperature: 61.4, Memory: Space{3 << 30, 8 << 30}, Disk: Space{9 << 40, 12 << 40}, DiskLow: true,
 		Started: time.Unix(1_790_000_000, 0).UTC(), Version: "1.2.3", RTMPPort: 1935, HTTPPort: 80, HTTPSPort: 443, Viewers: 70_000,
 		Held: []HeldStream{{Live: liveA, Owned: true, Viewers: 12}, {Live: liveB, Followed: true, From: otherID, Delivery: Delivery{3, 40, 72_000_000, 5, 6, 7, 8}}},
-		Told: []Told{{Video: liveB, Viewers: 40, Until: time.Unix(1_790_000_100, 0).UTC()}, {Video: liveA, Viewers: 3}},
+		Told: []RemoteViewerCount{{Video: liveB, Viewers: 40, Until: time.Unix(1_790_000_100, 0).UTC()}, {Video: liveA, Viewers: 3}},
 
 		Connectivity: &Connectivity{20e6, 3e6, []Neighbor{{otherID[:keyLength], 40 * time.Millisecond, true}, {Key: thirdID[:keyLength]}}},
 	}
@@ -56,7 +56,7 @@ func TestSoft(t *testing.T) {
 		"in the order of lives": {SoftState{Temperature: 1, Held: []HeldStream{{Live: liveB}, {Live: liveA}}}, SoftState{Temperature: 1, Held: []HeldStream{{Live: liveA}, {Live: liveB}}}},
 	} {
 		b := tc.in.Append(nil)
-		got, err := ParseSoft(b)
+		got, err := ParseSoftState(b)
 		if err != nil || !same(got, tc.want) {
 			t.Errorf("%s: %+v, %v; want %+v", name, got, err, tc.want)
 		}
@@ -67,32 +67,32 @@ func TestSoft(t *testing.T) {
 func TestManyLives(t *testing.T) {
 	s := whole()
 	s.Held, s.Told = nil, nil
-	for i := range 2 * MaxHeld {
+	for i := range 2 * MaxHeldStreams {
 		s.Held = append(s.Held, HeldStream{Live: fmt.Sprintf("%08x-0000-4000-8000-000000000000", i), Owned: i == 17, Followed: i != 17, Viewers: i * 1_000_000})
-		s.Told = append(s.Told, Told{Video: s.Held[i].Live, Viewers: i * 1_000_000, Until: time.Unix(1<<36, 0)})
+		s.Told = append(s.Told, RemoteViewerCount{Video: s.Held[i].Live, Viewers: i * 1_000_000, Until: time.Unix(1<<36, 0)})
 		if i != 17 {
 			s.Held[i].From = fmt.Sprintf("0b8e52f0-0000-4000-8000-%012x", i%(maxSources+4))
 		}
 	}
 	b := s.Append([]byte("before"))
 	b = b[len("before"):]
-	if len(b) > MaxSoft {
+	if len(b) > MaxSoftStateSize {
 		t.Fatalf("%d bytes", len(b))
 	}
-	got, err := ParseSoft(b)
-	if err != nil || len(got.Held) != MaxHeld {
+	got, err := ParseSoftState(b)
+	if err != nil || len(got.Held) != MaxHeldStreams {
 		t.Fatalf("%d lives, %v", len(got.Held), err)
 	}
-	if got.Held[0].Live != s.Held[17].Live || !got.Held[0].Owned || got.Held[1].Live != s.Held[MaxHeld+1].Live || got.Viewers != s.Viewers {
+	if got.Held[0].Live != s.Held[17].Live || !got.Held[0].Owned || got.Held[1].Live != s.Held[MaxHeldStreams+1].Live || got.Viewers != s.Viewers {
 		t.Errorf("%+v, %+v", got.Held[0], got.Held[1])
 	}
-	if n := len(got.Told); n == 0 || got.Told[0].Video != s.Told[2*MaxHeld-1].Video {
+	if n := len(got.Told); n == 0 || got.Told[0].Video != s.Told[2*MaxHeldStreams-1].Video {
 		t.Errorf("%d videos that others told of", n)
 	}
 	sources := map[string]bool{}
 	for i, h := range got.Held {
-		if h.From != "" && h.From != s.Held[MaxHeld+i].From {
-			t.Errorf("%+v; want it from %s", h, s.Held[MaxHeld+i].From)
+		if h.From != "" && h.From != s.Held[MaxHeldStreams+i].From {
+			t.Errorf("%+v; want it from %s", h, s.Held[MaxHeldStreams+i].From)
 		}
 		sources[h.From] = true
 	}
@@ -111,7 +111,7 @@ func TestWrongSoft(t *testing.T) {
 		"nothing":               {},
 		"another version":       append([]byte{2}, b[1:]...),
 		"cut off":               b[:len(b)-1],
-		"too long":              append(b, make([]byte, MaxSoft)...),
+		"too long":              append(b, make([]byte, MaxSoftStateSize)...),
 		"a field too long":      {1, fieldLoad, 2, 1},
 		"a load without end":    {1, fieldLoad, 5, 0xff, 0xff, 0xff, 0xff, 0xff},
 		"a load beyond all":     {1, fieldLoad, 3, 0xff, 0xff, 0x7f},
@@ -122,18 +122,18 @@ func TestWrongSoft(t *testing.T) {
 		"half of what was told": {1, fieldRemoteViewers, 3, 1, 2, 3},
 		"a port that is none":   {1, fieldPorts, 5, 0xff, 0xff, 0x7f, 0, 0},
 	} {
-		if _, err := ParseSoft(bad); !errors.Is(err, ErrSoft) {
+		if _, err := ParseSoftState(bad); !errors.Is(err, ErrInvalidSoftState) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	// A later version tells more.
 	more := append(b, 99, 2, 'h', 'i')
 	more = append(more, fieldCores, 2, 8, 77)
-	if got, err := ParseSoft(more); err != nil || got.Cores != 8 {
+	if got, err := ParseSoftState(more); err != nil || got.Cores != 8 {
 		t.Errorf("of a later version: %+v, %v", got, err)
 	}
 	// What is shown to people has no control characters.
-	if got, err := ParseSoft([]byte("\x01\x08\x08a\x00b\x1b\xff\xc3\xa9c")); err != nil || got.Version != "abéc" {
+	if got, err := ParseSoftState([]byte("\x01\x08\x08a\x00b\x1b\xff\xc3\xa9c")); err != nil || got.Version != "abéc" {
 		t.Errorf("%q, %v", got.Version, err)
 	}
 }
@@ -144,18 +144,18 @@ func FuzzSoft(f *testing.F) {
 	}
 	f.Add([]byte{1, 99, 0, fieldHeld, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s, err := ParseSoft(b)
+		s, err := ParseSoftState(b)
 		if err != nil {
 			return
 		}
-		if len(s.Held) > MaxHeld || len(s.Version) > maxVersionBytes || s.Viewers < 0 || s.Memory.Free < 0 || s.Disk.Total < 0 || !(s.Load >= 0) {
+		if len(s.Held) > MaxHeldStreams || len(s.Version) > maxVersionBytes || s.Viewers < 0 || s.Memory.Free < 0 || s.Disk.Total < 0 || !(s.Load >= 0) {
 			t.Errorf("%+v", s)
 		}
 		again := s.Append(nil)
-		if len(again) > MaxSoft {
+		if len(again) > MaxSoftStateSize {
 			t.Errorf("%d bytes", len(again))
 		}
-		got, err := ParseSoft(again)
+		got, err := ParseSoftState(again)
 		if err != nil || len(got.Held) != len(s.Held) || len(got.Told) > len(s.Told) || got.Viewers != s.Viewers || math.Abs(got.Load-s.Load) > 0.005 || got.Version != s.Version {
 			t.Errorf("%+v came back as %+v, %v", s, got, err)
 		}
@@ -166,7 +166,7 @@ func BenchmarkSoft(b *testing.B) {
 	s := whole()
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := ParseSoft(s.Append(nil)); err != nil {
+		if _, err := ParseSoftState(s.Append(nil)); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -97,7 +97,7 @@ func onLink(r *http.Request, from netip.Addr) bool {
 
 // InSameScope reports whether the viewer and the server at origin are both on the Internet or both
 // on a private network.
-func (v Viewer) IsNear(origin string) bool {
+func (v Viewer) InSameScope(origin string) bool {
 	u, err := url.Parse(origin)
 	return err == nil && (v.scope == publicScope) == (scopeOfHost(u.Hostname()) == publicScope)
 }

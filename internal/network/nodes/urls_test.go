@@ -56,7 +56,7 @@ func TestViewerURL(t *testing.T) {
 func TestOnlyTheBoundAddressIsOffered(t *testing.T) {
 	member := &Member{Addresses: []string{"192.168.1.12:4433"}}
 	for bound, want := range map[string][]netip.AddrPort{"127.0.0.1": {netip.MustParseAddrPort("127.0.0.1:80")}, "::1": nil} {
-		s, err := ParseSoft((&SoftState{HTTPPort: 80, HTTPAddr: netip.MustParseAddr(bound)}).Append(nil))
+		s, err := ParseSoftState((&SoftState{HTTPPort: 80, HTTPAddr: netip.MustParseAddr(bound)}).Append(nil))
 		if got := httpAddresses(member, &s); err != nil || !slices.Equal(got, want) {
 			t.Errorf("bound to %s: got %v, want %v (%v)", bound, got, want, err)
 		}

@@ -24,7 +24,7 @@ func (b *Board) sumViewers() {
 		}
 		if m.ID != b.o.Self {
 			for _, h := range s.Held {
-				counts.add(Told{Video: h.Live, Viewers: h.Viewers})
+				counts.add(RemoteViewerCount{Video: h.Live, Viewers: h.Viewers})
 				entry := counts[h.Live]
 				entry.delivery = entry.delivery.plus(h.Delivery)
 				counts[h.Live] = entry
@@ -39,7 +39,7 @@ func (b *Board) sumViewers() {
 
 // add merges one count into c. A count without an expiry time is added to the sum. A count with an
 // expiry time is the origin instance's total, and replaces an older total.
-func (c viewerCounts) add(count Told) {
+func (c viewerCounts) add(count RemoteViewerCount) {
 	entry := c[count.Video]
 	switch {
 	case count.Until.IsZero():

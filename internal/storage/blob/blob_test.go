@@ -149,7 +149,7 @@ func TestNames(t *testing.T) {
 			"path": path, "begin": begin, "open": open, "poster": poster, "remove": s.Remove(name), "settle": s.MarkFinished(name),
 			"put poster": s.PutPoster(name, 1, Preview, jpeg), "remove posters": s.RemovePosters(name),
 		} {
-			if !errors.Is(err, ErrName) {
+			if !errors.Is(err, ErrInvalidID) {
 				t.Errorf("%s of %q: %v", what, name, err)
 			}
 		}
@@ -260,7 +260,7 @@ func TestPosters(t *testing.T) {
 		"version": s.PutPoster(session, 0, Preview, jpeg), "size": s.PutPoster(session, 1, "large", jpeg),
 		"png": s.PutPoster(session, 1, Preview, []byte("\x89PNG")), "large": s.PutPoster(session, 1, Preview, append(bytes.Clone(jpeg), make([]byte, maxPosterSize)...)),
 	} {
-		if !errors.Is(err, ErrPoster) {
+		if !errors.Is(err, ErrInvalidPoster) {
 			t.Errorf("a wrong %s: %v", name, err)
 		}
 	}
@@ -367,7 +367,7 @@ func TestBeside(t *testing.T) {
 		t.Errorf("at the end %s; want %s", got, want)
 	}
 	for _, bad := range []string{"", "..", "../" + session} {
-		if _, err := s.StagingDir(bad); !errors.Is(err, ErrName) || !errors.Is(s.RemoveStaging(bad), ErrName) {
+		if _, err := s.StagingDir(bad); !errors.Is(err, ErrInvalidID) || !errors.Is(s.RemoveStaging(bad), ErrInvalidID) {
 			t.Errorf("beside %q: %v", bad, err)
 		}
 	}

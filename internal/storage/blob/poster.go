@@ -34,7 +34,7 @@ const (
 )
 
 // ErrInvalidPoster means that the arguments of PutPoster are invalid.
-var ErrPoster = errors.New("invalid thumbnail: expected a JPEG of at most 4 MiB, in thumbnail or preview size, with a version of at least 1")
+var ErrInvalidPoster = errors.New("invalid thumbnail: expected a JPEG of at most 4 MiB, in thumbnail or preview size, with a version of at least 1")
 
 func (s PosterSize) valid() bool { return s == Thumbnail || s == Preview }
 
@@ -63,7 +63,7 @@ func (s *Store) PutPoster(video string, version int64, size PosterSize, jpeg []b
 		return err
 	}
 	if version < 1 || !size.valid() || len(jpeg) > maxPosterSize || !bytes.HasPrefix(jpeg, []byte{0xff, 0xd8, 0xff}) {
-		return ErrPoster
+		return ErrInvalidPoster
 	}
 	s.posterMu.Lock()
 	defer s.posterMu.Unlock()

@@ -22,7 +22,7 @@ import (
 // Errors of a Store.
 var (
 	// ErrInvalidID means that a session or video ID is not a canonical UUID.
-	ErrName = errors.New("not a canonical UUID")
+	ErrInvalidID = errors.New("not a canonical UUID")
 	// ErrNotFound means that this node has no such recording or thumbnail.
 	ErrNotFound = errors.New("file not found on this node")
 )
@@ -127,7 +127,7 @@ func (s *Store) registerMetrics(reg prometheus.Registerer) error {
 // checkUUID returns ErrInvalidID unless id is a canonical UUID, which is safe to use in a path.
 func checkUUID(id string) error {
 	if got, err := media.ParseLiveID(id); err != nil || string(got) != id {
-		return fmt.Errorf("%q: %w", id, ErrName)
+		return fmt.Errorf("%q: %w", id, ErrInvalidID)
 	}
 	return nil
 }

@@ -169,7 +169,7 @@ func (k *take) cut(t testing.TB) []*media.Segment {
 			p := &media.Part{Segment: s.Number, Number: uint32(number), Duration: 200 * time.Millisecond}
 			for f := range 5 {
 				at := time.Duration(n*50+number*5+f)*40*time.Millisecond + k.start
-				for audio != nil && media.Ticks(a, audio.Timescale) <= at {
+				for audio != nil && media.TicksToDuration(a, audio.Timescale) <= at {
 					p.Chunks = append(p.Chunks, sound())
 				}
 				if video == nil {

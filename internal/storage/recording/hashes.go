@@ -30,7 +30,7 @@ import (
 // Each record consists of a key, the hash, and a CRC-32C of both. The key is derived from the
 // stored segments' hashes and from the transformation (see Merged.cacheKey), so a record never goes
 // stale.
-const HashCache = "merged.sha256"
+const HashCacheFile = "merged.sha256"
 
 const hashRecordSize = 2*sha256.Size + crc32.Size
 
@@ -52,7 +52,7 @@ func (m Merged) cacheKey(shift time.Duration) digest {
 // cacheHash appends a record to HashCacheFile. If the write fails, the hash is computed again
 // when it is next needed.
 func cacheHash(dir string, key, sum digest) {
-	f, err := os.OpenFile(filepath.Join(dir, HashCache), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o640)
+	f, err := os.OpenFile(filepath.Join(dir, HashCacheFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o640)
 	if err != nil {
 		return
 	}
@@ -70,7 +70,7 @@ func hashRecord(key, sum digest) []byte {
 // any rewind (DVR) playlist. A recording that exists only for rewinding can run for months.
 func shrinkHashCache(dir string) {
 	const limit = 1 << 20 // in bytes; the half that is kept covers four hours of 2 s segments
-	path := filepath.Join(dir, HashCache)
+	path := filepath.Join(dir, HashCacheFile)
 	if b, err := os.ReadFile(path); err == nil && len(b) > limit {
 		_ = os.WriteFile(path, b[len(b)-limit/2:], 0o640)
 	}
@@ -113,7 +113,7 @@ func (r *Recording) Hasher() *Hasher {
 	state := parent.hasher.Value()
 	if state == nil {
 		state = &hashState{cached: sync.OnceValue(func() map[digest]digest {
-			b, _ := os.ReadFile(filepath.Join(parent.dir, HashCache))
+			b, _ := os.ReadFile(filepath.Join(parent.dir, HashCacheFile))
 			return parseHashCache(b)
 		})}
 		parent.hasher = weak.Make(state)
@@ -207,7 +207,7 @@ func (r *Recording) FillHashCache(ctx context.Context) []byte {
 			_, _ = h.Sum(m)
 		}
 	}
-	b, _ := os.ReadFile(filepath.Join(r.dir, HashCache))
+	b, _ := os.ReadFile(filepath.Join(r.dir, HashCacheFile))
 	return b
 }
 
@@ -222,7 +222,7 @@ func (r *Recording) PrepareHashes(ctx context.Context) error {
 	if err != nil || view.shift == 0 && !slices.ContainsFunc(view.Runs(media.Main), func(run Run) bool { return run.UsesTS() }) {
 		return err
 	}
-	path := filepath.Join(r.dir, HashCache)
+	path := filepath.Join(r.dir, HashCacheFile)
 	b, _ := os.ReadFile(path)
 	unused, kept := parseHashCache(b), b[:0]
 	for _, rec := range []*Recording{r.Whole(), view} {

@@ -11,7 +11,7 @@ import (
 
 func TestShrinkHashCacheKeepsTheNewest(t *testing.T) {
 	dir := t.TempDir()
-	path, key, sum := filepath.Join(dir, HashCache), digest{1}, digest{2}
+	path, key, sum := filepath.Join(dir, HashCacheFile), digest{1}, digest{2}
 	if err := os.WriteFile(path, make([]byte, 1<<20), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestPrepareHashesKeepsOnlyTheCurrentTrim(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b, _ := os.ReadFile(filepath.Join(rec.Dir(), HashCache))
+		b, _ := os.ReadFile(filepath.Join(rec.Dir(), HashCacheFile))
 		if want := segments + 1 - first; len(b) != want*hashRecordSize {
 			t.Errorf("from segment %d: %d records, want %d", first, len(b)/hashRecordSize, want)
 		}
@@ -53,7 +53,7 @@ func TestPrepareHashesKeepsOnlyTheCurrentTrim(t *testing.T) {
 func FuzzHashCache(f *testing.F) {
 	dir, key, sum := f.TempDir(), digest{1}, digest{2}
 	cacheHash(dir, key, sum)
-	record, err := os.ReadFile(filepath.Join(dir, HashCache))
+	record, err := os.ReadFile(filepath.Join(dir, HashCacheFile))
 	if err != nil {
 		f.Fatal(err)
 	}

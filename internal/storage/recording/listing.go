@@ -13,7 +13,7 @@ import (
 
 // MaxListingSize is the maximum size of an encoded Listing in bytes. That is enough for about
 // 200,000 segments.
-const MaxListing = 32 << 20
+const MaxListingSize = 32 << 20
 
 // Listing is a run's index without its media. Another node uses it to find out which segments are
 // missing from its own replica. It is immutable.
@@ -66,7 +66,7 @@ func (r *Recording) listing(run Run) (Listing, error) {
 // wrap ErrDamaged.
 func ParseListing(name string, b []byte) (Listing, error) {
 	n, ok := ParseName(name)
-	if !ok || len(b) > MaxListing {
+	if !ok || len(b) > MaxListingSize {
 		return Listing{}, fmt.Errorf("index of %q (%d bytes): invalid name or size: %w", name, len(b), ErrDamaged)
 	}
 	run, err := parseHeader(b, n)

@@ -43,16 +43,16 @@ type Cut struct {
 }
 
 // MergePlan lists the changes that complete one replica from another.
-type Merge struct {
+type MergePlan struct {
 	Pieces []Piece
 	Cuts   []Cut // applied after the pieces have been added
 }
 
 // Empty reports whether no changes are needed.
-func (m *Merge) Empty() bool { return len(m.Pieces) == 0 && len(m.Cuts) == 0 }
+func (m *MergePlan) Empty() bool { return len(m.Pieces) == 0 && len(m.Cuts) == 0 }
 
 // Bytes returns the number of bytes to fetch.
-func (m *Merge) Bytes() (n int64) {
+func (m *MergePlan) Bytes() (n int64) {
 	for i := range m.Pieces {
 		n += m.Pieces[i].Bytes()
 	}
@@ -65,8 +65,8 @@ func (m *Merge) Bytes() (n int64) {
 // Segments with the same number are identical on all nodes, with one exception: after a crash,
 // Repair has to guess the boundaries of the last few segments. If two segments with the same number
 // differ, the run with more media wins.
-func PlanMerge(local, remote []Listing) Merge {
-	var m Merge
+func PlanMerge(local, remote []Listing) MergePlan {
+	var m MergePlan
 	// Group the runs by init segment. Element 0 holds the local runs, and element 1 the remote
 	// runs.
 	runsByInit := map[Name][2][]runPrefix{}
@@ -107,7 +107,7 @@ func (r *runPrefix) end() uint64 { return r.Run.First + uint64(r.count) }
 func (r *runPrefix) bytes(from int) int64 { return r.entries[r.count-1].end() - r.entries[from].Offset }
 
 // planForInit plans the merge for the runs that share one init segment.
-func (m *Merge) planForInit(local, remote []runPrefix) {
+func (m *MergePlan) planForInit(local, remote []runPrefix) {
 	byFirst := func(a, b runPrefix) int {
 		return cmp.Or(cmp.Compare(a.Run.First, b.Run.First), cmp.Compare(b.count, a.count), cmp.Compare(a.Run.Piece, b.Run.Piece))
 	}
@@ -162,7 +162,7 @@ func resolveConflict(local, remote *runPrefix) {
 // addMissing adds pieces for those segments of the remote run that no local run has. The map holds
 // the numbers of the segments in earlier pieces. addMissing skips those segments and updates the
 // map.
-func (m *Merge) addMissing(local []runPrefix, remote *runPrefix, planned map[uint64]bool) {
+func (m *MergePlan) addMissing(local []runPrefix, remote *runPrefix, planned map[uint64]bool) {
 	covered := func(number uint64) bool {
 		return planned[number] || slices.ContainsFunc(local, func(prefix runPrefix) bool { return number >= prefix.Run.First && number < prefix.end() })
 	}

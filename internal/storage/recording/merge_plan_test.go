@@ -329,7 +329,7 @@ func FuzzListing(f *testing.F) {
 			t.Errorf("it cannot be read again: %v", err)
 		}
 		ours := made(7, 2, 3)
-		for _, m := range []Merge{PlanMerge([]Listing{ours}, []Listing{l}), PlanMerge([]Listing{l}, []Listing{ours})} {
+		for _, m := range []MergePlan{PlanMerge([]Listing{ours}, []Listing{l}), PlanMerge([]Listing{l}, []Listing{ours})} {
 			if m.Bytes() < 0 {
 				t.Errorf("%d bytes", m.Bytes())
 			}

@@ -59,7 +59,7 @@ func (m Merged) accepts(s *RunSegment) bool {
 
 // hasRoom reports whether m starts with a keyframe and has room for another segment.
 func (m Merged) hasRoom() bool {
-	return len(m) > 0 && len(m) < m3u8.MaxMerged && m[0].Independent && m[0].Size > 0 && m.Size() < maxMergedBytes
+	return len(m) > 0 && len(m) < m3u8.MaxMergedSegments && m[0].Independent && m[0].Size > 0 && m.Size() < maxMergedBytes
 }
 
 // Merged iterates over a rendition's segments, grouped from one keyframe to the next. The groups do

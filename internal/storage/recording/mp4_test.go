@@ -162,14 +162,14 @@ func TestMP4(t *testing.T) {
 				var payload []byte
 				var end int64
 				for n, s := range got[id] {
-					hole := media.Ticks(s.dts-end, scale)
+					hole := media.TicksToDuration(s.dts-end, scale)
 					if n > 0 && (s.dts < end || hole > tt.hole) {
 						t.Errorf("track %d, sample %d: it begins at %d, the one before ended at %d", id, n, s.dts, end)
 					}
 					end = s.dts + s.duration
 					payload = append(payload, s.payload...)
 				}
-				total = max(total, media.Ticks(end, scale))
+				total = max(total, media.TicksToDuration(end, scale))
 				if !bytes.Equal(payload, payloads(t, tt.takes, all, kind)) {
 					t.Errorf("track %d has other samples than were served", id)
 				}
@@ -177,7 +177,7 @@ func TestMP4(t *testing.T) {
 			if d := m.Duration() - total; d < -time.Millisecond || d > time.Millisecond {
 				t.Errorf("it lasts %v, said to be %v", total, m.Duration())
 			}
-			if got := media.Ticks(file.Init.Moov.Mvex.Mehd.FragmentDuration, file.Init.Moov.Mvhd.Timescale); got < m.Duration() || got > m.Duration()+time.Millisecond {
+			if got := media.TicksToDuration(file.Init.Moov.Mvex.Mehd.FragmentDuration, file.Init.Moov.Mvhd.Timescale); got < m.Duration() || got > m.Duration()+time.Millisecond {
 				t.Errorf("mehd says %v, not %v", got, m.Duration())
 			}
 			looksThrough(t, b, file, m)
@@ -214,7 +214,7 @@ func looksThrough(t *testing.T, b []byte, file *mp4.File, m *MP4) {
 		if to != int64(len(b)) {
 			t.Errorf("the references end at %d of %d bytes", to, len(b))
 		}
-		total := media.Ticks(int64(x.EarliestPresentationTime+ticks), x.Timescale)
+		total := media.TicksToDuration(int64(x.EarliestPresentationTime+ticks), x.Timescale)
 		if d := total - m.Duration(); d < -time.Millisecond || d > time.Millisecond {
 			t.Errorf("sidx lasts %v, the file %v", total, m.Duration())
 		}
@@ -252,7 +252,7 @@ func inSync(t *testing.T, file *mp4.File, got map[uint32][]sample, all [][]*medi
 		}
 		if v != nil && a != nil {
 			was := v.Start() - a.Start()
-			is := media.Ticks(byKind["vide"][video].dts, scale["vide"]) - media.Ticks(byKind["soun"][audio].dts, scale["soun"])
+			is := media.TicksToDuration(byKind["vide"][video].dts, scale["vide"]) - media.TicksToDuration(byKind["soun"][audio].dts, scale["soun"])
 			if d := is - was; d < -50*time.Microsecond || d > 50*time.Microsecond {
 				t.Errorf("take %d: audio and video were %v apart, and are %v", n, was, is)
 			}

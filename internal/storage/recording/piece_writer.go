@@ -180,7 +180,7 @@ func checkInit(f *os.File, size int64) error {
 
 // ApplyCuts truncates the runs of the recording in dir as listed in m.Cuts. The caller must already
 // have added m.Pieces to the recording.
-func (m *Merge) ApplyCuts(dir string) error {
+func (m *MergePlan) ApplyCuts(dir string) error {
 	for _, c := range m.Cuts {
 		if err := truncateRun(dir, &c.Run, c.N); err != nil {
 			return fmt.Errorf("truncate recording run %s: %w", c.Run.Name, err)

@@ -323,7 +323,7 @@ func Size(dir string) (int64, error) {
 	}
 	var total int64
 	for _, f := range files {
-		if info, err := f.Info(); err == nil && f.Name() != HashCache {
+		if info, err := f.Info(); err == nil && f.Name() != HashCacheFile {
 			total += info.Size()
 		}
 	}

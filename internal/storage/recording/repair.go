@@ -51,7 +51,7 @@ func Repair(dir string) (RepairReport, error) {
 		return report, fmt.Errorf("repair recording: %w", err)
 	}
 	for _, f := range files {
-		if f.Name() == HashCache {
+		if f.Name() == HashCacheFile {
 			continue
 		}
 		stem, isIndex := strings.CutSuffix(f.Name(), indexExt)
@@ -323,7 +323,7 @@ func (w *Writer) readChunk(s *scanner, at, limit int64) (trackChunk, error) {
 	}
 	for i := range w.run.Tracks {
 		if t := &w.run.Tracks[i]; t.ID == c.track {
-			return trackChunk{c, media.Ticks(c.dts, t.Timescale), media.Ticks(c.duration, t.Timescale), t.Kind == media.Video.String(), w.run.overhang(&c.fragment)}, nil
+			return trackChunk{c, media.TicksToDuration(c.dts, t.Timescale), media.TicksToDuration(c.duration, t.Timescale), t.Kind == media.Video.String(), w.run.overhang(&c.fragment)}, nil
 		}
 	}
 	return trackChunk{}, fmt.Errorf("chunk of unknown track %d: %w", c.track, ErrDamaged)

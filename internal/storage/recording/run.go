@@ -133,7 +133,7 @@ func (r *Run) overhang(f *fragment) time.Duration {
 	if v == nil || f.track != v.ID || !strings.Contains(r.Codecs, "hvc1") {
 		return 0
 	}
-	return media.Ticks(int64(max(0, f.sample(f.samples-1).offset)), v.Timescale)
+	return media.TicksToDuration(int64(max(0, f.sample(f.samples-1).offset)), v.Timescale)
 }
 
 // UsesTS reports whether replay playlists offer the run's segments as MPEG-TS instead of MP4. That

@@ -47,7 +47,7 @@ func (c *runCut) minDTS(dir string, remote RemoteMedia, name string) (time.Durat
 		}
 		for _, t := range c.source.Tracks {
 			if t.ID == chunk.track {
-				lowest, seen[t.ID] = min(lowest, media.Ticks(chunk.dts, t.Timescale)), true
+				lowest, seen[t.ID] = min(lowest, media.TicksToDuration(chunk.dts, t.Timescale)), true
 			}
 		}
 		at += chunk.size

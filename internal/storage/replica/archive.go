@@ -18,7 +18,7 @@ import (
 
 // ArchiveNodeID identifies the S3 bucket wherever a node ID is expected, such as in Replica.Node.
 // No node has this ID. In this package, "archive" always means the bucket.
-const Archive = "s3"
+const ArchiveNodeID = "s3"
 
 // Bucket is an object store for recordings, such as objects.Bucket. Errors for missing objects must
 // wrap fs.ErrNotExist.
@@ -109,7 +109,7 @@ func newArchive(o Options) *archive {
 	opened, _ := simplelru.NewLRU[string, *bucketRecording](maxOpenRecordings, nil)
 	blocks, _ := simplelru.NewLRU[blockID, *cachedBlock](maxBlocks, nil)
 	a := &archive{
-		bucket: o.Bucket, indexDir: o.Indexes, log: o.Log, now: time.Now, limiter: newRateLimiter(o.Config.Rate),
+		bucket: o.Bucket, indexDir: o.IndexCacheDir, log: o.Log, now: time.Now, limiter: newRateLimiter(o.Config.Rate),
 		wake: make(chan struct{}, 1), thumbnailQueue: make(chan thumbnail, thumbnailQueueSize), readSlots: make(chan struct{}, maxBlockReads),
 		deletedAtCursor: map[string]bool{}, retries: map[string]retryState{}, pendingThumbnails: map[thumbnail]bool{},
 		rejectedAt: map[string]time.Time{}, uploaded: map[string]runOutline{},

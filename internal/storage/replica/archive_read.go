@@ -65,7 +65,7 @@ func (m *Manager) onlyInBucket(session string) (version time.Time, ok bool) {
 	for _, replica := range m.cachedReplicas(session) {
 		switch {
 		case !replica.Complete:
-		case replica.Node == Archive:
+		case replica.Node == ArchiveNodeID:
 			version, ok = replica.At, true
 		case replica.Node == m.self:
 			if _, err := m.store.Open(session); err == nil {
@@ -149,7 +149,7 @@ func (br *bucketRecording) load(ctx context.Context, dir string) error {
 		}
 	}
 	br.manifest = s.cached
-	if err := os.WriteFile(filepath.Join(dir, recording.HashCache), br.manifest.Hashes, 0o640); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, recording.HashCacheFile), br.manifest.Hashes, 0o640); err != nil {
 		return fmt.Errorf("cache segment hashes: %w", err)
 	}
 	br.manifest.Hashes = nil

@@ -69,7 +69,7 @@ func (m *Manager) archivePass(ctx context.Context) error {
 		return err
 	}
 	// Only the first-ranked node audits the bucket and applies deletions.
-	if len(nodes) == 0 || rendezvous.Rank(Archive, nodes)[0] != m.self {
+	if len(nodes) == 0 || rendezvous.Rank(ArchiveNodeID, nodes)[0] != m.self {
 		a.lastAudit = time.Time{}
 	} else if a.lastAudit.IsZero() || m.now().Sub(a.lastAudit) >= auditInterval {
 		if err := m.audit(ctx); err != nil {
@@ -260,7 +260,7 @@ func (m *Manager) shouldUpload(session string, replicas []Replica, nodes []strin
 	}
 	for _, replica := range replicas {
 		switch {
-		case replica.Node == Archive:
+		case replica.Node == ArchiveNodeID:
 			archived = replica
 		case replica.Complete && alive[replica.Node]:
 			complete = append(complete, replica.Node)
@@ -341,7 +341,7 @@ type bucketUsage struct {
 // actually stores. It handles damaged replicas and removes the objects of deleted recordings.
 func (m *Manager) reconcileBucket(ctx context.Context, stored map[string]*bucketUsage) error {
 	registered := map[string]int64{}
-	err := m.eachReplica(ctx, func(replica Replica) { registered[replica.Session] = replica.Bytes }, `WHERE node = ? ORDER BY session`, Archive)
+	err := m.eachReplica(ctx, func(replica Replica) { registered[replica.Session] = replica.Bytes }, `WHERE node = ? ORDER BY session`, ArchiveNodeID)
 	if err != nil {
 		return err
 	}
@@ -371,7 +371,7 @@ func (m *Manager) markDamaged(ctx context.Context, session string) error {
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(all, func(replica Replica) bool { return replica.Node != Archive && replica.Complete }) {
+	if !slices.ContainsFunc(all, func(replica Replica) bool { return replica.Node != ArchiveNodeID && replica.Complete }) {
 		m.archive.log.Error("S3 replica is missing or corrupt and no node has a complete replica", "session", session)
 		return nil
 	}
@@ -379,7 +379,7 @@ func (m *Manager) markDamaged(ctx context.Context, session string) error {
 	if err := m.archive.remove(ctx, recordingPrefix(session)+manifestName); err != nil {
 		return err
 	}
-	if _, err := m.proposer.Propose(ctx, dropReplica{Session: session, Node: Archive}); err != nil {
+	if _, err := m.proposer.Propose(ctx, dropReplica{Session: session, Node: ArchiveNodeID}); err != nil {
 		return fmt.Errorf("unregister S3 replica: %w", err)
 	}
 	return nil

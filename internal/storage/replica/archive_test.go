@@ -83,7 +83,7 @@ func (a *archived) equip(n *node) {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	n.archive = newArchive(Options{Bucket: bucket, Indexes: filepath.Join(a.folder(), "indexes"), Config: Config{Rate: 1 << 30}, Log: slog.New(&a.said)})
+	n.archive = newArchive(Options{Bucket: bucket, IndexCacheDir: filepath.Join(a.folder(), "indexes"), Config: Config{Rate: 1 << 30}, Log: slog.New(&a.said)})
 	if n.archive.metrics, err = newArchiveMetrics(prometheus.NewRegistry()); err != nil {
 		a.t.Fatal(err)
 	}
@@ -341,7 +341,7 @@ func TestArchiveGrows(t *testing.T) {
 		t.Fatal(err)
 	}
 	n = a.restart(holder, false)
-	if _, err := a.state.Propose(t.Context(), putReplica{b.session, Archive, 1, true}); err != nil {
+	if _, err := a.state.Propose(t.Context(), putReplica{b.session, ArchiveNodeID, 1, true}); err != nil {
 		t.Fatal(err)
 	}
 	if err := n.uploadRecording(t.Context(), b.session); err == nil {

@@ -60,7 +60,7 @@ func (m *Manager) uploadRecording(ctx context.Context, session string) error {
 	if err != nil || !slices.Equal(outlineOf(current), outlineOf(local)) {
 		return errors.Join(fmt.Errorf("recording %s changed during upload to S3", session), err)
 	}
-	if _, err := m.proposer.Propose(ctx, putReplica{session, Archive, recording.SummaryOf(local).Bytes, true}); err != nil {
+	if _, err := m.proposer.Propose(ctx, putReplica{session, ArchiveNodeID, recording.SummaryOf(local).Bytes, true}); err != nil {
 		if errors.Is(err, ErrGone) {
 			return m.archive.remove(ctx, recordingPrefix(session))
 		}

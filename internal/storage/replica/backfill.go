@@ -105,7 +105,7 @@ func firstSegmentFrom(local []recording.Listing, minNumber uint64) (first uint64
 
 // piecesBefore plans a merge that only adds the missing pieces before the given segment number. The
 // merge never truncates existing runs.
-func piecesBefore(local, remote []recording.Listing, limit uint64) recording.Merge {
+func piecesBefore(local, remote []recording.Listing, limit uint64) recording.MergePlan {
 	m := recording.PlanMerge(local, remote)
 	var pieces []recording.Piece
 	for i := range m.Pieces {
@@ -113,5 +113,5 @@ func piecesBefore(local, remote []recording.Listing, limit uint64) recording.Mer
 			pieces = append(pieces, *p)
 		}
 	}
-	return recording.Merge{Pieces: pieces}
+	return recording.MergePlan{Pieces: pieces}
 }

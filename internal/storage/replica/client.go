@@ -130,7 +130,7 @@ func (p *peer) listingsOf(r request, local []recording.Listing) ([]recording.Lis
 			all = append(all, local[i])
 			continue
 		}
-		b, err := p.requestAll(request{Type: requestIndex, Session: session, Run: o.Run}, recording.MaxListing)
+		b, err := p.requestAll(request{Type: requestIndex, Session: session, Run: o.Run}, recording.MaxListingSize)
 		if err != nil {
 			return nil, err
 		}

@@ -16,7 +16,7 @@ var (
 	ErrGone = &state.Refusal{Code: "copy_gone", Text: "This recording was deleted."}
 	// ErrTooFewReplicas means that a replica cannot be removed, because another replica was lost in
 	// the meantime.
-	ErrNeeded = &state.Refusal{Code: "copy_needed", Text: "This replica cannot be removed because the recording has too few others."}
+	ErrTooFewReplicas = &state.Refusal{Code: "copy_needed", Text: "This replica cannot be removed because the recording has too few others."}
 )
 
 // tombstoneTTL is how long tombstones are kept. A tombstone records that a recording or video was
@@ -98,7 +98,7 @@ func (cmd dropReplica) Apply(tx *state.Tx) (any, error) {
 			return nil, fmt.Errorf("read replica: %w", err)
 		}
 		if !complete || node == cmd.Node {
-			return nil, ErrNeeded
+			return nil, ErrTooFewReplicas
 		}
 	}
 	_, err := tx.Exec(`DELETE FROM copy WHERE session = ? AND node = ?`, cmd.Session, cmd.Node)

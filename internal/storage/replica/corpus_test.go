@@ -32,9 +32,9 @@ func script(t *testing.T, s *fsmtest.State) {
 	s.Advance(time.Minute)
 	propose(putReplica{first, "a", 120, true}, nil)
 	propose(dropReplica{first, "c", []string{"a", "b"}}, nil)
-	propose(dropReplica{first, "b", []string{"a", "c"}}, ErrNeeded)  // c has none any more
-	propose(dropReplica{first, "b", []string{"a", "b"}}, ErrNeeded)  // it counts itself
-	propose(dropReplica{second, "a", []string{"c", "b"}}, ErrNeeded) // b's is not whole
+	propose(dropReplica{first, "b", []string{"a", "c"}}, ErrTooFewReplicas)  // c has none any more
+	propose(dropReplica{first, "b", []string{"a", "b"}}, ErrTooFewReplicas)  // it counts itself
+	propose(dropReplica{second, "a", []string{"c", "b"}}, ErrTooFewReplicas) // b's is not whole
 	propose(dropReplica{Session: second, Node: "a"}, nil)
 	propose(forgetNode{"c"}, nil)
 	propose(putTombstone{[]string{first, "7b1f3a52-9c1d-4e0a-8f5e-000000000003"}}, nil)

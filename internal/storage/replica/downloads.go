@@ -28,7 +28,7 @@ const (
 
 // MediaInfo provides the sizes of recordings' MP4 downloads, and short clips from which
 // thumbnails are captured. The recordings may be stored on any node. It is safe for concurrent use.
-type Movies struct {
+type MediaInfo struct {
 	manager     *Manager
 	bucketReads *rate.Limiter
 
@@ -37,8 +37,8 @@ type Movies struct {
 }
 
 // NewMediaInfo returns a MediaInfo that reads recordings through the given Manager.
-func NewMovies(manager *Manager) *Movies {
-	return &Movies{manager: manager, sizes: map[string]cachedSizes{}, bucketReads: rate.NewLimiter(rate.Every(bucketSizeInterval), 1)}
+func NewMediaInfo(manager *Manager) *MediaInfo {
+	return &MediaInfo{manager: manager, sizes: map[string]cachedSizes{}, bucketReads: rate.NewLimiter(rate.Every(bucketSizeInterval), 1)}
 }
 
 // downloadSize returns the size in bytes of a recording's MP4 download. The download contains the
@@ -59,7 +59,7 @@ func downloadSize(rec *recording.Recording) (int64, error) {
 // longest replica, and picks the first keyframe segment after about a third of the recording. The
 // segment is nil if the recording has no video. Clip returns blob.ErrNotFound if no reachable node
 // has the recording. Requests to other nodes have timeouts.
-func (m *Movies) Clip(ctx context.Context, session string) (init, segment []byte, err error) {
+func (m *MediaInfo) Clip(ctx context.Context, session string) (init, segment []byte, err error) {
 	node, _, ok := m.manager.Best(ctx, session)
 	if !ok {
 		return nil, nil, fmt.Errorf("read clip of recording %s: no reachable replica: %w", session, blob.ErrNotFound)

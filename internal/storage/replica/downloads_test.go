@@ -16,9 +16,9 @@ func TestMovies(t *testing.T) {
 	c := newCluster(t, "a", "b", "c")
 	b := c.begin()
 	c.record(c.nodes["a"], b.session, 7, 0, length)
-	movies := map[string]*Movies{}
+	movies := map[string]*MediaInfo{}
 	for id, n := range c.nodes {
-		movies[id] = NewMovies(n.Manager)
+		movies[id] = NewMediaInfo(n.Manager)
 	}
 	// The broadcast has just ended: nobody has written down yet where it is, but a clip is found.
 	init, segment, err := movies["a"].Clip(t.Context(), b.session)
@@ -58,7 +58,7 @@ func TestMovies(t *testing.T) {
 			if _, _, err := movies[id].Clip(t.Context(), b.session); !errors.Is(err, blob.ErrNotFound) {
 				t.Errorf("a clip of what is away: %v", err)
 			}
-			if got := NewMovies(c.nodes[id].Manager).Size(b.session); got != 0 {
+			if got := NewMediaInfo(c.nodes[id].Manager).Size(b.session); got != 0 {
 				t.Errorf("%d bytes of what is away", got)
 			}
 		}()

@@ -16,7 +16,7 @@ import (
 
 // ErrNoOtherNode means that no other node can take over a draining node's recordings and
 // thumbnails.
-var ErrAlone = errors.New("no other node can store the recordings and thumbnails: add a node that stores media, then drain this one")
+var ErrNoOtherNode = errors.New("no other node can store the recordings and thumbnails: add a node that stores media, then drain this one")
 
 // drainPollInterval is Drain's polling interval.
 const drainPollInterval = 2 * time.Second
@@ -75,7 +75,7 @@ func (m *Manager) countRemaining(ctx context.Context, replicated map[string]bool
 			continue
 		}
 		if len(targets) == 0 {
-			return remaining, ErrAlone
+			return remaining, ErrNoOtherNode
 		}
 		if replicated[session] = m.storedElsewhere(ctx, session, targets); !replicated[session] {
 			remaining.Recordings++
@@ -98,7 +98,7 @@ func (m *Manager) handOverThumbnails(ctx context.Context, targets map[string]boo
 			continue
 		}
 		if len(targets) == 0 {
-			return 0, ErrAlone
+			return 0, ErrNoOtherNode
 		}
 		for _, node := range rendezvous.Rank(thumb.video, slices.Collect(maps.Keys(targets))) {
 			if m.network.Alive(node) && m.offerThumbnail(ctx, node, thumb) == nil {
@@ -147,7 +147,7 @@ func (m *Manager) storedElsewhere(ctx context.Context, session string, targets m
 		return false
 	}
 	for _, replica := range m.cachedReplicas(session) {
-		isBucket := replica.Node == Archive && m.archive != nil
+		isBucket := replica.Node == ArchiveNodeID && m.archive != nil
 		if !replica.Complete || !isBucket && (!targets[replica.Node] || !m.network.Alive(replica.Node)) {
 			continue
 		}

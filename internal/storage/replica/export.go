@@ -125,8 +125,8 @@ func (m *Manager) possibleHolders(session string, members []Node) (ids []string)
 			ids = append(ids, member.ID)
 		}
 	}
-	if holds(Archive) {
-		ids = append(ids, Archive)
+	if holds(ArchiveNodeID) {
+		ids = append(ids, ArchiveNodeID)
 	}
 	return ids
 }
@@ -134,7 +134,7 @@ func (m *Manager) possibleHolders(session string, members []Node) (ids []string)
 // openHolder connects to a holder and lists its runs of a recording. The caller must close the
 // source.
 func (m *Manager) openHolder(ctx context.Context, holder, session string) (source, []recording.Listing, error) {
-	if holder != Archive && !m.network.Alive(holder) {
+	if holder != ArchiveNodeID && !m.network.Alive(holder) {
 		return nil, nil, errors.New("node is offline")
 	}
 	src, err := m.openHolderSource(ctx, holder)

@@ -52,7 +52,7 @@ func (m *Manager) syncReplica(ctx context.Context, input *planInput, planned *st
 		}
 	}
 	requiredCount := len(planned.sourceNodes)
-	if requiredCount > 1 && planned.sourceNodes[requiredCount-1] == Archive && slices.ContainsFunc(input.replicas, func(replica Replica) bool { return replica.Complete && replica.Node == planned.sourceNodes[0] }) {
+	if requiredCount > 1 && planned.sourceNodes[requiredCount-1] == ArchiveNodeID && slices.ContainsFunc(input.replicas, func(replica Replica) bool { return replica.Complete && replica.Node == planned.sourceNodes[0] }) {
 		requiredCount-- // a response from the bucket is optional if a node has a complete replica
 	}
 	remotes, fetchErr := m.queryHolders(ctx, input.session, local, holders, requiredCount)
@@ -159,7 +159,7 @@ func (m *Manager) isRedundant(input *planInput, local []recording.Listing, remot
 }
 
 // fetch copies the missing pieces from one holder.
-func (m *Manager) fetch(ctx context.Context, session string, holder *holderRuns, merge *recording.Merge, deadline time.Time) error {
+func (m *Manager) fetch(ctx context.Context, session string, holder *holderRuns, merge *recording.MergePlan, deadline time.Time) error {
 	if free, ok := m.store.Free(); !ok || free < merge.Bytes()+diskReserve {
 		return errNoSpace
 	}

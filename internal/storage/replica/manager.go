@@ -88,10 +88,10 @@ type Options struct {
 	Sections  Sections  // may be nil if nothing is trimmed
 	// Bucket, if set, stores a replica of every recording. IndexCacheDir is a directory that caches
 	// the indexes of recordings played from the bucket. New empties that directory.
-	Bucket  Bucket
-	Indexes string
-	Log     *slog.Logger
-	Metrics prometheus.Registerer
+	Bucket        Bucket
+	IndexCacheDir string
+	Log           *slog.Logger
+	Metrics       prometheus.Registerer
 }
 
 // Manager maintains this node's share of the replicas. It is safe for concurrent use.
@@ -160,7 +160,7 @@ func New(o Options) (*Manager, error) {
 	if o.Bucket == nil {
 		return m, nil
 	}
-	if err := os.RemoveAll(o.Indexes); err != nil {
+	if err := os.RemoveAll(o.IndexCacheDir); err != nil {
 		return nil, fmt.Errorf("clear index cache directory: %w", err)
 	}
 	m.archive = newArchive(o)

@@ -353,7 +353,7 @@ func TestLastCopy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := recording.Merge{Cuts: []recording.Cut{{Run: l[0].Run, N: 3}}}
+	m := recording.MergePlan{Cuts: []recording.Cut{{Run: l[0].Run, N: 3}}}
 	if err := m.ApplyCuts(dir); err != nil {
 		t.Fatal(err)
 	}
@@ -369,7 +369,7 @@ func TestLastCopy(t *testing.T) {
 	if _, err := c.state.Propose(t.Context(), dropReplica{b.session, others[:1], []string{others[1:]}}); err != nil {
 		t.Error(err)
 	}
-	if _, err := c.state.Propose(t.Context(), dropReplica{b.session, others[1:], []string{others[:1]}}); !errors.Is(err, ErrNeeded) {
+	if _, err := c.state.Propose(t.Context(), dropReplica{b.session, others[1:], []string{others[:1]}}); !errors.Is(err, ErrTooFewReplicas) {
 		t.Errorf("the last copy went: %v", err)
 	}
 }

@@ -84,7 +84,7 @@ func (in *planInput) plan() step {
 	s.missingReplicas = max(0, in.targetCount-completeCount)
 	s.sourceNodes = in.sources()
 	if in.archived() && (localReplica == nil || !localReplica.Complete) {
-		s.sourceNodes = append(s.sourceNodes, Archive)
+		s.sourceNodes = append(s.sourceNodes, ArchiveNodeID)
 	}
 	switch {
 	case localReplica != nil && !in.hasFiles:
@@ -181,7 +181,7 @@ func (in *planInput) planRemoval(s *step) {
 	}
 	s.action, s.keep = actionRemove, slices.Clone(holders[:keepCount])
 	if in.archived() {
-		s.keep = append(s.keep, Archive)
+		s.keep = append(s.keep, ArchiveNodeID)
 	}
 }
 

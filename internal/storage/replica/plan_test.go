@@ -73,7 +73,7 @@ func TestPlan(t *testing.T) {
 			v := planInput{self: tt.self, targetCount: 2, nodes: standings(t, tt.nodes), session: session, hasFiles: tt.here, comparedAt: map[string]time.Time{}}
 			for one := range strings.FieldsSeq(tt.copies) {
 				if one[0] == 's' {
-					v.bucket = &Replica{Session: session, Node: Archive, Bytes: 10, Complete: one[1] == '+', At: note(one[2])}
+					v.bucket = &Replica{Session: session, Node: ArchiveNodeID, Bytes: 10, Complete: one[1] == '+', At: note(one[2])}
 					continue
 				}
 				v.replicas = append(v.replicas, Replica{Session: session, Node: one[:1], Bytes: 10, Complete: one[1] == '+', At: note(one[2])})

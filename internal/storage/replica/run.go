@@ -247,7 +247,7 @@ func (m *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []stri
 func (m *Manager) separateBucket(all []Replica) (nodes []Replica, bucket *Replica) {
 	for i := range all {
 		switch {
-		case all[i].Node != Archive:
+		case all[i].Node != ArchiveNodeID:
 			nodes = append(nodes, all[i])
 		case m.archive != nil:
 			bucket = &all[i]

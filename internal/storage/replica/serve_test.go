@@ -214,7 +214,7 @@ func TestDrain(t *testing.T) {
 	for _, id := range []string{"b", "c"} {
 		c.change(id, func(n *Node) { n.Media = false })
 	}
-	if err := c.nodes["a"].Drain(t.Context(), nil); !errors.Is(err, ErrAlone) {
+	if err := c.nodes["a"].Drain(t.Context(), nil); !errors.Is(err, ErrNoOtherNode) {
 		t.Errorf("when nobody can take it: %v", err)
 	}
 	for _, id := range []string{"b", "c"} {
@@ -254,7 +254,7 @@ func TestDrainOfPictures(t *testing.T) {
 	c.change("b", func(n *Node) { n.Media = false })
 	ctx, cancel := context.WithTimeout(t.Context(), 3*drainPollInterval)
 	defer cancel()
-	if err := c.nodes["a"].Drain(ctx, nil); !errors.Is(err, ErrAlone) {
+	if err := c.nodes["a"].Drain(ctx, nil); !errors.Is(err, ErrNoOtherNode) {
 		t.Errorf("when nobody can take it: %v", err)
 	}
 	c.change("b", func(n *Node) { n.Media = true })
@@ -347,7 +347,7 @@ func FuzzHandle(f *testing.F) {
 		}()
 		_, _ = io.Copy(io.Discard, here)
 		<-done
-		if _, err := c.nodes["a"].store.Open("x"); !errors.Is(err, blob.ErrName) {
+		if _, err := c.nodes["a"].store.Open("x"); !errors.Is(err, blob.ErrInvalidID) {
 			t.Error(err)
 		}
 	})

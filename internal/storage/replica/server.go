@@ -63,7 +63,7 @@ func (m *Manager) respond(conn net.Conn, body io.Reader, size int64, err error) 
 		header = responseHeader{Error: statusBusy}
 	case errors.Is(err, errGrowing):
 		header = responseHeader{Error: statusGrowing}
-	case errors.Is(err, blob.ErrNotFound), errors.Is(err, blob.ErrName), errors.Is(err, os.ErrNotExist):
+	case errors.Is(err, blob.ErrNotFound), errors.Is(err, blob.ErrInvalidID), errors.Is(err, os.ErrNotExist):
 		header = responseHeader{Error: statusNotFound}
 	default:
 		header = responseHeader{Error: "read failed"}

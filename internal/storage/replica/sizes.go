@@ -36,11 +36,11 @@ type cachedSizes struct {
 }
 
 // Size returns the length in bytes of a recording's main download, or 0 if it is unknown.
-func (m *Movies) Size(session string) int64 { return m.Sizes(session).Main }
+func (m *MediaInfo) Size(session string) int64 { return m.Sizes(session).Main }
 
 // Sizes returns the lengths of a recording's downloads as this node would serve them. It waits at
 // most 2 s for another node or the bucket, and caches the answer until the recording changes.
-func (m *Movies) Sizes(session string) FileSizes {
+func (m *MediaInfo) Sizes(session string) FileSizes {
 	section, err := m.manager.section(session)
 	if err != nil {
 		return FileSizes{}
@@ -71,7 +71,7 @@ func (m *Movies) Sizes(session string) FileSizes {
 }
 
 // remoteSizes gets the sizes from another node or the bucket.
-func (m *Movies) remoteSizes(session string, section recording.Section) FileSizes {
+func (m *MediaInfo) remoteSizes(session string, section recording.Section) FileSizes {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
 	if _, ok := m.manager.onlyInBucket(session); ok {
@@ -98,7 +98,7 @@ func (m *Movies) remoteSizes(session string, section recording.Section) FileSize
 }
 
 // bucketSizes computes the sizes from the bucket's indexes, at most once per bucketSizeInterval.
-func (m *Movies) bucketSizes(ctx context.Context, session string) FileSizes {
+func (m *MediaInfo) bucketSizes(ctx context.Context, session string) FileSizes {
 	if !m.bucketReads.Allow() {
 		return FileSizes{}
 	}

@@ -14,9 +14,9 @@ func TestSizesFromBucket(t *testing.T) {
 	a.record(n, b.session, 7, 0, length)
 	a.end(b, 2*length*time.Second)
 	a.settled(2)
-	want := NewMovies(n.Manager).Sizes(b.session)
+	want := NewMediaInfo(n.Manager).Sizes(b.session)
 	empty := a.restart("a", true)
-	if got := NewMovies(empty.Manager).bucketSizes(t.Context(), b.session); !reflect.DeepEqual(got, want) || want.Main == 0 {
+	if got := NewMediaInfo(empty.Manager).bucketSizes(t.Context(), b.session); !reflect.DeepEqual(got, want) || want.Main == 0 {
 		t.Errorf("sizes %+v, want %+v", got, want)
 	}
 }

@@ -22,7 +22,7 @@ type source interface {
 
 // openHolderSource connects to a holder. The connection ends with ctx.
 func (m *Manager) openHolderSource(ctx context.Context, holder string) (source, error) {
-	if holder != Archive {
+	if holder != ArchiveNodeID {
 		return m.dial(ctx, holder)
 	}
 	if m.archive == nil {
@@ -88,7 +88,7 @@ func (s *bucketSource) listing(session string, r *manifestRun, local []recording
 			return local[i], nil
 		}
 	}
-	b, err := s.archive.read(s.ctx, indexObject(session, r.Run), recording.MaxListing)
+	b, err := s.archive.read(s.ctx, indexObject(session, r.Run), recording.MaxListingSize)
 	if err != nil {
 		return recording.Listing{}, err
 	}

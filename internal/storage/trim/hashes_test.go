@@ -54,7 +54,7 @@ func TestHashesArePrepared(t *testing.T) {
 		check(w.EndSegment(s))
 	}
 	check(w.Close())
-	cache := filepath.Join(dir, recording.HashCache)
+	cache := filepath.Join(dir, recording.HashCacheFile)
 	check(os.Remove(cache))
 
 	section, err := json.Marshal(recording.Section{From: recording.Position{Epoch: media.Epoch{N: 1}, Number: 3}})
@@ -65,7 +65,7 @@ func TestHashesArePrepared(t *testing.T) {
 		commands []state.Command
 		hashes   int64
 	}{
-		{[]state.Command{catalogtest.Person(1, "alice"), catalogtest.Video(1, uuid, 1), catalogtest.Rows{
+		{[]state.Command{catalogtest.User(1, "alice"), catalogtest.Video(1, uuid, 1), catalogtest.SQLCommand{
 			SQL: `INSERT INTO recording VALUES ('` + uuid + `', 1, 1, 0, 0, 100, 0, 0, 0, 0, 1, 1)`,
 		}}, 5},
 		{[]state.Command{setTrim{Session: uuid, Section: string(section), Start: 4, Duration: 6}}, 5 + 3},

@@ -20,9 +20,9 @@ func splitScript(t *testing.T, db *fsmtest.State) {
 			t.Fatalf("%s: got %v, want %v", c.Kind(), err, want)
 		}
 	}
-	propose(catalogtest.Person(1, "alice"), nil)
+	propose(catalogtest.User(1, "alice"), nil)
 	propose(catalogtest.Video(100, uuid+"1", 1), nil)
-	propose(catalogtest.Rows{SQL: `INSERT INTO recording VALUES ('s', 100, 1, 0, 77, 100, 1000, 1280, 720, 30, 1, 1);
+	propose(catalogtest.SQLCommand{SQL: `INSERT INTO recording VALUES ('s', 100, 1, 0, 77, 100, 1000, 1280, 720, 30, 1, 1);
 		UPDATE video SET privacy = 5;
 		INSERT INTO video_password VALUES (100, 0, 'secret')`}, nil)
 	propose(splitReplay{}, catalog.ErrNotFound)

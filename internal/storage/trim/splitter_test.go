@@ -60,9 +60,9 @@ func registerSite(reg *state.Registry) {
 
 func newSite(t *testing.T, db *fsmtest.State) *site {
 	s := &site{t: t, db: db, nodes: map[string]*siteNode{}}
-	s.apply(catalogtest.Person(1, "alice"))
+	s.apply(catalogtest.User(1, "alice"))
 	s.apply(catalogtest.Video(100, showVideo, 1))
-	s.apply(catalogtest.Rows{SQL: `INSERT INTO recording VALUES ('` + showSession + `', 100, 1, 0, 77, 6000000000, 99999, 0, 0, 0, 0, 1)`})
+	s.apply(catalogtest.SQLCommand{SQL: `INSERT INTO recording VALUES ('` + showSession + `', 100, 1, 0, 77, 6000000000, 99999, 0, 0, 0, 0, 1)`})
 	return s
 }
 
@@ -106,7 +106,7 @@ func (s *site) start(id, data string) *siteNode {
 	editor := &Editor{Store: NewStore(s, s.db), Catalog: catalog.New(s.db, s.db), Thumbnails: s}
 	replicas, err := replica.New(replica.Options{
 		Self: id, Config: replica.DefaultConfig(), Proposer: s.db, State: s.db, Catalog: editor.Catalog, Store: files, Sections: editor.Section,
-		Network: s, Bucket: s.bucket, Indexes: filepath.Join(data, "cache"), Log: log, Metrics: prometheus.NewRegistry(),
+		Network: s, Bucket: s.bucket, IndexCacheDir: filepath.Join(data, "cache"), Log: log, Metrics: prometheus.NewRegistry(),
 		Nodes: func(context.Context) (all []replica.Node, _ error) {
 			for id := range s.nodes {
 				all = append(all, replica.Node{ID: id, Media: true})
@@ -170,20 +170,20 @@ func TestSplitKeepsPrivacyAndCaptions(t *testing.T) {
 	}{
 		"public":             {"oao", catalog.Public, catalog.Public, catalog.Public},
 		"hidden meanwhile":   {"oao", catalog.Public, catalog.Private, catalog.Private},
-		"password-protected": {"oao", catalog.Protected, catalog.Protected, catalog.Protected},
+		"password-protected": {"oao", catalog.PasswordProtected, catalog.PasswordProtected, catalog.PasswordProtected},
 		"older release":      {"OAO", catalog.Public, catalog.Public, catalog.Private},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t, fsmtest.New(t, registerSite))
-			s.apply(catalogtest.Rows{SQL: fmt.Sprintf(`UPDATE video SET privacy = %d, comments = 3, download = 0, description = '0:00 One
+			s.apply(catalogtest.SQLCommand{SQL: fmt.Sprintf(`UPDATE video SET privacy = %d, comments = 3, download = 0, description = '0:00 One
 0:02 Two
 0:04 Three';
 				INSERT INTO video_password VALUES (100, 0, 'secret'); INSERT INTO caption VALUES (100, 'en', 0, x'01')`, tt.before)})
 			var session string
 			s.onSplit = func(c splitReplay) error {
 				session = c.Parts[0].Session
-				s.apply(catalogtest.Rows{SQL: fmt.Sprintf(`UPDATE video SET privacy = %d`, tt.after)})
+				s.apply(catalogtest.SQLCommand{SQL: fmt.Sprintf(`UPDATE video SET privacy = %d`, tt.after)})
 				s.apply(c)
 				return nil
 			}
@@ -194,7 +194,7 @@ func TestSplitKeepsPrivacyAndCaptions(t *testing.T) {
 				return text, q.QueryRowContext(t.Context(), `SELECT group_concat(concat_ws(' ', privacy, comments, download, description, hex(body),
 					(SELECT hash FROM video_password WHERE video_id = id AND privacy = 5)), '; ' ORDER BY name) FROM video JOIN caption ON video_id = id`).Scan(&text)
 			})
-			password := map[catalog.Privacy]string{catalog.Protected: " secret"}[tt.want]
+			password := map[catalog.Privacy]string{catalog.PasswordProtected: " secret"}[tt.want]
 			if want := fmt.Sprintf("%d 3 0 0:00 One\n0:02 Three 01%s; %d 3 0 0:00 Two 01%[2]s", tt.after, password, tt.want); err != nil || got != want {
 				t.Errorf("got %q (%v), want %q", got, err, want)
 			}
@@ -238,7 +238,7 @@ func TestSplitWaitsForUpgrade(t *testing.T) {
 func TestSplitAfterFailover(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, fsmtest.New(t, registerSite))
-	s.apply(catalogtest.Rows{SQL: `UPDATE recording SET duration = 4000000000`}) // b ended the broadcast
+	s.apply(catalogtest.SQLCommand{SQL: `UPDATE recording SET duration = 4000000000`}) // b ended the broadcast
 	a, b := s.record(s.start("a", t.TempDir()), "o"), s.record(s.start("b", t.TempDir()), ".ao")
 	s.expect(a, "Video: 2s", 1) // one codec so far
 	s.offline = "a"
@@ -341,7 +341,7 @@ func TestSplitFromBucket(t *testing.T) {
 	running.Go(func() { _ = n.replicas.RunArchive(ctx) })
 	for range retry.Poll(ctx, 20*time.Millisecond) {
 		if _, err := state.Get(ctx, s.db, func(q state.Querier) (bytes int64, err error) {
-			return bytes, q.QueryRowContext(ctx, `SELECT bytes FROM copy WHERE node = ? AND whole`, replica.Archive).Scan(&bytes)
+			return bytes, q.QueryRowContext(ctx, `SELECT bytes FROM copy WHERE node = ? AND whole`, replica.ArchiveNodeID).Scan(&bytes)
 		}); err == nil {
 			break
 		}

@@ -104,7 +104,7 @@ func (s *Store) Get(ctx context.Context, session string) (t Trim, err error) {
 // partSessions returns the sessions of all parts that a Splitter has created.
 func (s *Store) partSessions(ctx context.Context) ([]string, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) ([]string, error) {
-		return state.List(ctx, q, "parts of replays", state.Column[string], `SELECT session FROM trim WHERE instr(section, '"origin":')`)
+		return state.List(ctx, q, "parts of replays", state.ScanColumn[string], `SELECT session FROM trim WHERE instr(section, '"origin":')`)
 	})
 }
 

@@ -46,7 +46,7 @@ func script(t *testing.T, db *fsmtest.State) {
 			t.Errorf("duration, description, thumbnail and activity number are %q (%v), want %q", got, err, want)
 		}
 	}
-	apply(catalogtest.Person(1, "alice"), catalogtest.Video(1, uuid, 1), catalogtest.Rows{
+	apply(catalogtest.User(1, "alice"), catalogtest.Video(1, uuid, 1), catalogtest.SQLCommand{
 		SQL: `INSERT INTO recording VALUES ('s', 1, 1, 0, 0, 100, 0, 0, 0, 0, 1, 1); UPDATE video SET duration = 100, poster = 7`,
 	})
 	if _, err := db.Propose(t.Context(), setTrim{Session: "other"}); !errors.Is(err, catalog.ErrNotFound) {
@@ -56,13 +56,13 @@ func script(t *testing.T, db *fsmtest.State) {
 	check("80 a 7 4")
 	apply(setTrim{Session: "s", Section: `{"to":{"number":9}}`, End: 80, Duration: 80, NewDescription: "stale"})
 	check("80 a 7 5")
-	apply(catalogtest.Rows{SQL: `UPDATE video SET duration = 110`}) // a longer replica was found
+	apply(catalogtest.SQLCommand{SQL: `UPDATE video SET duration = 110`}) // a longer replica was found
 	check("80 a 7 7")
 	s := NewStore(db, db)
 	if got, err := s.Section("s"); err != nil || got.From.Number != 0 || got.To.Number != 9 || got.Modified == 0 {
 		t.Errorf("Section = %+v, %v", got, err)
 	}
-	apply(catalogtest.Rows{SQL: `DELETE FROM video`})
+	apply(catalogtest.SQLCommand{SQL: `DELETE FROM video`})
 	if got, err := s.Section("s"); err != nil || got != (recording.Section{}) {
 		t.Errorf("after deletion, Section = %+v, %v", got, err)
 	}

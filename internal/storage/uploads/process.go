@@ -361,11 +361,11 @@ func (u *Uploads) assignLane(ctx context.Context, f *file) error {
 
 // DiscontinuityError is returned by Options.Record if the media's timestamps jump or a frame lasts
 // too long. Players would stall on such media.
-type UnevenError struct {
+type DiscontinuityError struct {
 	End time.Duration // where the media ends
 }
 
-func (*UnevenError) Error() string { return "irregular timestamps" }
+func (*DiscontinuityError) Error() string { return "irregular timestamps" }
 
 var (
 	// errRequeued means that a file must be converted differently, and has been moved to the
@@ -405,7 +405,7 @@ func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary
 		u.saveCover(ctx, file, format, f.probed, meta.Video.UUID)
 		u.describeTrack(ctx, file, format, f.probed, &meta.Video)
 	}
-	fileErr, uneven := badFileError(""), (*UnevenError)(nil)
+	fileErr, uneven := badFileError(""), (*DiscontinuityError)(nil)
 	switch {
 	case err == nil || ctx.Err() != nil || errors.Is(err, errRemoved) || errors.Is(err, ErrNoSpace) || errors.Is(err, catalog.ErrQuota) || errors.As(err, &fileErr):
 		return summary, err

@@ -165,6 +165,6 @@ func TestReplicaWireFormat(t *testing.T) {
 	if err := first.sendReplica(t.Context(), "n2", f, f.Metadata); err != nil {
 		t.Error(err)
 	}
-	rpctest.Ask(t, second.Handle, request, reply)
-	rpctest.Ask(t, second.Handle, request, "has it\n")
+	rpctest.CheckHandler(t, second.Handle, request, reply)
+	rpctest.CheckHandler(t, second.Handle, request, "has it\n")
 }

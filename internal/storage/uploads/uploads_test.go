@@ -418,7 +418,7 @@ func TestMaking(t *testing.T) {
 func TestUneven(t *testing.T) {
 	t.Parallel()
 	const copied, transcoded = "-c:a aac -f mp4 -movflags empty_moov", "-c:a libmp3lame -f mp3"
-	uneven := &UnevenError{End: time.Second}
+	uneven := &DiscontinuityError{End: time.Second}
 	for name, tt := range map[string]struct {
 		form  string
 		films []error // what comes of each

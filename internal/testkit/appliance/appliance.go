@@ -110,7 +110,7 @@ func (h *Helper) run(_ context.Context, name string, args ...string) ([]byte, er
 }
 
 // Commands returns the recorded command lines that begin with prefix.
-func (h *Helper) Ran(prefix string) []string {
+func (h *Helper) Commands(prefix string) []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(h.commands), func(c string) bool { return !strings.HasPrefix(c, prefix) })

@@ -48,7 +48,7 @@ func Start(tb testing.TB, flags ...string) *Browser {
 }
 
 // StartLowCPU is like Start, but uses as little CPU as possible, for tests that play many videos.
-func StartLight(tb testing.TB, flags ...string) *Browser {
+func StartLowCPU(tb testing.TB, flags ...string) *Browser {
 	tb.Helper()
 	return start(tb, headlessShell(tb), slices.Concat(lightFlags, flags))
 }

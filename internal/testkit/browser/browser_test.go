@@ -39,7 +39,7 @@ func TestPage(t *testing.T) {
 		url := serve(t)
 		b := browser.Start(t)
 		pid = children(t)
-		p := b.Open(t, browser.Look{Width: 360, Height: 640, Phone: true, Dark: true, Language: "fr"})
+		p := b.Open(t, browser.Emulation{Width: 360, Height: 640, Phone: true, Dark: true, Language: "fr"})
 		p.Goto(url)
 
 		if got := browser.Eval[string](p, `[innerWidth, devicePixelRatio, navigator.language].join()`); got != "360,2,fr" {
@@ -63,14 +63,14 @@ func TestPage(t *testing.T) {
 		if shot := p.Screenshot(); len(shot) < 500 || string(shot[1:4]) != "PNG" {
 			t.Errorf("screenshot of %d bytes", len(shot))
 		}
-		if c := p.Complaints(); len(c) != 0 {
+		if c := p.Errors(); len(c) != 0 {
 			t.Errorf("complaints about a good page: %q", c)
 		}
 		if r := p.Requests(); len(r) == 0 || r[0] != url+"/" {
 			t.Errorf("requests = %q", r)
 		}
 		p.Do(`import('/missing.js').catch(() => console.error('no module'))`)
-		if c := strings.Join(p.Complaints(), "\n"); !strings.Contains(c, "404") || !strings.Contains(c, "no module") {
+		if c := strings.Join(p.Errors(), "\n"); !strings.Contains(c, "404") || !strings.Contains(c, "no module") {
 			t.Errorf("complaints about a bad page: %q", c)
 		}
 	})

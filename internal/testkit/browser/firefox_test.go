@@ -26,7 +26,7 @@ func TestFirefox(t *testing.T) {
 	if !bytes.HasPrefix(p.Screenshot(), []byte("\x89PNG")) {
 		t.Error("the screenshot is not a PNG")
 	}
-	if got := p.Complaints(); !slices.Contains(got, "console: broken") {
+	if got := p.Errors(); !slices.Contains(got, "console: broken") {
 		t.Errorf("complaints = %q", got)
 	}
 }

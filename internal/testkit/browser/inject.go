@@ -10,7 +10,7 @@ import (
 
 // AddInitScript runs a script before the page's own scripts in each document that the tab loads
 // from now on. It works in Chromium only.
-func (p *Page) OnEveryPage(script string) {
+func (p *Page) AddInitScript(script string) {
 	p.tb.Helper()
 	p.do("inject a script", func(ctx context.Context, t *chromedp.Target) (none chromedp.Void, err error) {
 		_, err = cdp.Call(ctx, t, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: script})

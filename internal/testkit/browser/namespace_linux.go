@@ -13,7 +13,7 @@ import (
 
 // StartInNamespace is like StartLowCPU, but runs Chromium in the network namespace at the given
 // path.
-func StartIn(tb testing.TB, namespace string, flags ...string) *Browser {
+func StartInNamespace(tb testing.TB, namespace string, flags ...string) *Browser {
 	tb.Helper()
 	nsenter := testenv.Program(tb, "nsenter")
 	return start(tb, headlessShell(tb), slices.Concat(lightFlags, flags), chromedp.ModifyCmdFunc(func(cmd *exec.Cmd) {

@@ -22,7 +22,7 @@ import (
 )
 
 // Emulation describes the device and the user preferences that a page emulates.
-type Look struct {
+type Emulation struct {
 	Width, Height int  // in CSS pixels; 0 for 1280 by 800
 	Phone         bool // touch input, two device pixels per CSS pixel
 	Dark          bool // prefers-color-scheme: dark
@@ -45,7 +45,7 @@ type Page struct {
 
 // Open creates a tab that emulates the given device and preferences. It is closed when the test
 // ends.
-func (b *Browser) Open(tb testing.TB, look Look) *Page {
+func (b *Browser) Open(tb testing.TB, look Emulation) *Page {
 	tb.Helper()
 	p := &Page{tb: tb}
 	ctx, cancel := chromedp.NewContext(b.ctx, chromedp.WithNewBrowserContext(), chromedp.WithListener(p.handleEvent))
@@ -56,12 +56,12 @@ func (b *Browser) Open(tb testing.TB, look Look) *Page {
 }
 
 // Emulate changes the emulated device and preferences of a Chromium tab without reloading it.
-func (p *Page) Emulate(look Look) {
+func (p *Page) Emulate(look Emulation) {
 	p.tb.Helper()
 	p.do("change the look", look.apply)
 }
 
-func (l Look) apply(ctx context.Context, t *chromedp.Target) (none chromedp.Void, err error) {
+func (l Emulation) apply(ctx context.Context, t *chromedp.Target) (none chromedp.Void, err error) {
 	if l.Width == 0 {
 		l.Width, l.Height = 1280, 800
 	}
@@ -170,9 +170,9 @@ func (p *Page) Wait(limit time.Duration, condition string) {
 			case <-p.ctx.Done():
 			}
 		case err != nil:
-			p.tb.Fatalf("wait for %s: %v\ncomplaints: %q", condition, err, p.Complaints())
+			p.tb.Fatalf("wait for %s: %v\ncomplaints: %q", condition, err, p.Errors())
 		default:
-			p.tb.Fatalf("not within %v: %s: %s\ncomplaints: %q", limit, condition, failure, p.Complaints())
+			p.tb.Fatalf("not within %v: %s: %s\ncomplaints: %q", limit, condition, failure, p.Errors())
 		}
 	}
 }
@@ -251,7 +251,7 @@ func (p *Page) Screenshot() []byte {
 
 // Errors lists the page's errors so far: exceptions, console and log errors (including
 // Content-Security-Policy violations) and failed requests.
-func (p *Page) Complaints() []string {
+func (p *Page) Errors() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.pageErrors)

@@ -43,7 +43,7 @@ func FreeAddress(tb testing.TB) string {
 }
 
 // ListeningProbe returns a function that reports whether address accepts TCP connections.
-func Listens(address string) func() bool {
+func ListeningProbe(address string) func() bool {
 	return func() bool {
 		conn, err := net.Dial("tcp", address)
 		if err == nil {

@@ -14,7 +14,7 @@ import (
 // package's testdata, which lists things that must stay for compatibility. A recorded line that is
 // no longer present fails the test, even with -update. A new line fails the test until -update has
 // recorded it. Order and duplicates do not matter.
-func Grows(t testing.TB, name string, lines []string) {
+func AppendOnly(t testing.TB, name string, lines []string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	text, err := os.ReadFile(path)

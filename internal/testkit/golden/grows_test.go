@@ -31,11 +31,11 @@ func TestGrows(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
 			*update = true
-			Grows(t, "list.golden", []string{"a", "c"})
+			AppendOnly(t, "list.golden", []string{"a", "c"})
 
 			*update = tt.update
 			r := &recorder{TB: t}
-			Grows(r, "list.golden", strings.Fields(tt.lines))
+			AppendOnly(r, "list.golden", strings.Fields(tt.lines))
 			if (r.errors == "") != (tt.wantError == "") || !strings.Contains(r.errors, tt.wantError) {
 				t.Errorf("errors = %q, want %q", r.errors, tt.wantError)
 			}

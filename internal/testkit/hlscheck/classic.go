@@ -130,14 +130,14 @@ func (c *classicFollower) compareWith(f, main *follower) {
 		if !s.equal(&want) {
 			c.recordViolation(ruleClassic, segmentLabel(&s), "it is %v; in %s it is %v", &s, f.file, &want)
 		}
-		if previous, ok := c.segments[s.number-1]; ok && !f.opts.Pauses && !s.discontinuity && !first.startsWithKeyframe() {
-			if names := previous.split(); len(names) < live.MaxGroup && byURI[names[0].String()].startsWithKeyframe() {
+		if previous, ok := c.segments[s.number-1]; ok && !f.opts.AllowStalls && !s.discontinuity && !first.startsWithKeyframe() {
+			if names := previous.split(); len(names) < live.MaxGroupSegments && byURI[names[0].String()].startsWithKeyframe() {
 				c.recordViolation(ruleClassic, segmentLabel(&s), "it does not start with a keyframe")
 			}
 		}
 	}
 	if slices.ContainsFunc(main.fetcher.segments, func(t fetchedSegment) bool { return !t.startsWithKeyframe() }) {
-		longest = live.MaxGroup
+		longest = live.MaxGroupSegments
 	}
 	if n := len(f.fetcher.segments); commonCount == 0 && n >= 2*longest {
 		c.recordViolation(ruleClassic, "", "it lists none of the %d segments of %s", n, f.file)

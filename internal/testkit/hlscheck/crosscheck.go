@@ -70,7 +70,7 @@ func (sess *session) checkRenditionReports(f *follower) {
 			// A report without a part number names the last complete segment. It remains valid
 			// while the next segment is incomplete.
 			if n := slices.IndexFunc(seen, func(s partSighting) bool { return s.segment > r.segment+1 }); n >= 0 {
-				if late := r.at.Sub(seen[n].at); late > r.partTarget+sess.opts.Tolerance && !sess.opts.Pauses {
+				if late := r.at.Sub(seen[n].at); late > r.partTarget+sess.opts.Tolerance && !sess.opts.AllowStalls {
 					sess.rec.recordViolation(ruleReport, r.uri, "segment %d was complete %v before", r.segment+1, late)
 				}
 			}
@@ -106,7 +106,7 @@ func (sess *session) checkRenditionReports(f *follower) {
 		}
 		// A report may be one playlist version old.
 		if n+1 < len(seen) {
-			if late := r.at.Sub(seen[n+1].at); late > r.partTarget+sess.opts.Tolerance && !sess.opts.Pauses {
+			if late := r.at.Sub(seen[n+1].at); late > r.partTarget+sess.opts.Tolerance && !sess.opts.AllowStalls {
 				sess.rec.recordViolation(ruleReport, where, "the next part was listed %v before", late)
 			}
 		}
@@ -138,7 +138,7 @@ func (sess *session) checkAudioRendition(main, audio *follower) {
 		if d := audioSegment.date.Sub(mainSegment.date).Abs(); d > maxOffset {
 			fault("it begins %v apart", d)
 		}
-		if d := audioSegment.date.Add(audioSegment.duration).Sub(mainSegment.date.Add(mainSegment.duration)).Abs(); d > maxOffset && !sess.opts.Pauses {
+		if d := audioSegment.date.Add(audioSegment.duration).Sub(mainSegment.date.Add(mainSegment.duration)).Abs(); d > maxOffset && !sess.opts.AllowStalls {
 			fault("it ends %v apart", d)
 		}
 		audioChunks := slices.DeleteFunc(slices.Clone(mainSegment.chunks), func(c chunk) bool { return c.video })
@@ -158,7 +158,7 @@ func (sess *session) checkVariants(ctx context.Context) {
 		sess.rec.recordViolation(ruleMaster, fileName(sess.masterURL), "at the end: %v", err)
 		return
 	}
-	if len(current) != len(sess.variants) && !sess.opts.Changes {
+	if len(current) != len(sess.variants) && !sess.opts.AllowTrackChanges {
 		sess.rec.recordViolation(ruleMaster, fileName(sess.masterURL), "%d variants became %d", len(sess.variants), len(current))
 	}
 	if main := sess.followers[0]; main.rendition != media.Main {

@@ -155,10 +155,10 @@ func (f *fetcher) checkHint(v playlistVersion) {
 	case h.err != nil:
 		f.checker.recordViolation(ruleHint, h.uri, "%v", h.err)
 	case listed && h.res.status == http.StatusOK:
-		f.stats.HintsTrue++
+		f.stats.CorrectHints++
 		f.client.checkMediaResponse(h.res)
 	case !listed && h.res.status == http.StatusNotFound:
-		f.stats.HintsFalse++
+		f.stats.WrongHints++
 	case f.pauses && (h.res.status == http.StatusServiceUnavailable || h.res.status == http.StatusOK):
 		// The request timed out, or the part came in a burst and is no longer listed.
 	default:

@@ -18,24 +18,24 @@ type Options struct {
 	// set.
 	Client *http.Client
 	// Duration is how long to follow, unless the stream ends first; 0 means a minute.
-	For time.Duration
+	Duration time.Duration
 	// Closing Stop ends the validation early. Unlike cancellation, it lets the final checks run.
 	Stop <-chan struct{}
 	// Tolerance is how late a response may be; 0 means 50 ms. Raise it on a busy machine.
 	Tolerance time.Duration
 	// AllowStalls allows the encoder to stall, so that parts may be late and blocking requests may
 	// time out.
-	Pauses bool
+	AllowStalls bool
 	// AllowTrackChanges allows the stream's tracks, and so its multivariant playlist, to change.
-	Changes bool
+	AllowTrackChanges bool
 }
 
 // Follow plays a stream from its low-latency multivariant playlist, and from classic.m3u8 next to
 // it, and reports the violations that it finds. If it cannot continue, it returns an error with the
 // partial report. All of its goroutines have ended when it returns.
 func Follow(ctx context.Context, master string, opts Options) (*Report, error) {
-	if opts.For == 0 {
-		opts.For = time.Minute
+	if opts.Duration == 0 {
+		opts.Duration = time.Minute
 	}
 	if opts.Tolerance == 0 {
 		opts.Tolerance = 50 * time.Millisecond
@@ -90,7 +90,7 @@ func (sess *session) run(ctx context.Context) error {
 		}
 		sess.followers = append(sess.followers, f)
 	}
-	deadline := time.Now().Add(sess.opts.For)
+	deadline := time.Now().Add(sess.opts.Duration)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var followers sync.WaitGroup

@@ -70,7 +70,7 @@ func newFollower(rec *recorder, opts *Options, c *client, url string) *follower 
 		checker: checker{rec: rec, file: file, rendition: media.RenditionID(file[:max(0, len(file)-len(".m3u8"))])},
 		opts:    opts, client: c, url: url, parts: map[uint64]int{},
 	}
-	f.fetcher = fetcher{checker: &f.checker, client: c, base: url, pauses: opts.Pauses, inits: map[string]*initSegment{}, nextDTS: map[uint32]uint64{}}
+	f.fetcher = fetcher{checker: &f.checker, client: c, base: url, pauses: opts.AllowStalls, inits: map[string]*initSegment{}, nextDTS: map[uint32]uint64{}}
 	return f
 }
 
@@ -193,7 +193,7 @@ func (f *follower) awaitNext(ctx context.Context, deadline time.Time) (*playlist
 		}
 		if took := res.elapsed(); !p.ended {
 			f.delays = append(f.delays, took)
-			if took > p.partTarget+f.opts.Tolerance && !f.opts.Pauses {
+			if took > p.partTarget+f.opts.Tolerance && !f.opts.AllowStalls {
 				f.recordViolation(ruleLate, query, "the answer took %v of %v", took, p.partTarget)
 			}
 		}
@@ -211,13 +211,13 @@ func (f *follower) backOff(ctx context.Context) {
 
 // checkTimeout checks a blocking reload that timed out with status 503.
 func (f *follower) checkTimeout(res *response) {
-	f.stats.Pauses++
+	f.stats.Timeouts++
 	// A busy machine cannot make an answer early, so a large tolerance applies only to lateness.
 	earliest := 3*targetDuration - min(f.opts.Tolerance, time.Second)
 	if took := res.elapsed(); took < earliest || took > 3*targetDuration+f.opts.Tolerance {
 		f.recordViolation(ruleBlocking, "", "given up after %v, not after three target durations", took)
 	}
-	if !f.opts.Pauses {
+	if !f.opts.AllowStalls {
 		f.recordViolation(rulePaused, "", "after segment %d", f.latest.last().number)
 	}
 }
@@ -327,7 +327,7 @@ func (f *follower) checkReportList(p *playlist) {
 	}
 	for _, o := range f.otherURIs {
 		// At the start of a stream, the other rendition may have nothing to report yet.
-		if n := count[o]; n > 1 || n == 0 && len(p.segments) > 2 && !f.opts.Changes {
+		if n := count[o]; n > 1 || n == 0 && len(p.segments) > 2 && !f.opts.AllowTrackChanges {
 			f.recordViolation(ruleReport, o, "%d reports at segment %d", n, p.last().number)
 		}
 	}

@@ -84,7 +84,7 @@ func (sess *session) probeRollOver(ctx context.Context, u string, p *playlist) e
 	if err != nil {
 		return err
 	}
-	if res.status == http.StatusServiceUnavailable && sess.opts.Pauses {
+	if res.status == http.StatusServiceUnavailable && sess.opts.AllowStalls {
 		return nil
 	}
 	q, err := parsePlaylist(string(res.body))

@@ -41,8 +41,8 @@ type Stats struct {
 	ShortParts                        int // below 85 % of the target, where that is allowed
 	Independent                       int // parts marked INDEPENDENT
 	Discontinuities                   int
-	HintsTrue, HintsFalse             int // preload hints that were right, and wrong
-	Pauses                            int // blocking requests that timed out (503)
+	CorrectHints, WrongHints          int // preload hints that were right, and wrong
+	Timeouts                          int // blocking requests that timed out (503)
 	// Delay is the response time of blocking reloads.
 	Delay Delay
 }
@@ -55,8 +55,8 @@ func (s *Stats) add(o *Stats) {
 	s.ShortParts += o.ShortParts
 	s.Independent += o.Independent
 	s.Discontinuities += o.Discontinuities
-	s.HintsTrue += o.HintsTrue
-	s.HintsFalse += o.HintsFalse
+	s.CorrectHints += o.CorrectHints
+	s.WrongHints += o.WrongHints
 }
 
 // Delay summarizes a set of durations.
@@ -78,7 +78,7 @@ func (r *Report) String() string {
 		fmt.Fprintf(&b, "%s: %d playlists, %d deltas (%d compared), %d segments, %d parts (%d short, %d independent), %d bytes, "+
 			"%d discontinuities, hints %d true %d false, %d pauses, blocking answers p50 %v p95 %v max %v\n",
 			name, s.Playlists, s.Deltas, s.DeltasCompared, s.Segments, s.Parts, s.ShortParts, s.Independent, s.Bytes,
-			s.Discontinuities, s.HintsTrue, s.HintsFalse, s.Pauses, s.Delay.P50, s.Delay.P95, s.Delay.Max)
+			s.Discontinuities, s.CorrectHints, s.WrongHints, s.Timeouts, s.Delay.P50, s.Delay.P95, s.Delay.Max)
 	}
 	for _, v := range r.Violations {
 		fmt.Fprintln(&b, v)

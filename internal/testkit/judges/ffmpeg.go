@@ -12,11 +12,11 @@ import (
 
 // Stream is an elementary stream as ffprobe sees it.
 type Stream struct {
-	Codec  string `json:"codec_name"` // "h264", "aac"
-	Kind   string `json:"codec_type"` // "video", "audio"
-	Width  int    `json:"width"`
-	Height int    `json:"height"`
-	Rate   string `json:"sample_rate"` // of audio, in Hz
+	Codec      string `json:"codec_name"` // "h264", "aac"
+	Kind       string `json:"codec_type"` // "video", "audio"
+	Width      int    `json:"width"`
+	Height     int    `json:"height"`
+	SampleRate string `json:"sample_rate"` // of audio, in Hz
 }
 
 // FFProbe returns the streams of a playlist or file, and any warnings from ffprobe.

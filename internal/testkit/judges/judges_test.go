@@ -44,8 +44,8 @@ func TestParsers(t *testing.T) {
 		hls, m3u8 string                // complaints, by what is in them; "" for none
 	}{
 		{"multivariant", master, judges.PlaylistResult{Variants: 1}, 0, "", ""},
-		{"live", media(2), judges.PlaylistResult{Segments: 3, Parts: 5, PartTarget: 0.21, Target: 2, LowLatency: true}, 0, "", ""},
-		{"many short segments", media(6), judges.PlaylistResult{Segments: 7, Parts: 13, PartTarget: 0.21, Target: 2, LowLatency: true}, 5, "", ""},
+		{"live", media(2), judges.PlaylistResult{Segments: 3, Parts: 5, PartTarget: 0.21, TargetDuration: 2, LowLatency: true}, 0, "", ""},
+		{"many short segments", media(6), judges.PlaylistResult{Segments: 7, Parts: 13, PartTarget: 0.21, TargetDuration: 2, LowLatency: true}, 5, "", ""},
 		{
 			"many short segments and another mistake", strings.Replace(media(6), "DURATION=0.2,URI=\"5.1", "DURATION=0.3,URI=\"5.1", 1),
 			judges.PlaylistResult{},
@@ -69,7 +69,7 @@ func TestParsers(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			judged(t, "m3u8-parser", v.M3U8Parser[i], tt.m3u8, tt.want)
 			if tt.partsLeft > 0 {
-				tt.want.SetAside, tt.want.Parts = true, tt.partsLeft
+				tt.want.PartLimitIgnored, tt.want.Parts = true, tt.partsLeft
 			}
 			judged(t, "hls-parser", v.HLSParser[i], tt.hls, tt.want)
 		})
@@ -78,13 +78,13 @@ func TestParsers(t *testing.T) {
 
 func judged(t *testing.T, who string, got judges.PlaylistResult, complaint string, want judges.PlaylistResult) {
 	t.Helper()
-	switch said := strings.Join(got.Complaints, "; "); {
+	switch said := strings.Join(got.Errors, "; "); {
 	case complaint != "" && !strings.Contains(said, complaint):
 		t.Errorf("%s says %q, not %q", who, said, complaint)
 	case complaint == "" && said != "":
 		t.Errorf("%s complains: %s", who, said)
-	case complaint == "" && want.Target+want.Variants > 0:
-		got.Complaints = nil
+	case complaint == "" && want.TargetDuration+want.Variants > 0:
+		got.Errors = nil
 		if fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("%s read %+v, want %+v", who, got, want)
 		}
@@ -119,20 +119,20 @@ func TestMP4Box(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := v.MP4Box[0]
-	if len(f.Complaints) > 0 || f.Fragments == 0 || len(f.Tracks) != 2 {
+	if len(f.Errors) > 0 || f.Fragments == 0 || len(f.Tracks) != 2 {
 		t.Fatalf("a good movie: %+v", f)
 	}
-	if k := f.Tracks[0]; !strings.HasPrefix(k.Codec, "avc1.") || k.Width != 160 || k.Height != 90 || k.Samples != 25 || k.Sync != 1 ||
+	if k := f.Tracks[0]; !strings.HasPrefix(k.Codec, "avc1.") || k.Width != 160 || k.Height != 90 || k.Samples != 25 || k.SyncSamples != 1 ||
 		k.Duration < int64(k.Timescale) || k.Duration > int64(k.Timescale)*11/10 {
 		t.Errorf("video of a good movie: %+v", k)
 	}
-	if k := f.Tracks[1]; k.Codec != "mp4a.40.2" || k.Rate != 48000 || k.Samples < 46 {
+	if k := f.Tracks[1]; k.Codec != "mp4a.40.2" || k.SampleRate != 48000 || k.Samples < 46 {
 		t.Errorf("audio of a good movie: %+v", k)
 	}
-	if f := v.MP4Box[1]; !strings.Contains(strings.Join(f.Complaints, "\n"), "ended at") {
+	if f := v.MP4Box[1]; !strings.Contains(strings.Join(f.Errors, "\n"), "ended at") {
 		t.Errorf("times that go back: %+v", f)
 	}
-	if f := v.MP4Box[2]; len(f.Complaints) == 0 {
+	if f := v.MP4Box[2]; len(f.Errors) == 0 {
 		t.Errorf("media without its init: %+v", f)
 	}
 }
@@ -145,7 +145,7 @@ func TestFFmpeg(t *testing.T) {
 		t.Fatal(err)
 	}
 	streams, complaint, err := judges.FFProbe(t.Context(), path)
-	if err != nil || complaint != "" || len(streams) != 2 || streams[0] != (judges.Stream{Codec: "h264", Kind: "video", Width: 160, Height: 90}) || streams[1].Rate != "48000" {
+	if err != nil || complaint != "" || len(streams) != 2 || streams[0] != (judges.Stream{Codec: "h264", Kind: "video", Width: 160, Height: 90}) || streams[1].SampleRate != "48000" {
 		t.Errorf("ffprobe: %+v, %q, %v", streams, complaint, err)
 	}
 	if d, complaint, err := judges.Decode(t.Context(), path, 0.5); err != nil || complaint != "" || d.Video < 12 || d.Video > 14 || d.Audio < 23 {

@@ -30,14 +30,14 @@ type FragmentedMP4 struct {
 // PlaylistResult is one parser's result for a playlist.
 type PlaylistResult struct {
 	// If the parser reports Errors, the other fields are meaningless.
-	Complaints []string `json:"complaints"`
+	Errors []string `json:"complaints"`
 
 	Variants int `json:"variants"` // 0 unless it is a multivariant playlist
 
 	Segments        int     `json:"segments"`   // includes a segment that is still open
 	Parts           int     `json:"parts"`      // preload hints not included
 	PartTarget      float64 `json:"partTarget"` // in seconds
-	Target          int     `json:"target"`     // EXT-X-TARGETDURATION, in seconds
+	TargetDuration  int     `json:"target"`     // EXT-X-TARGETDURATION, in seconds
 	LowLatency      bool    `json:"lowLatency"` // it has low-latency server control
 	Discontinuities int     `json:"discontinuities"`
 	Ended           bool    `json:"ended"`
@@ -46,28 +46,28 @@ type PlaylistResult struct {
 	// segments have parts, and that the playlist was parsed again without the older parts. The
 	// rejection is a false alarm. The specification limits the listed parts by time, so short
 	// segments can exceed that count.
-	SetAside bool `json:"setAside"`
+	PartLimitIgnored bool `json:"setAside"`
 }
 
 // MP4Result is what mp4box found in a FragmentedMP4.
 type MP4Result struct {
-	Complaints []string `json:"complaints"` // includes gaps and overlaps in decode times
-	Fragments  int      `json:"fragments"`
-	Tracks     []Track  `json:"tracks"`
+	Errors    []string `json:"complaints"` // includes gaps and overlaps in decode times
+	Fragments int      `json:"fragments"`
+	Tracks    []Track  `json:"tracks"`
 }
 
 // Track is a track of a FragmentedMP4.
 type Track struct {
-	ID        uint32 `json:"id"`
-	Codec     string `json:"codec"`
-	Timescale uint32 `json:"timescale"`
-	Width     int    `json:"width"` // of video
-	Height    int    `json:"height"`
-	Rate      int    `json:"rate"`  // of audio, in Hz
-	First     int64  `json:"first"` // decode time of the first sample, in the timescale
-	Samples   int    `json:"samples"`
-	Sync      int    `json:"sync"`     // samples that a decoder may start at
-	Duration  int64  `json:"duration"` // of all samples, in the timescale
+	ID          uint32 `json:"id"`
+	Codec       string `json:"codec"`
+	Timescale   uint32 `json:"timescale"`
+	Width       int    `json:"width"` // of video
+	Height      int    `json:"height"`
+	SampleRate  int    `json:"rate"`  // of audio, in Hz
+	FirstDTS    int64  `json:"first"` // decode time of the first sample, in the timescale
+	Samples     int    `json:"samples"`
+	SyncSamples int    `json:"sync"`     // samples that a decoder may start at
+	Duration    int64  `json:"duration"` // of all samples, in the timescale
 }
 
 // Results holds the parsers' results, in the order of the inputs.

@@ -108,7 +108,7 @@ func (c *Client) Tracks(kind string) map[string][]byte {
 }
 
 // CloseReason returns why the session was closed, or "" while it is open.
-func (c *Client) Reason() string {
+func (c *Client) CloseReason() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.reason

@@ -19,9 +19,9 @@ import (
 
 // Host is a simulated machine with its own network namespace. It is safe for concurrent use.
 type Host struct {
-	Name    string
-	Addr    netip.Addr // interface address
-	Outside netip.Addr // address that others see; differs from Addr behind a NAT
+	Name         string
+	Addr         netip.Addr // interface address
+	ExternalAddr netip.Addr // address that others see; differs from Addr behind a NAT
 
 	number     int
 	nat        *nat      // guarded by the network's mu; nil without a NAT

@@ -66,7 +66,7 @@ func (l *LAN) attach(name string, number int) *Host {
 func (l *LAN) Renumber(h *Host, subnet byte) {
 	l.tb.Helper()
 	h.Addr = netip.AddrFrom4([4]byte{10, 98, subnet, byte(h.number)})
-	h.Outside = h.Addr
+	h.ExternalAddr = h.Addr
 	l.IP(h, "address flush dev eth0 scope global",
 		fmt.Sprintf("address add %s/24 dev eth0", h.Addr),
 		fmt.Sprintf("address add fd98:0:0:%d::%d/64 dev eth0 nodad", subnet, h.number))

@@ -69,10 +69,10 @@ func (n *Network) add(tb testing.TB, name string, behindNAT bool) *Host {
 		tb.Fatalf("host %s: the network is full or closed", name)
 	}
 	h := &Host{Name: name, number: number, Addr: netip.AddrFrom4([4]byte{10, 99, 0, byte(number)})}
-	h.Outside, h.uplink = h.Addr, *newDirection(n.seed, number, 0)
+	h.ExternalAddr, h.uplink = h.Addr, *newDirection(n.seed, number, 0)
 	if behindNAT {
 		h.Addr = netip.AddrFrom4([4]byte{192, 168, byte(number), 2})
-		h.nat = newNAT(h.Addr.As4(), h.Outside.As4())
+		h.nat = newNAT(h.Addr.As4(), h.ExternalAddr.As4())
 	}
 	n.hosts = append(n.hosts, h)
 	n.mu.Unlock()
@@ -81,7 +81,7 @@ func (n *Network) add(tb testing.TB, name string, behindNAT bool) *Host {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.byAddr[h.Outside.As4()] = h
+	n.byAddr[h.ExternalAddr.As4()] = h
 	n.wg.Go(func() { n.read(h) })
 	return h
 }
@@ -94,7 +94,7 @@ func (n *Network) Set(from, to *Host, r Rule) {
 }
 
 // SetBetween applies a rule to both directions.
-func (n *Network) Between(a, b *Host, r Rule) {
+func (n *Network) SetBetween(a, b *Host, r Rule) {
 	n.Set(a, b, r)
 	n.Set(b, a, r)
 }
@@ -148,7 +148,7 @@ func (n *Network) Traffic(from, to *Host) Traffic {
 }
 
 // NATDrops returns the number of packets that all NATs have dropped.
-func (n *Network) Refused() int64 {
+func (n *Network) NATDrops() int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.refused
@@ -243,7 +243,7 @@ func (n *Network) send(from *Host, p []byte, now time.Time) {
 	}
 	if multicast {
 		for _, h := range n.hosts {
-			if h != from && h.nat == nil && n.byAddr[h.Outside.As4()] == h {
+			if h != from && h.nat == nil && n.byAddr[h.ExternalAddr.As4()] == h {
 				n.schedule(from, h, p, now)
 			}
 		}

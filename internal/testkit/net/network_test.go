@@ -102,7 +102,7 @@ func port16(a net.Addr) uint16 { return netip.MustParseAddrPort(a.String()).Port
 // send sends a datagram to another host's socket, under the address that others see.
 func send(t *testing.T, from *net.UDPConn, to *Host, port uint16, content string) {
 	t.Helper()
-	if _, err := from.WriteToUDPAddrPort([]byte(content), netip.AddrPortFrom(to.Outside, port)); err != nil {
+	if _, err := from.WriteToUDPAddrPort([]byte(content), netip.AddrPortFrom(to.ExternalAddr, port)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -270,10 +270,10 @@ func TestBehindNAT(t *testing.T) {
 	a, b, c := n.Host(t, "a"), n.NAT(t, "b"), n.Host(t, "c")
 	ca, cb, cc := socket(t, a), socket(t, b), socket(t, c)
 	send(t, ca, b, port16(cb.LocalAddr()), "nobody asked")
-	await(t, "it is turned away", func() bool { return n.Refused() == 1 })
+	await(t, "it is turned away", func() bool { return n.NATDrops() == 1 })
 	send(t, cb, a, port16(ca.LocalAddr()), "from inside")
 	s, from := receive(t, ca)
-	if s != "from inside" || from.Addr().Unmap() != b.Outside || b.Outside == b.Addr || from.Port() == port16(cb.LocalAddr()) {
+	if s != "from inside" || from.Addr().Unmap() != b.ExternalAddr || b.ExternalAddr == b.Addr || from.Port() == port16(cb.LocalAddr()) {
 		t.Errorf("%q from %v", s, from)
 	}
 	send(t, ca, b, from.Port(), "answer")
@@ -281,7 +281,7 @@ func TestBehindNAT(t *testing.T) {
 		t.Errorf("%q from %v", s, at)
 	}
 	send(t, cc, b, from.Port(), "by a stranger")
-	await(t, "it is turned away", func() bool { return n.Refused() == 2 })
+	await(t, "it is turned away", func() bool { return n.NATDrops() == 2 })
 	n.Rebind(b)
 	send(t, cb, a, port16(ca.LocalAddr()), "again")
 	if _, again := receive(t, ca); again.Port() == from.Port() {
@@ -296,7 +296,7 @@ func TestBehindNAT(t *testing.T) {
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RemoteAddr) })}
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(l) }()
-	if got := ask(t, b, "http://"+l.Addr().String()); !strings.HasPrefix(got, b.Outside.String()+":") {
+	if got := ask(t, b, "http://"+l.Addr().String()); !strings.HasPrefix(got, b.ExternalAddr.String()+":") {
 		t.Errorf("it is seen as %s", got)
 	}
 	if err := server.Close(); err != nil {
@@ -308,14 +308,14 @@ func TestBehindNAT(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer inside.Close()
-	before := n.Refused()
+	before := n.NATDrops()
 	ctx, cancel := context.WithCancel(t.Context())
 	dialed := make(chan error, 1)
 	go func() {
-		_, err := a.Dial(ctx, "tcp", netip.AddrPortFrom(b.Outside, port16(inside.Addr())).String())
+		_, err := a.Dial(ctx, "tcp", netip.AddrPortFrom(b.ExternalAddr, port16(inside.Addr())).String())
 		dialed <- err
 	}()
-	await(t, "the dial is turned away", func() bool { return n.Refused() > before })
+	await(t, "the dial is turned away", func() bool { return n.NATDrops() > before })
 	cancel()
 	if err := <-dialed; err == nil {
 		t.Error("it can be dialed")

@@ -37,7 +37,7 @@ func (n *Node) ClusterStatus(ctx context.Context) (control.Status, error) {
 
 // Join makes the node join the other node's cluster through the CLI, and waits until the node
 // listens again.
-func (n *Node) Joins(ctx context.Context, other *Node, role string) {
+func (n *Node) Join(ctx context.Context, other *Node, role string) {
 	n.tb.Helper()
 	token, err := other.Shoal(ctx, "cluster", "token", "--role", role)
 	if err != nil {

@@ -138,7 +138,7 @@ func (n *Node) Goroutines(ctx context.Context) (int, error) {
 func (n *Node) CPU() (time.Duration, error) { return proc.ReadCPU(n.PID()) }
 
 // Written returns how many bytes the node has written to storage.
-func (n *Node) Written() (int64, error) { return proc.ReadWritten(n.PID()) }
+func (n *Node) Written() (int64, error) { return proc.ReadBytesWritten(n.PID()) }
 
 // SuspendChildren suspends the node's child processes.
 func (n *Node) SuspendChildren() error {

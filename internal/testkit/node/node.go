@@ -45,10 +45,10 @@ type Options struct {
 
 // Node is one running "shoal serve".
 type Node struct {
-	HTTP, RTMP string        // host:port
-	Cluster    string        // host:port, UDP
-	Data       string        // data directory
-	Listening  time.Duration // time from process start until the addresses file appeared
+	HTTP, RTMP  string        // host:port
+	Cluster     string        // host:port, UDP
+	Data        string        // data directory
+	StartupTime time.Duration // time from process start until the addresses file appeared
 
 	tb          testing.TB
 	cmd         *exec.Cmd
@@ -74,7 +74,7 @@ func Start(tb testing.TB, o Options) *Node {
 
 // StartExpectingFailure starts a node that is expected to fail, waits for it to exit and returns
 // its output. It fails the test if the node keeps running or exits successfully.
-func Refused(tb testing.TB, o Options) (output string) {
+func StartExpectingFailure(tb testing.TB, o Options) (output string) {
 	tb.Helper()
 	n := launch(tb, o)
 	select {
@@ -158,7 +158,7 @@ func (n *Node) awaitAddresses(began time.Time) map[string]string {
 	deadline := time.After(startTimeout)
 	for {
 		if text, err := os.ReadFile(filepath.Join(n.Data, listen.AddressesFile)); err == nil {
-			n.Listening = time.Since(began)
+			n.StartupTime = time.Since(began)
 			var addrs map[string]string
 			if err := json.Unmarshal(text, &addrs); err != nil {
 				n.tb.Fatalf("%s: %v", listen.AddressesFile, err)
@@ -253,7 +253,7 @@ func (n *Node) checkNoPanics() {
 func (n *Node) URL(path string) string { return "http://" + n.HTTP + path }
 
 // PublishURL returns a stream's RTMP URL, including its key.
-func (n *Node) Publish(name string) string { return n.Server() + "/" + n.Key(name) }
+func (n *Node) PublishURL(name string) string { return n.Server() + "/" + n.Key(name) }
 
 // Server returns the RTMP URL without a key.
 func (n *Node) Server() string { return "rtmp://" + n.RTMP + "/live" }

@@ -24,7 +24,7 @@ func life(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	n := node.Start(t, node.Options{Lives: []string{"one"}, Args: []string{"--broadcast.grace", "5s"}})
-	t.Logf("listening after %v", n.Listening)
+	t.Logf("listening after %v", n.StartupTime)
 	if status, body, err := n.Get(ctx, n.URL("/readyz")); err != nil || status != http.StatusOK {
 		t.Errorf("/readyz: %d %s %v", status, body, err)
 	}

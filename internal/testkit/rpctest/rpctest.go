@@ -41,7 +41,7 @@ func Peer(t testing.TB, service, request, reply string) func(ctx context.Context
 
 // CheckHandler sends a request to a handler, as if from a node named "old". It fails the test
 // unless the handler writes exactly the given reply.
-func Ask(t testing.TB, handler func(node string, c net.Conn), request, reply string) {
+func CheckHandler(t testing.TB, handler func(node string, c net.Conn), request, reply string) {
 	t.Helper()
 	s := &stream{in: strings.NewReader(request)}
 	if handler("old", s); s.out.String() != reply {

@@ -88,5 +88,5 @@ func (s *Server) Restart() {
 		"--versioning-dir", filepath.Join(s.folder, "versions"),
 		"--sidecar", filepath.Join(s.folder, "notes"), filepath.Join(s.folder, "buckets"))
 	c.Env = append(os.Environ(), "ROOT_ACCESS_KEY="+AccessKey, "ROOT_SECRET_KEY="+SecretKey)
-	s.process = foreign.Start(s.tb, c, foreign.Listens(s.address), startTimeout)
+	s.process = foreign.Start(s.tb, c, foreign.ListeningProbe(s.address), startTimeout)
 }

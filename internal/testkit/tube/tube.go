@@ -43,7 +43,7 @@ const thumbnailPath, jpegMagic = "/film.jpg", "\xff\xd8\xff"
 const requestTimeout = 30 * time.Second
 
 // ReceivedActivity is an activity that the instance has received, with a valid signature.
-type Heard struct {
+type ReceivedActivity struct {
 	*activitypub.Activity
 	Inbox string // URL path of the inbox that received it
 	At    time.Time
@@ -52,7 +52,7 @@ type Heard struct {
 
 // CacheFile returns the CacheFile (a mirror announcement) that the activity creates or undoes for
 // the given video. It returns nil if there is none.
-func (h Heard) CacheFile(video string) *activitypub.CacheFile {
+func (h ReceivedActivity) CacheFile(video string) *activitypub.CacheFile {
 	object := h.Object.Object
 	if undone, ok := object.(*activitypub.Activity); ok {
 		object = undone.Object.Object
@@ -72,7 +72,7 @@ type Tube struct {
 	rules      activitypub.Rules
 
 	mu        sync.Mutex
-	received  []Heard
+	received  []ReceivedActivity
 	faults    []string
 	owners    map[string]string             // owning account of each known video
 	actors    map[string]*activitypub.Actor // cache by ID
@@ -118,7 +118,7 @@ func Roots(tb testing.TB) string {
 }
 
 // Heard returns the received activities with the given type and object. "" matches any.
-func (t *Tube) Heard(kind, object string) (all []Heard) {
+func (t *Tube) Heard(kind, object string) (all []ReceivedActivity) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, h := range t.received {
@@ -151,10 +151,10 @@ type SignMode int
 // Signing modes. Valid is a valid signature, and Forged uses the wrong key. PastDated is dated too
 // far in the past, and FutureDated too far in the future.
 const (
-	Proper SignMode = iota
+	Valid SignMode = iota
 	Forged
-	Late
-	Early
+	PastDated
+	FutureDated
 )
 
 // Signed builds an inbox request signed as an actor of this instance. A document of type []byte is
@@ -165,9 +165,9 @@ func (t *Tube) Signed(inbox, actor string, doc any, mode SignMode) *http.Request
 	switch mode {
 	case Forged:
 		key = actorstest.Other()
-	case Late:
+	case PastDated:
 		now = now.Add(-httpsig.Skew - time.Minute)
-	case Early:
+	case FutureDated:
 		now = now.Add(httpsig.Skew + time.Minute)
 	}
 	return actorstest.Signed(t.tb, inbox, actor, doc, key, now)
@@ -183,7 +183,7 @@ func NewSender(t *Tube) *actorstest.Instance {
 // response status.
 func (t *Tube) PostActivity(inbox, actor string, doc any) int {
 	t.tb.Helper()
-	return t.Send(t.Signed(inbox, actor, doc, Proper))
+	return t.Send(t.Signed(inbox, actor, doc, Valid))
 }
 
 // Send sends r unchanged and returns the response status, or 0 if there is no response.
@@ -264,7 +264,7 @@ func (t *Tube) serveInbox(w http.ResponseWriter, r *http.Request) {
 }
 
 // process processes an activity like PeerTube's job queue.
-func (t *Tube) process(h Heard) {
+func (t *Tube) process(h ReceivedActivity) {
 	var err error
 	h.Video, err = t.checkActivity(t.tb.Context(), h.Activity, h.Inbox)
 	t.mu.Lock()
@@ -280,7 +280,7 @@ func (t *Tube) process(h Heard) {
 var signedHeaders = []string{"(request-target)", "host", "date", "digest"}
 
 // verify verifies an inbox request's signatures as PeerTube does, and decodes its activity.
-func (t *Tube) verify(r *http.Request) (h Heard, _ error) {
+func (t *Tube) verify(r *http.Request) (h ReceivedActivity, _ error) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return h, err
@@ -316,7 +316,7 @@ func (t *Tube) verify(r *http.Request) (h Heard, _ error) {
 			return h, fmt.Errorf("followers would reject this %s if it were forwarded: %w: %s", a.Type, err, body)
 		}
 	}
-	return Heard{Activity: a, Inbox: r.URL.Path, At: time.Now()}, nil
+	return ReceivedActivity{Activity: a, Inbox: r.URL.Path, At: time.Now()}, nil
 }
 
 // isForwarded reports whether PeerTube forwards the activity to its followers unchanged. PeerTube

@@ -40,7 +40,7 @@ type Board struct {
 	Intercept func(ctx context.Context, command string) error
 	// NoBootStateCopy makes the boot loader keep no copy of its state, as on cards of release
 	// 9f09750f.
-	OldScript bool
+	NoBootStateCopy bool
 	// Reboots receives a value when the helper requests a reboot. The test then calls Boot.
 	Reboots chan struct{}
 

@@ -44,9 +44,9 @@ func (b *Board) DamageBootState(andCopy bool) {
 func (b *Board) chooseSlot() string {
 	b.tb.Helper()
 	state := b.readState(stateOffset)
-	if !b.OldScript && state != nil {
+	if !b.NoBootStateCopy && state != nil {
 		b.writeState(copyOffset, state)
-	} else if state == nil && !b.OldScript {
+	} else if state == nil && !b.NoBootStateCopy {
 		if state = b.readState(copyOffset); state != nil {
 			b.writeState(stateOffset, state)
 		}

@@ -63,10 +63,10 @@ func TestEdge(t *testing.T) {
 	if err := exec.Command(testenv.Program(t, "ffmpeg"), "-i", demoClip, "-c", "copy", "-hls_list_size", "0", root+playlist).Run(); err != nil {
 		t.Fatal(err)
 	}
-	foreign.Start(t, exec.Command(testenv.Program(t, "nginx"), "-p", root, "-c", "nginx.conf", "-e", "stderr"), foreign.Listens(origin), timeout)
+	foreign.Start(t, exec.Command(testenv.Program(t, "nginx"), "-p", root, "-c", "nginx.conf", "-e", "stderr"), foreign.ListeningProbe(origin), timeout)
 
 	// watch downloads the video as a player on the origin does, and checks who served it.
-	viewer := s.open(s.url+"/healthz", browser.Look{})
+	viewer := s.open(s.url+"/healthz", browser.Emulation{})
 	watch := func(server string) {
 		t.Helper()
 		viewer.Goto("http://" + origin + "/")

@@ -33,10 +33,10 @@ func TestRelay(t *testing.T) {
 	p.click("Start relaying")
 	p.await("Connected to")
 
-	viewer := relay.open(relay.url, browser.Look{})
+	viewer := relay.open(relay.url, browser.Emulation{})
 	viewer.click("Spring concert")
 	viewer.awaitPlayback()
-	p = relay.open(relay.url, browser.Look{Width: 760, Height: 440})
+	p = relay.open(relay.url, browser.Emulation{Width: 760, Height: 440})
 	p.await("Connected to")
 	p.shoot("relay", "")
 	admin.await("Online since")

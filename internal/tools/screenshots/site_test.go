@@ -72,7 +72,7 @@ type tab struct {
 }
 
 // open opens a URL in a tab that is not logged in.
-func (s *site) open(url string, look browser.Look) tab {
+func (s *site) open(url string, look browser.Emulation) tab {
 	p := tab{s.browser.Open(s.t, look), s}
 	s.t.Cleanup(func() {
 		if s.t.Failed() {
@@ -85,7 +85,7 @@ func (s *site) open(url string, look browser.Look) tab {
 
 // logIn logs in as root at one of the node's URLs.
 func (s *site) logIn(url string) tab {
-	p := s.open(url+"/login", browser.Look{Width: 1200, Height: 760})
+	p := s.open(url+"/login", browser.Emulation{Width: 1200, Height: 760})
 	p.fill("Username", "root")
 	p.fill("Password", node.RootPassword)
 	p.click("Log in")

@@ -80,7 +80,7 @@ func TestStation(t *testing.T) {
 	p.fill("Start a new replay every", "1 h")
 	p.save("Start a new replay every")
 
-	listener := s.open(s.url+"/w/"+path.Base(studio), browser.Look{Width: 760, Height: 900})
+	listener := s.open(s.url+"/w/"+path.Base(studio), browser.Emulation{Width: 760, Height: 900})
 	for _, title := range []string{"Morning+news", "The+Lighthouse+Band+-+High+Tide"} {
 		get(t, "http://"+account+"/admin/metadata?mode=updinfo&song="+title)
 		listener.await(strings.ReplaceAll(title, "+", " "))

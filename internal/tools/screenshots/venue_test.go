@@ -40,7 +40,7 @@ func TestVenue(t *testing.T) {
 	s.shown = [][2]string{{host, "192.168.0.10"}}
 	p.shoot("venue-poster", ".poster-sheet")
 
-	phone := s.open(s.url+"/s/concert", browser.Look{Width: 360, Height: 560, Phone: true})
+	phone := s.open(s.url+"/s/concert", browser.Emulation{Width: 360, Height: 560, Phone: true})
 	phone.await("Add to calendar")
 	phone.shoot("venue-phone", "")
 

@@ -25,7 +25,7 @@ func TestBrowser(t *testing.T) {
 			t.Logf("links dropped as %s: %v", reason, drops)
 		}
 	}()
-	page := browser.StartLight(t, browser.WithoutMDNS, "allow-loopback-in-peer-connection").Open(t, browser.Look{Width: 400, Height: 400})
+	page := browser.StartLowCPU(t, browser.WithoutMDNS, "allow-loopback-in-peer-connection").Open(t, browser.Emulation{Width: 400, Height: 400})
 	page.Goto(n.URL("/w/stage"))
 	await(t, "the browser drops the liar", func() bool {
 		drops, _ := n.Metric(t.Context(), "shoal_mesh_dropped_links_total", "reason", "corrupt")
@@ -49,7 +49,7 @@ func TestBrowser(t *testing.T) {
 	page.Do(`window.playedTo = document.querySelector('video').currentTime`)
 	page.Wait(time.Minute, `document.querySelector('video').currentTime > playedTo + 6`)
 	awaitMore(t, "parts from the browser after the reconnect", &child.fromPeers)
-	for _, c := range page.Complaints() {
+	for _, c := range page.Errors() {
 		t.Errorf("page error: %s", c)
 	}
 }

@@ -73,7 +73,7 @@ func sharingNode(t *testing.T, streams ...string) *node.Node {
 }
 
 func publish(t *testing.T, n *node.Node, stream string, clip *encoder.Clip) (stop func()) {
-	stop = background(t, (&encoder.Publisher{URL: n.Publish(stream), Source: clip.Loop(), Mark: true, Abort: true}).Run)
+	stop = background(t, (&encoder.Publisher{URL: n.PublishURL(stream), Source: clip.Loop(), Mark: true, Abort: true}).Run)
 	_, err := n.AwaitFile(soon(t), stream, "main.m3u8")
 	check(t, err)
 	return stop
@@ -196,7 +196,7 @@ func TestFaultyParents(t *testing.T) {
 func TestRelayNode(t *testing.T) {
 	t.Parallel()
 	ingest, relay := sharingNode(t, "stage"), node.Start(t, node.Options{})
-	relay.Joins(soon(t), ingest, "media")
+	relay.Join(soon(t), ingest, "media")
 	clip, err := encoder.Demo()
 	check(t, err)
 	stop := publish(t, ingest, "stage", clip)

@@ -12,7 +12,7 @@ func (p *Planner) SetRelay(id wire.PeerID) {
 
 // CopiesFromNode returns how many copies of the stream the node sends to viewers who could have a
 // parent.
-func (p *Planner) Unserved() int {
+func (p *Planner) CopiesFromNode() int {
 	roots := 0
 	for _, m := range p.members {
 		for tree := range m.vertices {

@@ -16,14 +16,14 @@ func TestRelayIsARootForViewersWhoCannotUpload(t *testing.T) {
 	}
 	p.Join(uploader, "")
 	p.Report(uploader, wire.Report{Slots: wire.MaxSlots})
-	if p.Plan(0); p.Unserved() != viewers+1-wire.MaxSlots/wire.Trees {
-		t.Errorf("%d copies without a relay", p.Unserved())
+	if p.Plan(0); p.CopiesFromNode() != viewers+1-wire.MaxSlots/wire.Trees {
+		t.Errorf("%d copies without a relay", p.CopiesFromNode())
 	}
 	p.Join(relay, "")
 	p.SetRelay(relay)
 	p.Report(relay, wire.Report{Slots: 30 * wire.Trees})
-	if p.Plan(0); p.Unserved() != 0 || !p.HasChildren(relay) {
-		t.Errorf("%d copies with a relay", p.Unserved())
+	if p.Plan(0); p.CopiesFromNode() != 0 || !p.HasChildren(relay) {
+		t.Errorf("%d copies with a relay", p.CopiesFromNode())
 	}
 	for _, position := range p.byID[relay].route {
 		if position.Parent != 0 {
@@ -62,7 +62,7 @@ func TestViewersReturnToARelay(t *testing.T) {
 			p.Drop(now, id+2, relay)
 		}
 		dropped := now
-		for ; p.Unserved() > 0 && now-dropped < time.Hour; p.Plan(now) {
+		for ; p.CopiesFromNode() > 0 && now-dropped < time.Hour; p.Plan(now) {
 			now += PlanInterval
 		}
 		if now-dropped != seconds*time.Second {

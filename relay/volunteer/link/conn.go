@@ -14,7 +14,7 @@ import (
 // QUIC error codes for closing a connection. CodeNoError is a normal close, CodeRevoked means that
 // the invitation was revoked, and CodeProtocol reports a protocol violation.
 const (
-	CodeBye      quic.ApplicationErrorCode = 0
+	CodeNoError  quic.ApplicationErrorCode = 0
 	CodeRevoked  quic.ApplicationErrorCode = 1
 	CodeProtocol quic.ApplicationErrorCode = 2
 	CodeReplaced quic.ApplicationErrorCode = 3 // the same relay has connected again

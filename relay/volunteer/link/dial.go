@@ -41,14 +41,14 @@ func Dial(ctx context.Context, t *quic.Transport, config *tls.Config, node strin
 	dialErr := fmt.Errorf("no answer from UDP %s", strings.Join(addresses, ", "))
 	for range addresses {
 		switch r := <-results; {
-		case errors.Is(r.err, ErrImpostor):
-			dialErr = ErrImpostor
+		case errors.Is(r.err, ErrKeyMismatch):
+			dialErr = ErrKeyMismatch
 		case r.err != nil:
 		case first.Conn == nil:
 			first.Conn = r.conn
 			cancel()
 		default:
-			Conn{r.conn}.Close(CodeBye, "")
+			Conn{r.conn}.Close(CodeNoError, "")
 		}
 	}
 	if first.Conn == nil {

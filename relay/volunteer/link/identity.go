@@ -29,7 +29,7 @@ const (
 var encoding = base32.StdEncoding.WithPadding(base32.NoPadding)
 
 // ErrKeyMismatch means that the other side does not have the expected key.
-var ErrImpostor = errors.New("the server is not the one that issued the invitation")
+var ErrKeyMismatch = errors.New("the server is not the one that issued the invitation")
 
 // Secret is the seed of a relay's key, or of the key that a cluster's nodes present to relays.
 type Secret []byte
@@ -68,7 +68,7 @@ func (s Secret) TLS(peer string) (*tls.Config, error) {
 		ClientAuth:   tls.RequireAnyClientCert, InsecureSkipVerify: true, // only the key matters
 		VerifyConnection: func(state tls.ConnectionState) error {
 			if id := PeerID(state); id == "" || peer != "" && id != peer {
-				return ErrImpostor
+				return ErrKeyMismatch
 			}
 			return nil
 		},

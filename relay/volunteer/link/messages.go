@@ -19,14 +19,14 @@ import (
 const (
 	ReportInterval = 2 * time.Second
 
-	MaxReport    = 8 << 10   // bytes
-	MaxDirective = 512 << 10 // bytes
-	MaxNodes     = 64        // entries in Directive.Nodes
-	MaxStreams   = 256       // entries in Directive.Streams
-	MaxSwarms    = 8         // swarms that a relay may be in at once
-	MaxPlaces    = 32        // entries in Report.Places
-	MaxFailed    = 32        // entries in Report.Failed
-	MaxChildren  = 8         // children per relay and stream; each level of a tree adds latency
+	MaxReportSize    = 8 << 10   // bytes
+	MaxDirectiveSize = 512 << 10 // bytes
+	MaxNodes         = 64        // entries in Directive.Nodes
+	MaxStreams       = 256       // entries in Directive.Streams
+	MaxSwarms        = 8         // swarms that a relay may be in at once
+	MaxPlaces        = 32        // entries in Report.Places
+	MaxFailed        = 32        // entries in Report.Failed
+	MaxChildren      = 8         // children per relay and stream; each level of a tree adds latency
 
 	MinUploadLimit int64 = 1e6 // bit/s
 	MaxUploadLimit int64 = 1e10

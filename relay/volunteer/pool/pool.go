@@ -125,7 +125,7 @@ func (p *Pool) Run(ctx context.Context) error {
 	p.closed = true
 	p.mu.Unlock()
 	for _, s := range p.list() {
-		s.conn.Close(link.CodeBye, "the server is shutting down")
+		s.conn.Close(link.CodeNoError, "the server is shutting down")
 	}
 	p.running.Wait()
 	return nil

@@ -58,7 +58,7 @@ func (p *Pool) Serve(c *quic.Conn) {
 	default:
 		s.conn.Close(link.CodeRevoked, revokedMessage)
 	}
-	s.conn.Close(link.CodeBye, "")
+	s.conn.Close(link.CodeNoError, "")
 	p.noteRejection(s.id, context.Cause(c.Context()))
 }
 
@@ -89,7 +89,7 @@ func (s *session) run() {
 	if err != nil {
 		return
 	}
-	control := rpc.Service{MaxSize: link.MaxReport, Timeout: controlTimeout, Streaming: true}.Attach(ctx, stream)
+	control := rpc.Service{MaxSize: link.MaxReportSize, Timeout: controlTimeout, Streaming: true}.Attach(ctx, stream)
 	defer control.Close()
 	if !s.readReport(control) {
 		return
@@ -112,7 +112,7 @@ func (s *session) run() {
 		s.pool.sent.Add(float64(sent - countedBytes))
 		countedBytes = sent
 	}
-	s.conn.Close(link.CodeBye, "the relay has stopped reporting")
+	s.conn.Close(link.CodeNoError, "the relay has stopped reporting")
 	tasks.Wait()
 }
 
@@ -160,7 +160,7 @@ func (s *session) write(control *rpc.Conn, tasks *sync.WaitGroup) {
 		select {
 		case d := <-s.directives:
 			if !reflect.DeepEqual(d, last) && control.Send(d) != nil {
-				s.conn.Close(link.CodeBye, "the relay has stopped reading")
+				s.conn.Close(link.CodeNoError, "the relay has stopped reading")
 			}
 			last = d
 		case need := <-s.joins:

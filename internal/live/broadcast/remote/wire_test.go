@@ -17,7 +17,7 @@ func TestCallWireFormat(t *testing.T) {
 	)
 	lives := &scriptedLives{status: broadcast.Status{Session: "s", State: 1, Encoder: "OBS"}}
 	ctl := New(lives, Options{Open: rpctest.Peer(t, "desk", request, reply)})
-	rpctest.Ask(t, ctl.Serve, request, reply)
+	rpctest.CheckHandler(t, ctl.Serve, request, reply)
 	if h, err := ctl.fetchHealth(t.Context(), "old", stream); err != nil || h.Session != "s" || h.Encoder != "OBS" {
 		t.Errorf("got %+v, %v", h, err)
 	}

@@ -190,7 +190,7 @@ func (c *Client) awaitPublishStart() error {
 }
 
 func refusal(command string, values []any) error {
-	r := &Refused{Command: command}
+	r := &RefusedError{Command: command}
 	if info, ok := values[len(values)-1].(amf0.Object); ok {
 		r.Code, _ = info.Get("code").(string)
 		r.Description, _ = info.Get("description").(string)

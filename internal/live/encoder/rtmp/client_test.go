@@ -123,18 +123,18 @@ func TestRefusals(t *testing.T) {
 	tests := []struct {
 		name   string
 		server func(*scripted) error
-		want   Refused
+		want   RefusedError
 	}{
-		{"connect", agreeable("connect", "_error", 1.0, nil, info("error", "NetConnection.Connect.Rejected", "no such app")), Refused{"connect", "NetConnection.Connect.Rejected", "no such app"}},
-		{"createStream", agreeable("createStream", "_error", 4.0, nil, nil), Refused{"createStream", "", ""}},
-		{"publish by status", agreeable("publish", "onStatus", 0.0, nil, info("error", "NetStream.Publish.BadName", "in use")), Refused{"publish", "NetStream.Publish.BadName", "in use"}},
-		{"publish by error", agreeable("publish", "_error", 5.0, nil, info("error", "NetStream.Publish.Unauthorized", "wrong key")), Refused{"publish", "NetStream.Publish.Unauthorized", "wrong key"}},
+		{"connect", agreeable("connect", "_error", 1.0, nil, info("error", "NetConnection.Connect.Rejected", "no such app")), RefusedError{"connect", "NetConnection.Connect.Rejected", "no such app"}},
+		{"createStream", agreeable("createStream", "_error", 4.0, nil, nil), RefusedError{"createStream", "", ""}},
+		{"publish by status", agreeable("publish", "onStatus", 0.0, nil, info("error", "NetStream.Publish.BadName", "in use")), RefusedError{"publish", "NetStream.Publish.BadName", "in use"}},
+		{"publish by error", agreeable("publish", "_error", 5.0, nil, info("error", "NetStream.Publish.Unauthorized", "wrong key")), RefusedError{"publish", "NetStream.Publish.Unauthorized", "wrong key"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			address, _ := serve(t, tt.server)
 			_, err := Dial(t.Context(), address, Options{})
-			var got *Refused
+			var got *RefusedError
 			if !errors.As(err, &got) || *got != tt.want {
 				t.Fatalf("error %v, want %+v", err, tt.want)
 			}
@@ -298,7 +298,7 @@ func TestErrorWhilePublishing(t *testing.T) {
 	defer c.Abort() //nolint:errcheck // closed by the server's error
 	close(sent)
 	<-c.Done()
-	var refused *Refused
+	var refused *RefusedError
 	if err := c.Send(Audio, 0, []byte("a")); !errors.As(err, &refused) || refused.Description != "taken over" {
 		t.Errorf("error %v, want the server's words", err)
 	}

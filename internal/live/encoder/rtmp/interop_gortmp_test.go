@@ -45,7 +45,7 @@ func TestGoRTMPRefuses(t *testing.T) {
 	h := &goRTMPHandler{closed: make(chan struct{}), refuse: errors.New("no")}
 	_, err := rtmp.Dial(t.Context(), serveGoRTMP(t, h), rtmp.Options{})
 	<-h.closed
-	var refused *rtmp.Refused
+	var refused *rtmp.RefusedError
 	if !errors.As(err, &refused) || refused.Code != "NetStream.Publish.Failed" {
 		t.Errorf("error %v, want NetStream.Publish.Failed", err)
 	}

@@ -52,14 +52,14 @@ func (o Options) withDefaults() Options {
 }
 
 // RefusedError is a server's rejection of a command.
-type Refused struct {
+type RefusedError struct {
 	Command     string // "connect", "createStream" or "publish"
 	Code        string // such as "NetStream.Publish.BadName"; may be empty
 	Description string
 }
 
 // Error returns the command, the code and the description.
-func (r *Refused) Error() string {
+func (r *RefusedError) Error() string {
 	return fmt.Sprintf("server rejected %s: %s %q", r.Command, r.Code, r.Description)
 }
 

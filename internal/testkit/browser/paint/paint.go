@@ -138,7 +138,7 @@ type Frame struct {
 }
 
 // Playback holds the frames that a page has displayed since Watch was called.
-type Seen struct {
+type Playback struct {
 	Frames     []Frame
 	Unreadable int // frames whose number was unreadable
 	Stalls     int // times that the element waited for data
@@ -148,12 +148,12 @@ type Seen struct {
 func Watch(p *browser.Page) { p.Do(readerScript) }
 
 // Read returns the frames displayed so far.
-func Read(p *browser.Page) Seen {
+func Read(p *browser.Page) Playback {
 	raw := browser.Eval[struct {
 		Frames [][2]float64 `json:"frames"`
 		Stalls int          `json:"stalls"`
 	}](p, "window.paintSeen")
-	s := Seen{Stalls: raw.Stalls}
+	s := Playback{Stalls: raw.Stalls}
 	for _, f := range raw.Frames {
 		n := int(f[0]) >> checkBits
 		if withChecksum(n) != int(f[0]) {
@@ -166,7 +166,7 @@ func Read(p *browser.Page) Seen {
 }
 
 // Latencies returns the sorted latencies of the frames, given their send times by number.
-func (s Seen) Delays(sent map[int]time.Time) []time.Duration {
+func (s Playback) Latencies(sent map[int]time.Time) []time.Duration {
 	var delays []time.Duration
 	for _, f := range s.Frames {
 		if at, ok := sent[f.Number]; ok {
@@ -178,15 +178,15 @@ func (s Seen) Delays(sent map[int]time.Time) []time.Duration {
 }
 
 // LatencyOverTime yields the offset and median latency of each interval since the first frame.
-func (s Seen) LatencyOverTime(sent map[int]time.Time, interval time.Duration) iter.Seq2[time.Duration, time.Duration] {
+func (s Playback) LatencyOverTime(sent map[int]time.Time, interval time.Duration) iter.Seq2[time.Duration, time.Duration] {
 	return func(yield func(time.Duration, time.Duration) bool) {
 		for i := 0; i < len(s.Frames); {
 			from := s.Frames[i].At
-			part := Seen{}
+			part := Playback{}
 			for ; i < len(s.Frames) && s.Frames[i].At.Sub(from) < interval; i++ {
 				part.Frames = append(part.Frames, s.Frames[i])
 			}
-			if !yield(from.Sub(s.Frames[0].At).Round(interval/10), Percentile(part.Delays(sent), 50)) {
+			if !yield(from.Sub(s.Frames[0].At).Round(interval/10), Percentile(part.Latencies(sent), 50)) {
 				return
 			}
 		}

@@ -49,9 +49,9 @@ func TestSeen(t *testing.T) {
 	start := time.Unix(1000, 0)
 	at := func(ms int) time.Time { return start.Add(time.Duration(ms) * time.Millisecond) }
 	sent := map[int]time.Time{1: at(0), 2: at(40), 3: at(80), 4: at(120)}
-	s := Seen{Frames: []Frame{{1, at(500)}, {2, at(530)}, {3, at(600)}, {9, at(700)}, {4, at(2520)}}}
+	s := Playback{Frames: []Frame{{1, at(500)}, {2, at(530)}, {3, at(600)}, {9, at(700)}, {4, at(2520)}}}
 	want := []time.Duration{490 * time.Millisecond, 500 * time.Millisecond, 520 * time.Millisecond, 2400 * time.Millisecond}
-	got := s.Delays(sent)
+	got := s.Latencies(sent)
 	if !slices.Equal(got, want) {
 		t.Errorf("delays %v, want %v", got, want)
 	}
