@@ -23,14 +23,21 @@ import (
 	"shoal/relay/mesh/wire"
 )
 
-// TestSwarm measures 50 peers for a minute, each in its own network namespace with a 40 ms round
-// trip, 1% loss and a limited uplink. A fifth cannot upload, and a tenth are replaced. The node's
-// traffic is counted in IP bytes.
+// TestSwarm measures a swarm for a minute. Each peer has its own network namespace with a 40 ms
+// round trip, 1% loss and a limited uplink. A fifth cannot upload, and five are replaced. The
+// node's traffic is counted in IP bytes.
 func TestSwarm(t *testing.T) {
 	if !testenv.Bench() && !testenv.Soak() {
 		t.Skip("runs in make bench and make soak; TestRelayNode is the short form")
 	}
-	const peers, replaced = 50, 5
+	// This process runs all peers and the network between them, which takes about a core for 50
+	// peers. The soak suite shares the CPU with other tests. A starved network delays and drops
+	// packets until the node disconnects peers as idle.
+	peers := 15
+	if testenv.Bench() {
+		peers = 50
+	}
+	const replaced = 5
 	seed := testenv.Seed(t, 1)
 	network := testnet.New(t, seed)
 	server, hosts := network.Host(t, "node"), make([]*testnet.Host, peers+replaced)
@@ -87,11 +94,15 @@ func TestSwarm(t *testing.T) {
 	}
 
 	slices.Sort(m.latencies)
-	seconds := end.Sub(m.from).Seconds() * peers
+	seconds := end.Sub(m.from).Seconds() * float64(peers)
 	offload, stalled := 100*(1-float64(sent)/float64(m.bytes)), 100*m.stalled.Seconds()/seconds
 	t.Logf("%d peers at %.0f kbit/s: offload %.1f%%, stalled %.2f%%", peers, float64(m.bytes)*8/1000/seconds, offload, stalled)
 	testenv.Within(t, "latency (95th percentile)", m.latencies[len(m.latencies)*95/100], 3*time.Second)
-	if offload <= 0 || testenv.Bench() && (offload < 90 || stalled >= 0.5) {
+	if !slices.ContainsFunc(players, func(p *player) bool { return p.usedPeer }) {
+		t.Error("no part came from a peer")
+	}
+	// Peers that are short of CPU stop uploading, so offload is enforced only on an idle machine.
+	if testenv.Bench() && (offload < 90 || stalled >= 0.5) {
 		t.Error("want offload >= 90% and stalled < 0.5%")
 	}
 }
@@ -111,13 +122,15 @@ type arrival struct {
 }
 
 type player struct {
-	parts map[uint32]arrival
-	first uint32
-	leave func()
-	left  time.Time
+	parts    map[uint32]arrival
+	first    uint32
+	leave    func()
+	left     time.Time
+	usedPeer bool // a part came from another peer
 }
 
-func (p *player) receive(part wire.Part, data []byte, _ wire.PeerID) {
+func (p *player) receive(part wire.Part, data []byte, from wire.PeerID) {
+	p.usedPeer = p.usedPeer || from != 0
 	if len(p.parts) == 0 {
 		p.first = part.Seq
 	}
