@@ -232,6 +232,9 @@ type mergePlan struct {
 	listFrom uint64 // segments below this number must not be listed; 0 if none
 	// shift is added to the snapshot's discontinuity sequence numbers, so that they never decrease.
 	shift uint64
+	// reusesNumbers reports that the snapshot's epoch reuses segment numbers that this node has
+	// listed. The local segments are then replaced instead of merged.
+	reusesNumbers bool
 }
 
 // planMerge computes the mergePlan for a snapshot. The boolean argument is true if the snapshot's
@@ -250,30 +253,30 @@ func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
 		return plan
 	}
 	// Check whether the new epoch reuses segment numbers that this node has already listed.
-	reusesNumbers := snap.Position.Segment < firstUnused
+	plan.reusesNumbers = snap.Position.Segment < firstUnused
 	var firstNew *media.Segment // the first segment of a newer epoch
 	for _, segment := range snap.Renditions[0].Segments {
 		if segment.Init.Epoch.Compare(s.epoch) <= 0 {
 			continue
 		}
-		reusesNumbers = reusesNumbers || segment.Number < firstUnused
+		plan.reusesNumbers = plan.reusesNumbers || segment.Number < firstUnused
 		if firstNew == nil {
 			firstNew = segment
 		}
 	}
-	if reusesNumbers {
+	if plan.reusesNumbers {
 		plan.listFrom = max(plan.listFrom, s.position.Segment, firstUnused)
 	}
 	if lastListed == nil {
 		return plan
 	}
 	sequence := snap.Position.DiscontinuitySequence
-	if firstNew != nil && !reusesNumbers {
+	if firstNew != nil && !plan.reusesNumbers {
 		sequence = firstNew.DiscontinuitySequence
 	}
 	// The new epoch starts with a discontinuity, so its discontinuity sequence number must exceed
 	// that of the last listed segment.
-	if hasNewInit := snap.Init != nil && snap.Init.Epoch.Compare(s.epoch) > 0; (hasNewInit || firstNew != nil || reusesNumbers) && sequence <= lastListed.DiscontinuitySequence {
+	if hasNewInit := snap.Init != nil && snap.Init.Epoch.Compare(s.epoch) > 0; (hasNewInit || firstNew != nil || plan.reusesNumbers) && sequence <= lastListed.DiscontinuitySequence {
 		plan.shift = lastListed.DiscontinuitySequence + 1 - sequence
 	}
 	return plan
@@ -282,7 +285,6 @@ func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
 // adoptSnapshot replaces the stream's state with a snapshot's.
 func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 	inits := s.knownInits()
-	reusesNumbers := plan.listFrom > snap.Hold && plan.listFrom > s.main.listFrom
 	position := snap.Position
 	position.DiscontinuitySequence += plan.shift
 	if snap.Ungrouped {
@@ -322,7 +324,7 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 		r.listFrom = max(r.listFrom, plan.listFrom)
 		r.peakBitRate, r.measuredBytes, r.measuredDuration = max(r.peakBitRate, incoming.Peak), max(r.measuredBytes, incoming.Bytes), max(r.measuredDuration, incoming.Listening)
 		segments := incoming.segments(inits, previousEpoch, plan.shift)
-		if !reusesNumbers {
+		if !plan.reusesNumbers {
 			segments = r.dropConflicting(r.mergeSegments(segments))
 		}
 		if n := len(segments); n > 0 && r.init != nil && segments[n-1].Complete &&

@@ -386,6 +386,46 @@ func TestNumbersAreHeldBack(t *testing.T) {
 	}
 }
 
+// A follower must discard its segments when a new epoch reuses their numbers, even if the snapshot
+// comes from a relay that is already holding the same numbers back.
+func TestReusedNumbersThroughRelay(t *testing.T) {
+	old := newFeed(t, DefaultConfig(), media.Video, media.Audio)
+	old.segments(3)
+	old.parts(1, true) // segment 3 is listed
+	relay := join(t, old.s)
+	follower := join(t, relay.s)
+
+	// The new ingest node never saw segment 3.
+	at := media.Position{Segment: 3, Discontinuity: true}
+	f := &feed{t: t, s: newStream("live", DefaultConfig(), at), epoch: second, seg: at.Segment}
+	if err := f.begin(media.Video, media.Audio); err != nil {
+		t.Fatal(err)
+	}
+	var snap *Snapshot
+	snap, relay.r = f.s.Subscribe(nil)
+	if err := relay.s.Seed(snap); err != nil {
+		t.Fatal(err)
+	}
+	f.parts(1, true)
+
+	// The second run has the same init bytes, so playlists keep the first run's init name.
+	init := *f.s.Info().Init
+	f.seg, f.part = 4, 0
+	init.Index, init.Segment = 1, f.seg
+	if err := f.s.Begin(&init); err != nil {
+		t.Fatal(err)
+	}
+	f.segments(2)
+	relay.take()
+	follower.take()
+	for name, s := range map[string]*Stream{"ingest node": f.s, "relay": relay.s, "follower": follower.s} {
+		w := s.Window(media.Main)
+		if epoch, index := w.InitName(w.Last()); epoch != second || index != 0 {
+			t.Errorf("the %s names init %d of epoch %v, want init 0 of epoch %v", name, index, epoch, second)
+		}
+	}
+}
+
 func BenchmarkAppendWithReader(b *testing.B) {
 	f := newFeed(b, DefaultConfig(), media.Video, media.Audio)
 	_, r := f.s.Subscribe(nil)
