@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -698,79 +699,85 @@ func TestASlowLink(t *testing.T) {
 func TestRandomFaults(t *testing.T) {
 	first := testenv.Seed(t, 0)
 	for seed := first; seed < first+testenv.Scale[uint64](3, 50); seed++ {
-		synctest.Test(t, func(t *testing.T) {
-			rnd := rand.New(rand.NewPCG(seed, 7))
-			w := newWorld(t)
-			names := []string{"a", "b", "c", "d"}
-			all := map[string]*node{}
-			for i, n := range names {
-				source := ""
-				if i == 3 {
-					source = "c"
-				}
-				all[n] = w.node(n, source, "a", "b")
-			}
-			w.own("a")
-			epoch := one
-			f := all["a"].begin(t, epoch)
-			f.frames(60)
-			top := map[string]uint64{}
-			look := func() {
-				for _, n := range names {
-					s, ok := all[n].Stream(id)
-					if !ok || s.Window(media.Main) == nil {
-						continue
-					}
-					win := s.Window(media.Main)
-					if win.Last().Number < top[n] {
-						t.Fatalf("%s goes from %d back to %d", n, top[n], win.Last().Number)
-					}
-					top[n] = win.Last().Number
-					for i, g := range win.Segments {
-						if g.Number != win.First().Number+uint64(i) {
-							t.Fatalf("%s lists %d at %d of %d", n, g.Number, i, win.First().Number)
-						}
-					}
-				}
-			}
-			for _, n := range names[1:] {
-				follow1(t, all[n])
-			}
-			for range 60 {
-				for range rnd.IntN(20) {
-					time.Sleep(40 * time.Millisecond)
-					f.frames(1)
-					look()
-				}
-				switch rnd.IntN(4) {
-				case 0:
-					w.cut(names[rnd.IntN(len(names))])
-				case 1: // the encoder moves to another node
-					to := names[rnd.IntN(3)]
-					f.s.Interrupt(epoch)
-					w.own(to)
-					epoch.N++
-					v, a := f.v, f.a
-					f = all[to].begin(t, epoch)
-					f.v, f.a = v, a
-				case 2:
-					f.s.Interrupt(epoch)
-					f.run()
-				}
-			}
-			for range 1500 { // more than a window
-				time.Sleep(40 * time.Millisecond)
-				f.frames(1)
-				look()
-			}
-			time.Sleep(time.Second)
-			for _, n := range names[1:] {
-				if x, y := media1(all["a"].text(t)), media1(all[n].text(t)); x != y {
-					t.Fatalf("a and %s differ:\n%s", n, differ(x, y))
-				}
-			}
-			w.close()
+		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { runRandomFaults(t, seed) })
 		})
+	}
+}
+
+func runRandomFaults(t *testing.T, seed uint64) {
+	rnd := rand.New(rand.NewPCG(seed, 7))
+	w := newWorld(t)
+	defer w.close()
+	names := []string{"a", "b", "c", "d"}
+	all := map[string]*node{}
+	for i, n := range names {
+		source := ""
+		if i == 3 {
+			source = "c"
+		}
+		all[n] = w.node(n, source, "a", "b")
+	}
+	w.own("a")
+	epoch := one
+	f := all["a"].begin(t, epoch)
+	f.frames(60)
+	top := map[string]uint64{}
+	look := func() {
+		for _, n := range names {
+			s, ok := all[n].Stream(id)
+			if !ok || s.Window(media.Main) == nil {
+				continue
+			}
+			win := s.Window(media.Main)
+			if win.Last().Number < top[n] {
+				t.Fatalf("%s goes from %d back to %d", n, top[n], win.Last().Number)
+			}
+			top[n] = win.Last().Number
+			for i, g := range win.Segments {
+				if g.Number != win.First().Number+uint64(i) {
+					t.Fatalf("%s lists %d at %d of %d", n, g.Number, i, win.First().Number)
+				}
+			}
+		}
+	}
+	for _, n := range names[1:] {
+		follow1(t, all[n])
+	}
+	for range 60 {
+		for range rnd.IntN(20) {
+			time.Sleep(40 * time.Millisecond)
+			f.frames(1)
+			look()
+		}
+		switch rnd.IntN(4) {
+		case 0:
+			w.cut(names[rnd.IntN(len(names))])
+		case 1: // the encoder moves to another node
+			to := names[rnd.IntN(3)]
+			f.s.Interrupt(epoch)
+			w.own(to)
+			epoch.N++
+			v, a := f.v, f.a
+			f = all[to].begin(t, epoch)
+			f.v, f.a = v, a
+		case 2:
+			f.s.Interrupt(epoch)
+			f.run()
+		}
+	}
+	// A playlist's length depends on how much media the node has. A node that dropped its segments
+	// at the last fault first waits for unused segment numbers, and then needs a full 60 s window.
+	for range 90 * 25 {
+		time.Sleep(40 * time.Millisecond)
+		f.frames(1)
+		look()
+	}
+	time.Sleep(time.Second)
+	for _, n := range names[1:] {
+		if x, y := media1(all["a"].text(t)), media1(all[n].text(t)); x != y {
+			t.Fatalf("a and %s differ:\n%s", n, differ(x, y))
+		}
 	}
 }
 

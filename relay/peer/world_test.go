@@ -326,16 +326,34 @@ func follow1(t testing.TB, n *node) *live.Stream {
 	return s
 }
 
-// differ is what two texts do not have in common.
+// differ returns the lines that only x has, marked "-", and those that only y has, marked "+".
 func differ(x, y string) string {
 	a, b := strings.Split(x, "\n"), strings.Split(y, "\n")
-	for len(a) > 0 && len(b) > 0 && a[0] == b[0] {
-		a, b = a[1:], b[1:]
+	// common[i][j] is the length of the longest common subsequence of a[i:] and b[j:].
+	common := make([][]int, len(a)+1)
+	for i := len(a); i >= 0; i-- {
+		common[i] = make([]int, len(b)+1)
+		for j := len(b) - 1; j >= 0 && i < len(a); j-- {
+			common[i][j] = max(common[i+1][j], common[i][j+1])
+			if a[i] == b[j] {
+				common[i][j] = common[i+1][j+1] + 1
+			}
+		}
 	}
-	for len(a) > 0 && len(b) > 0 && a[len(a)-1] == b[len(b)-1] {
-		a, b = a[:len(a)-1], b[:len(b)-1]
+	var out strings.Builder
+	for i, j := 0, 0; i < len(a) || j < len(b); {
+		switch {
+		case i < len(a) && j < len(b) && a[i] == b[j]:
+			i, j = i+1, j+1
+		case j == len(b) || i < len(a) && common[i+1][j] >= common[i][j+1]:
+			fmt.Fprintf(&out, "-%d: %s\n", i+1, a[i])
+			i++
+		default:
+			fmt.Fprintf(&out, "+%d: %s\n", j+1, b[j])
+			j++
+		}
 	}
-	return strings.Join(a, "\n") + "\nnot\n" + strings.Join(b, "\n")
+	return out.String()
 }
 
 // pair is a connection over the loopback.
