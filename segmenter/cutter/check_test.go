@@ -194,6 +194,20 @@ func (k *checker) track(id uint32) *media.Track {
 
 func (k *checker) isVideo(id uint32) bool { return k.track(id).Kind() == media.Video }
 
+// runStart rounds the end of the previous run up to a tick of the audio track, if there is one.
+func runStart(end time.Duration, tracks []media.Track) time.Duration {
+	for _, track := range tracks {
+		if track.Kind() == media.Audio {
+			n := ticks(end, track.Timescale)
+			for media.TicksToDuration(n, track.Timescale) < end {
+				n++
+			}
+			return media.TicksToDuration(n, track.Timescale)
+		}
+	}
+	return end
+}
+
 func (k *checker) begin(i *media.Init) {
 	t := k.t
 	k.endRun()
@@ -201,6 +215,7 @@ func (k *checker) begin(i *media.Init) {
 		k.run++
 	}
 	for k.run < len(k.runs)-1 && len(k.runs[k.run].units) == 0 {
+		k.furthest = runStart(k.furthest, k.runs[k.run].begin.Tracks) // an empty run also rounds up
 		k.run++
 	}
 	k.taken = append(k.taken, map[uint32]int{})
@@ -225,14 +240,7 @@ func (k *checker) begin(i *media.Init) {
 	for _, u := range r.units {
 		k.units[u.Track] = append(k.units[u.Track], u)
 	}
-	k.base, k.bases = k.furthest, map[uint32]int64{}
-	if a := i.Track(media.Audio); a != nil { // a run starts on a tick of its audio clock
-		for n := ticks(k.furthest, a.Timescale); ; n++ {
-			if k.base = media.TicksToDuration(n, a.Timescale); k.base >= k.furthest {
-				break
-			}
-		}
-	}
+	k.base, k.bases = runStart(k.furthest, i.Tracks), map[uint32]int64{}
 	for _, tr := range i.Tracks {
 		for media.TicksToDuration(k.bases[tr.ID], tr.Timescale) < k.base {
 			k.bases[tr.ID] = max(k.bases[tr.ID]+1, ticks(k.base, tr.Timescale))

@@ -113,6 +113,14 @@ func TestRandom(t *testing.T) {
 	}
 }
 
+// A run without units emits nothing, but still rounds the next run's start up to an audio tick.
+func TestEmptyRunRoundsStart(t *testing.T) {
+	videoOnly := run{media.Begin{Tracks: []media.Track{videoTrack()}}, reorder(video(pictures(30, 0.24, 0), 30), 2)}
+	empty := run{begin: media.Begin{Tracks: []media.Track{audioTrack(8000)}}}
+	runs := []run{videoOnly, empty, videoOnly}
+	check(t, cut(t, media.Position{}, runs...), media.Position{}, runs)
+}
+
 func FuzzCutter(f *testing.F) {
 	for seed := range uint64(8) {
 		rng := rand.New(rand.NewPCG(seed, 4))
