@@ -219,7 +219,8 @@ func TestThemes(t *testing.T) {
 		p.Wait(soon, contains("#install-form .outcome", want))
 	}
 	uploadPlugin(p, pluginArchive(t, manifest, "a.css", css))
-	p.Wait(soon, shows("[data-plugin=blank]", "Theme"))
+	p.Wait(soon, shows("[data-plugin=blank]", "Theme")+` && `+outcome("#install-form", "Installed."))
+	p.Wait(soon, `document.activeElement.matches('[data-plugin=blank] h2')`)
 	p.Goto(n.URL + "/about")
 	p.Wait(soon, hidden+` && getComputedStyle(document.body).color === 'rgb(1, 2, 3)'`)
 

@@ -121,7 +121,7 @@ function settingsForm({ name, settings }: InstalledPlugin): HTMLElement {
 async function install(archive: Blob): Promise<void> {
   const { name } = await installPlugin(archive);
   await refresh();
-  const heading = find(`[data-plugin="${name}"] h3`);
+  const heading = find(`[data-plugin="${name}"] h2`);
   heading.tabIndex = -1;
   heading.focus();
 }
