@@ -26,11 +26,18 @@ type camera struct {
 // feeds sends the clip to a node from the node's own machine, once.
 func (a *apart) feeds(i int, live string) *camera {
 	a.t.Helper()
+	return a.feedsWith(i, live, false)
+}
+
+// feedsWith is like feeds. If abort is set, stopping the camera resets its connection, which leaves
+// the broadcast open.
+func (a *apart) feedsWith(i int, live string, abort bool) *camera {
+	a.t.Helper()
 	ctx, cancel := context.WithCancel(a.t.Context())
 	c := &camera{gone: make(chan struct{})}
 	accepted := make(chan struct{})
 	p := &encoder.Publisher{
-		URL: "rtmp://" + a.nodes[i].RTMP + "/live/" + a.keys[live], Source: clip(a.t, "25").Loop(),
+		URL: "rtmp://" + a.nodes[i].RTMP + "/live/" + a.keys[live], Source: clip(a.t, "25").Loop(), Abort: abort,
 		Client: rtmp.Options{Timeout: 8 * time.Second, WriteTimeout: 3 * time.Second}, Accepted: func() { close(accepted) },
 	}
 	go func() {
@@ -62,7 +69,7 @@ func (a *apart) alone(i int) {
 // sees waits until viewers have seen so much, in an epoch that a majority knows of or in one that it does not.
 func (a *apart) sees(what string, numbers uint64, settled bool, all ...*viewer) {
 	a.t.Helper()
-	a.reach(what, 20*time.Second, func(top uint64, epoch string) bool {
+	a.reach(what, 40*time.Second, func(top uint64, epoch string) bool {
 		return top >= numbers && (epochOf(epoch).P == 0) == settled
 	}, all...)
 }
@@ -147,10 +154,10 @@ func (a *apart) right(all ...*viewer) {
 // TestWithoutAMajority has encoders come to a node that is cut off from the others. What it shows, it shows to those who are with
 // it; when the cable is back, all is one broadcast with one replay.
 func TestWithoutAMajority(t *testing.T) {
-	parallel(t, 60*time.Second)
+	parallel(t, 70*time.Second)
 	clip(t, "25")
 	n := testnet.New(t, 7)
-	o := node.Options{Lives: []string{"stage", "hall", "yard"}, Replay: true, Args: []string{"--broadcast.grace", "5s"}}
+	o := node.Options{Lives: []string{"stage", "hall", "yard"}, Replay: true, Args: []string{"--broadcast.grace", "10s"}}
 	a := spread(t, n, o, n.Host(t, "n0"), n.Host(t, "n1"), n.Host(t, "n2"))
 
 	// The live goes on when the cable is back.
@@ -171,13 +178,13 @@ func TestWithoutAMajority(t *testing.T) {
 
 	// Another encoder sends the same live to the others meanwhile. The isolated node continues
 	// after the reserved sequence numbers, far ahead of the others.
-	cam, one := a.feeds(0, "hall"), a.watch(0, "hall")
+	cam, one := a.feedsWith(0, "hall", true), a.watch(0, "hall")
 	a.sees("it is on the air before the partition", 2, true, one)
 	a.alone(0)
-	lost := a.feeds(0, "hall")
-	cam.stop()
 	kept, two := a.feeds(1, "hall"), a.watch(1, "hall")
-	a.sees("it is seen without a majority", 3, false, one)
+	cam.stop()
+	lost := a.feeds(0, "hall")
+	a.sees("it is seen without a majority", 500, false, one)
 	a.sees("it is seen with one", 4, true, two)
 	n.Heal()
 	select {
