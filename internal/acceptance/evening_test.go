@@ -17,12 +17,12 @@ import (
 // TestEvening takes an event from its announcement to its replay, in the browsers of its organizer
 // and of a viewer, whose page follows from the countdown to the replay without a reload.
 func TestEvening(t *testing.T) {
+	parallelHeavy(t, 40*time.Second)
 	for name, look := range map[string]browser.Emulation{"phone": {Width: 360, Height: 720, Phone: true}, "desktop": {}} {
 		t.Run(name, func(t *testing.T) {
 			if !look.Phone {
 				testenv.SoakOnly(t)
 			}
-			parallelHeavy(t, 40*time.Second)
 			b := browser.Shared(t)
 			e := &evening{house: newHouse(t, node.Options{}), width: name, organizer: b.Open(t, look), viewer: b.Open(t, look)}
 			e.announce()

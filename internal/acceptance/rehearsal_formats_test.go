@@ -14,6 +14,7 @@ import (
 // The replay must decode throughout, and the cuts must not show up as faults of the encoder.
 func TestGoLiveFormats(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, 20*time.Second)
 	for _, tc := range []struct {
 		name, clip string
 		options    []string
@@ -25,7 +26,7 @@ func TestGoLiveFormats(t *testing.T) {
 		{name: "transcoded", clip: "25", transcode: true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			parallel(t, 20*time.Second)
+			t.Parallel()
 			h := newHouse(t, node.Options{})
 			v, in := h.makes("Concert", map[string]any{"rehearsal": true})
 			studio := "/api/v1/shoal/studio/" + v.UUID

@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -57,6 +58,10 @@ func parallelHeavy(t *testing.T, estimate time.Duration) {
 
 func (p *testPool) acquire(t *testing.T, estimate time.Duration) {
 	t.Helper()
+	if strings.Contains(t.Name(), "/") {
+		// The slots would go to top-level tests, which cannot start until this test's parent ends.
+		t.Fatal("only top-level tests can join a pool")
+	}
 	start := make(chan struct{})
 	p.mu.Lock()
 	p.queue = append(p.queue, queuedTest{estimate, start})
