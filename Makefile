@@ -280,7 +280,7 @@ bench-delivery: deps deps-bench test-binaries ## measure WHEP, WebTransport, Web
 bench-go: deps-go ## run the Go benchmarks (PKG)
 	go test -vet=off -p 1 -run '^$$' -bench . -benchmem $(PKG)
 
-bench-figures: deps-bench ## measure the published figures in an hour (ARGS="-sections cost")
+bench-figures: deps-bench ## measure the published figures (ARGS="-sections cost")
 	go run ./internal/bench $(ARGS)
 
 # Linting and maintenance
