@@ -318,6 +318,8 @@ output.icecast(%s, host=%q, port=%s, password=%q, mount="radio", s)`, encoder, h
 			if got := decodeTones(t, heard); fmt.Sprint(got) != "[500]" || c.title != "" && !strings.Contains(player.output(), "icy-title: "+c.title) {
 				t.Errorf("mpv heard %v Hz:\n%s", got, player.output())
 			}
+			// A broadcast that waits for its source would count toward the user's stream limit.
+			h.does(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
 		})
 	}
 }
