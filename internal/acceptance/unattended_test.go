@@ -169,7 +169,14 @@ func (h *house) recordedSegments(stream string, dirs []string) (numbers []uint64
 		if s.Replay == nil {
 			h.Fatalf("a session has no replay: %+v\n%s", s, h.node.Log())
 		}
-		makes(h.T, "replay.wav", h.fetches(soon(h.T), h.video(s.Replay.UUID).StreamingPlaylists[0].Files[0].URL), "-xerror -i FROM")
+		url := h.video(s.Replay.UUID).StreamingPlaylists[0].Files[0].URL
+		began := time.Now()
+		h.until("the replay's pieces have reached this node", func() bool {
+			status, _, _ := h.node.Get(soon(h.T), url)
+			return status != http.StatusServiceUnavailable
+		})
+		h.Logf("the replay of the session from %v was available after %v", s.Start, time.Since(began))
+		makes(h.T, "replay.wav", h.fetches(soon(h.T), url), "-xerror -i FROM")
 	}
 	for _, data := range dirs {
 		found, _ := filepath.Glob(filepath.Join(data, "recordings", "*-*-*"))
