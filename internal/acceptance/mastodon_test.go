@@ -68,7 +68,7 @@ func TestMastodon(t *testing.T) {
 	}))
 
 	v, in := a.makes("A live for everybody", nil)
-	p := a.sends(v, in, "25", 8)
+	p := a.sends(v, in, "25", 20) // a stream is announced once it has four segments
 	var news []post
 	sees := func(what string, is func() bool) {
 		t.Helper()
