@@ -132,15 +132,11 @@ func (s *Store) chooseShadow(live media.LiveID, row *claimRow) string {
 }
 
 // Tend assigns a new shadow (standby node) to a stream that this node owns. It does so only if the
-// stream has no shadow, or if the shadow is draining or has been unreachable for 5 s. It
-// returns broadcast.ErrPeerAhead if another node has listed much higher sequence numbers.
+// stream has no shadow, or if the shadow is draining or has been unreachable for 5 s.
 func (s *Store) Tend(ctx context.Context, live media.LiveID) error {
 	row, err := s.cachedClaim(ctx, live)
 	if err != nil || row.owner != s.self {
 		return err
-	}
-	if s.isPeerAhead(ctx, live) {
-		return broadcast.ErrPeerAhead
 	}
 	nodes := s.shadowCandidates()
 	if slices.Contains(nodes, row.shadow) || len(nodes) == 0 || s.waitForShadow(live, row.shadow) {
@@ -150,9 +146,12 @@ func (s *Store) Tend(ctx context.Context, live media.LiveID) error {
 	return err
 }
 
-// isPeerAhead reports whether another node is more than maxPeerLead segments ahead of this node. It
-// asks only once per leadCheckInterval, and otherwise returns false.
-func (s *Store) isPeerAhead(ctx context.Context, live media.LiveID) bool {
+// IsPeerAhead reports whether another node is more than five segments ahead in a stream that this
+// node owns. It asks the other nodes only once in 10 s, and returns false in between.
+func (s *Store) IsPeerAhead(ctx context.Context, live media.LiveID) bool {
+	if row, err := s.cachedClaim(ctx, live); err != nil || row.owner != s.self {
+		return false
+	}
 	s.mu.Lock()
 	held := s.held[live]
 	due := held != nil && time.Since(held.leadCheckedAt) >= leadCheckInterval

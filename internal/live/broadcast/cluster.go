@@ -48,8 +48,10 @@ type Cluster interface {
 	Settle(context.Context, media.LiveID, func([]Encoder) error) (media.Epoch, media.Position, error)
 	// Tend assigns a shadow (backup node) to a stream that this node owns, unless the stream
 	// already has a reachable shadow. It writes to the replicated state only if the shadow changes.
-	// It returns ErrPeerAhead if the stream needs a new claim.
 	Tend(context.Context, media.LiveID) error
+	// IsPeerAhead reports whether another node has listed much higher sequence numbers of a stream
+	// that this node owns. That happens if it had an encoder of its own during a partition.
+	IsPeerAhead(context.Context, media.LiveID) bool
 }
 
 // ClaimConditions must hold for Cluster.Take to claim a stream.
@@ -78,10 +80,6 @@ type Owner struct {
 
 // ErrSuperseded means that another node has claimed the stream.
 var ErrSuperseded = errors.New("another node has taken over the stream")
-
-// ErrPeerAhead means that another node has listed much higher sequence numbers than the stream's
-// owner, because it had an encoder of its own during a partition.
-var ErrPeerAhead = errors.New("another node is ahead of the stream's owner")
 
 // RemoteNodeError means that another node is responsible for the stream, and the request must go
 // there.

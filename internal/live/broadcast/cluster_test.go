@@ -109,6 +109,8 @@ func (o *others) Settle(context.Context, media.LiveID, func([]Encoder) error) (m
 
 func (o *others) Tend(context.Context, media.LiveID) error { return nil }
 
+func (o *others) IsPeerAhead(context.Context, media.LiveID) bool { return false }
+
 func (o *others) settlings() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -303,12 +303,13 @@ func (a *actor) checkPeers(ctx context.Context, c Cluster) {
 	defer a.clearBusy()
 	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 	defer cancel()
-	switch err := c.Tend(ctx, a.id); {
-	case errors.Is(err, ErrPeerAhead):
+	if c.IsPeerAhead(ctx, a.id) {
 		if err := a.skipAhead(ctx, c); err != nil {
 			a.lives.Log.Warn("failed to skip past another node's sequence numbers; will retry", "live", a.liveName(), "error", err)
 		}
-	case err != nil && !isQuorumError(err):
+		return
+	}
+	if err := c.Tend(ctx, a.id); err != nil && !isQuorumError(err) {
 		a.lives.Log.Warn("failed to assign backup node for stream", "error", err)
 	}
 }
