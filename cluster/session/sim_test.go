@@ -64,6 +64,9 @@ type node struct {
 	hub   *hub.Hub
 	reels *reels
 
+	lastStream *hub.Stream // the stream of the last playlist
+	lastListed time.Time
+
 	handlers map[string]func(string, net.Conn)
 	holds    map[media.LiveID]bool
 	stop     context.CancelFunc
@@ -509,9 +512,12 @@ func (n *node) listed() {
 		return
 	}
 	number := s.Window(media.Main).Last().Number
-	if number < w.top[n.id] {
+	// A node drops a stream that nobody has used for two minutes, and forgets its numbers.
+	dropped := s != n.lastStream && time.Since(n.lastListed) >= 2*time.Minute
+	if number < w.top[n.id] && !dropped {
 		w.t.Errorf("node %s lists %d after %d", n.id, number, w.top[n.id])
 	}
+	n.lastStream, n.lastListed = s, time.Now()
 	w.top[n.id] = number
 }
 
