@@ -26,12 +26,12 @@ type camera struct {
 // feeds sends the clip to a node from the node's own machine, once.
 func (a *apart) feeds(i int, live string) *camera {
 	a.t.Helper()
-	return a.feedsWith(i, live, false)
+	return a.startCamera(i, live, false)
 }
 
-// feedsWith is like feeds. If abort is set, stopping the camera resets its connection, which leaves
+// startCamera is like feeds. If abort is set, stopping the camera resets its connection, which leaves
 // the broadcast open.
-func (a *apart) feedsWith(i int, live string, abort bool) *camera {
+func (a *apart) startCamera(i int, live string, abort bool) *camera {
 	a.t.Helper()
 	ctx, cancel := context.WithCancel(a.t.Context())
 	c := &camera{gone: make(chan struct{})}
@@ -178,8 +178,8 @@ func TestWithoutAMajority(t *testing.T) {
 
 	// Another encoder sends the same live to the others meanwhile. The isolated node continues
 	// after the reserved sequence numbers, far ahead of the others.
-	cam, one := a.feedsWith(0, "hall", true), a.watch(0, "hall")
-	a.sees("it is on the air before the partition", 2, true, one)
+	cam, one := a.startCamera(0, "hall", true), a.watch(0, "hall")
+	a.sees("the stream is live before the partition", 2, true, one)
 	a.alone(0)
 	kept, two := a.feeds(1, "hall"), a.watch(1, "hall")
 	cam.stop()

@@ -21,8 +21,8 @@ import (
 // startsWithin bounds a start under emulation on a busy machine; on a board it is a fraction of a second.
 const startsWithin = 2 * time.Minute
 
-// TestBoardBinary builds the binaries that boards run, as they are shipped, and runs them: under QEMU where the processor
-// is another. The one with 32 bits is there because half of its mistakes (lengths, alignment of atomics) show nowhere else.
+// TestBoardBinary runs the ARM binaries, under QEMU on other processors. Only the 32-bit one reveals
+// integer overflows and misaligned atomics. In make test, both are compiled without inlining.
 func TestBoardBinary(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		testenv.Missing(t, "QEMU's user mode runs on Linux only")
