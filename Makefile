@@ -9,6 +9,9 @@ MAKEFLAGS += --no-print-directory
 export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
 export CGO_ENABLED := 0
 
+# The soak and bench suites install MediaMTX here unless it is in PATH.
+soak soak-% bench-%: export PATH := $(PATH):$(CURDIR)/build/tools/mediamtx/bin
+
 # deps.sh installs these. build/tools is a link to a cache outside the clone.
 STATICCHECK := build/tools/staticcheck@v0.7.0
 GOFUMPT := build/tools/gofumpt@v0.12.0
@@ -110,9 +113,9 @@ check-release:
 
 # Testing
 
-# make test compiles Shoal five times, and inlining and debug information take a third of that time.
-# It leaves both out, but still inlines the packages in which tests and linters spend their time,
-# and m3u8, whose tests count allocations. The soak and bench suites compile as a release does.
+# make test compiles Shoal five times, and omits inlining and debug information to save time.
+# It still inlines the packages in which tests and linters spend their time, and m3u8, whose tests
+# count allocations. The soak and bench suites compile as a release does.
 INLINED := std modernc.org/... golang.org/x/crypto/... golang.org/x/image/... golang.org/x/tools/... \
 	honnef.co/... shoal/internal/live/m3u8
 QUICK_COMPILE := '-gcflags=all=-dwarf=false -l' $(foreach p,$(INLINED),-gcflags=$p=-dwarf=false)
@@ -209,7 +212,7 @@ test-acceptance: deps test-binaries ## run the end-to-end tests with real server
 
 # CONTRIBUTING.md describes the sections of the soak and bench suites.
 SOAK_SECTIONS := idle packages pages scenarios playback studio
-SOAK := PATH="$$PATH:$(CURDIR)/build/tools/mediamtx/bin" TEST_SUITE=soak $(GOTEST) -timeout 90m
+SOAK := TEST_SUITE=soak $(GOTEST) -timeout 90m
 IDLE := ^Test(LongRun|Idle|IdleCluster|TakenOver)$$
 PLAYBACK := ^Test(MoQ|WHEP|Mesh|Firefox|Viewer|Painted|FirstViewer|ReplaySharing|Quality|CodecsInBrowsers|Seeking|AudioPlays|Plays)
 STUDIO := ^Test(Studio|Browser|GoLiveFromBrowser|Evening|Organizer|Upload|Playlist|OBS|FloatingIPWithOBS|FloatingIPPages|Files|Lives)

@@ -32,7 +32,7 @@ const (
 
 // https measures LL-HLS over HTTP/2, then MediaMTX with the same stream, certificate and viewers.
 func (b *bench) https(ctx context.Context) error {
-	viewers := b.viewerCount(200)
+	viewers := b.viewerCount(120) // 200 would saturate MediaMTX's core
 	pemFile := filepath.Join(b.dir, "https.pem")
 	client, err := writeCertificate(pemFile, net.IP{127, 0, 0, 1})
 	if err != nil {

@@ -60,7 +60,7 @@ type options struct {
 func (o *options) register(fs *flag.FlagSet) {
 	fs.StringVar(&o.sections, "sections", "", "comma-separated sections to run (default "+sectionNames()+")")
 	fs.DurationVar(&o.window, "window", 15*time.Second, "duration of each measurement")
-	fs.IntVar(&o.viewers, "viewers", 0, "number of viewers (default: delay 50, cost, https and -compare 200, static 400, edge 500, push 100 to 3000)")
+	fs.IntVar(&o.viewers, "viewers", 0, "number of viewers (default: delay 50, https 120, cost and -compare 200, static 400, edge 500, push 100 to 3000)")
 	fs.IntVar(&o.crowdViewers, "crowd", 1000, "number of viewers in the crowd section")
 	fs.StringVar(&o.push, "push", "http,https,https-no-aes,webtransport", "comma-separated connections to measure in the push section")
 	fs.IntVar(&o.streams, "streams", 8, "number of streams per server in the sections that compare ingest protocols")

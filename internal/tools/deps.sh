@@ -36,7 +36,7 @@ mediamtx_server() {
 	if command -v micromamba >/dev/null; then
 		micromamba create -y -q -p "$(realpath build/tools)/mediamtx" -c conda-forge mediamtx
 	else
-		say "micromamba is not installed: put mediamtx in PATH for the camera and restream tests"
+		say "micromamba is not installed: put mediamtx in PATH for the tests and benchmarks that use it"
 	fi
 }
 
@@ -227,6 +227,8 @@ qemu)
 bench)
 	need_go
 	packages ffmpeg nginx-light icecast2
+	link_cache
+	mediamtx_server
 	;;
 soak)
 	need_go
