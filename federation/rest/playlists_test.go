@@ -2,6 +2,7 @@ package rest
 
 import (
 	"fmt"
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -105,4 +106,28 @@ func TestPlaylists(t *testing.T) {
 	}
 	s.do("alice", "PUT", "/api/v1/videos/"+public.UUID+"/captions/en", strings.NewReader("WEBVTT\n")).want(http.StatusTooManyRequests)
 	s.do("", "GET", at+"/"+uuid, nil).wantProblem(http.StatusNotFound, "")
+}
+
+// TestPlaylistReadError fails each database read of a request in turn. A public video must never be
+// listed as private instead.
+func TestPlaylistReadError(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, func(o *Options) { o.Log = slog.New(slog.DiscardHandler) })
+	video := s.live("alice")
+	s.begin(video)
+	path := "/api/v1/video-playlists/" + s.playlist() + "/videos"
+	s.do("root", "POST", path, map[string]any{"videoId": video.ID}).want(200)
+	for n := int64(1); ; n++ {
+		s.live("bob") // a write empties the catalog's cache
+		failAt := s.state.reads.Load() + n
+		s.state.failAt.Store(failAt)
+		reply := s.do("", "GET", path, nil)
+		s.state.failAt.Store(0)
+		if reply.Code != http.StatusInternalServerError {
+			reply.want(200).is("data.0.video.uuid", video.UUID)
+		}
+		if s.state.reads.Load() < failAt {
+			break
+		}
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -113,6 +114,8 @@ type stand struct {
 type counted struct {
 	*fsmtest.State
 	reads atomic.Int64
+	// failAt, if not 0, is the value of reads at which a read fails.
+	failAt atomic.Int64
 	// refuse, if set, can fail a proposal.
 	refuse func(state.Command) error
 }
@@ -127,7 +130,9 @@ func (c *counted) Propose(ctx context.Context, cmd state.Command) (any, error) {
 }
 
 func (c *counted) Read(ctx context.Context, f func(state.Querier) error) error {
-	c.reads.Add(1)
+	if c.reads.Add(1) == c.failAt.Load() {
+		return errors.New("disk I/O error")
+	}
 	return c.State.Read(ctx, f)
 }
 
