@@ -2,10 +2,10 @@
 // logstore), applies them to a SQLite database (package fsm) and serves reads from it. A single
 // node is a cluster of one voter and runs the same code.
 //
-// Open starts Raft's goroutines and an observer, and Close stops them. Each proposal has a
-// goroutine until its outcome is known. An idle cluster writes nothing. An idle node wakes up once
-// a second without a Link, and about four times a second with a Link but no peers. Peers exchange
-// Raft heartbeats.
+// Open starts Raft's goroutines and one that observes Raft's state, and Close stops them. Each
+// proposal has a goroutine until its outcome is known. An idle cluster writes nothing. An idle node
+// wakes up once a second without a Link (the connection to other nodes), and about four times a
+// second with a Link but no peers. Peers exchange Raft heartbeats.
 //
 // The package never exits the process. If the log or the database fails, or the disk is full,
 // proposals are rejected with the reason, reads continue where possible, and media is unaffected.
@@ -16,7 +16,7 @@
 // Raft log, Raft's stable store and the snapshot reference) and state.db (the database). They must
 // match: Open rejects a truncated log, and a database that is older than the start of the log.
 //
-// A cluster member that has lost its votes or acknowledged entries would break Raft's guarantees,
+// A cluster member that has lost its Raft log or its record of votes would break Raft's guarantees,
 // so it must not return under the same ID, even from a backup. node.json records that a log
 // existed, so that Open can detect the loss and explain what to do.
 //

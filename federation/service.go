@@ -1,12 +1,24 @@
 // Package federation makes an instance a PeerTube-compatible member of the fediverse. It assembles
 // and runs the components in its subpackages.
 //
-// Exported names in the subpackages must stay compatible, so they keep some older terms. Facts is
-// the catalog or the replicated state, except that activitypub's types ending in Facts are inputs
-// for building objects. At builds and parses the instance's URLs (see activitypub.Addresses). Faces
-// are avatars and banners, and Remarks are comments and ratings. A Letter is an activity queued for
-// one inbox, and a Teller builds the activities that announce a change. News is the change log.
-// Elsewhere means on a remote instance.
+// # Terms
+//
+// Exported names in the subpackages must stay compatible, so they keep some older terms:
+//
+//   - At: the builder and parser of the instance's URLs (activitypub.Addresses)
+//   - Carried: mirrored by this instance
+//   - Deed: an audit log entry
+//   - Elsewhere: on a remote instance
+//   - Faces: avatars and banners
+//   - Facts: the replicated state; in package activitypub, the input for building an object
+//   - Herald: the service that announces this instance's mirrors
+//   - Letter: an activity that is queued for one inbox
+//   - News: the change log, from which activities are generated
+//   - Remarks: comments and ratings
+//   - Shelf: a store of remote videos or playlists
+//   - Teller: a builder of the activities that announce a change
+//   - Told: reported by remote instances
+//   - World: the client that fetches objects from remote instances
 package federation
 
 import (
@@ -71,8 +83,9 @@ type Options struct {
 	// BaseURL is the instance's public https URL. If it is empty, the Service contacts no remote
 	// instance and provides only local comments, subscriptions, playlists and moderation.
 	BaseURL string
-	// URLIsProvisional means that BaseURL may still be reverted. Other nodes adopt the recorded
-	// domain, so a provisional domain is not recorded until ConfirmDomain is called.
+	// URLIsProvisional means that BaseURL comes from a configuration change that may be rolled
+	// back. The domain is then not saved in the replicated state, where other nodes would adopt it,
+	// until ConfirmDomain is called.
 	URLIsProvisional bool
 	Version          string
 	Roots            *x509.CertPool // nil for the system's roots
@@ -117,7 +130,8 @@ type Options struct {
 type Service struct {
 	// Icon returns the path of the instance's logo for feeds, or "". It may be set before Mount.
 	Icon func(context.Context) string
-	// Accent returns the colour of generated podcast artwork, or false. It may be set before Mount.
+	// Accent returns the colour of generated podcast artwork, and whether one is set. It may be set
+	// before Mount.
 	Accent func() (color.RGBA, bool)
 
 	o             Options
@@ -128,8 +142,8 @@ type Service struct {
 	follows       *follows.Follows
 
 	// suspendedReason explains why federation is suspended, or is "". Federation is suspended when
-	// followers know the instance by another domain. It resumes when an admin restores that domain
-	// or removes all follows.
+	// followers know the instance by another domain. It resumes at the next start after an admin
+	// has restored that domain or removed all follows.
 	suspendedReason string
 
 	// The remaining fields are zero if federation is disabled.

@@ -1,7 +1,10 @@
-// Package ingest defines the types that all ingest protocols share. They represent an encoder's
-// output before ingest/normalize converts it to media units.
+// Package ingest defines the interface between the protocols that receive live streams, such as
+// RTMP, SRT and WHIP, and the rest of the server. A protocol's server calls an Open function with
+// the encoder's stream key, and gets a Session. It passes the Session the encoder's metadata (an
+// Announcement), and then a Packet for each encoded frame.
 //
-// Package internal/live/broadcast decides who may publish.
+// Package internal/live/broadcast decides who may publish. Package ingest/normalize repairs the
+// packets' timestamps.
 package ingest
 
 import (

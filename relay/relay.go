@@ -1,5 +1,10 @@
 // Package relay provides the functions that all output protocols share: finding a live stream on
 // any node, checking a viewer's access to it, and subscribing to its chunks.
+//
+// Lives is the registry of the streams in memory, and a Follower is a registry that can also fetch
+// a stream from another node. A Gate decides who may access a video. A WindowGate can also withhold
+// the segments of an earlier broadcast (see AdmittedWindow). Capacity turns new viewers away when
+// the node is overloaded.
 package relay
 
 import (

@@ -1,6 +1,8 @@
 // Package agent manages a node's membership of a cluster. It opens the replicated state and the
 // node-to-node transport, renews certificates, and implements join, promote, drain and remove.
 //
+// # Terms
+//
 // A node with clustering disabled (a standalone node) has an agent too, with no socket and no
 // peers. A media node serves encoders and viewers, and a witness only votes. A draining node
 // accepts no new streams. An instance is the service that users see, whether one node or a cluster

@@ -124,7 +124,7 @@ func (p *Pilot) step(ctx context.Context, checkedIndex uint64) uint64 {
 func (p *Pilot) trackUnreachable(members []Member, now time.Time) {
 	unreachable := map[string]time.Time{}
 	for i, m := range members {
-		if m.Healthy > 0 {
+		if m.Healthy > 0 { // it has been reachable for that long
 			continue
 		}
 		since, known := p.unreachableSince[m.ID]

@@ -1,7 +1,7 @@
 // Package fsm is the Raft state machine: a SQLite database to which hashicorp/raft applies the
-// commands in its log. Its only built-in commands upgrade the cluster's command set and schemas,
-// and check that all nodes have the same database checksum. Other packages define their own
-// commands with cluster/state.
+// commands in its log. Its only built-in commands upgrade the cluster's command set (the commands
+// that may be used) and schemas (see Raise), and check that all nodes have the same database
+// checksum. Other packages define their own commands with cluster/state.
 //
 // Raft calls Apply, ApplyBatch, Snapshot and Restore sequentially, and reads can come from any
 // goroutine. The package never deletes or repairs a corrupt database and never exits the process. A
@@ -11,7 +11,8 @@
 //
 // Each batch of log entries is one transaction, which also stores the index of its last entry, so
 // entries that are replayed after a restart are skipped. Each command runs in a savepoint. A
-// refused command changes nothing but the cluster's clock, which advances with every entry.
+// refused command changes nothing but the cluster's clock (see state.Tx.Now), which advances with
+// every entry.
 //
 // Commits are not synced (synchronous=normal). A power failure can lose the latest commits, which
 // are then replayed from the log. A killed process loses nothing.

@@ -1,5 +1,6 @@
 // Package join implements the protocol in which a node presents a join token and receives a
-// certificate. It also stores and renews the node's credentials.
+// certificate. It also stores and renews the node's credentials. A joining node calls Apply to
+// prepare its request, and Ask to send it.
 //
 //	node                                                       member
 //	 |--- dial; the chain must contain the CA in the token ------>|
@@ -17,11 +18,11 @@
 // connection. Messages are length-prefixed JSON.
 //
 // Pairing reverses the direction: the member dials the new node, for example because the member is
-// behind NAT. Both sides first prove, with a similar HMAC, that they know the node's Code. The
-// member then sends a token, and the exchange above follows on the same connection.
+// behind NAT. Both sides first prove, with a similar HMAC, that they know the node's pairing Code.
+// The member then sends a token, and the exchange above follows on the same connection.
 //
 // The package opens no sockets and does not change Raft's configuration. It keeps ca.pem, node.pem,
 // secret and joined.json in the "cluster" subdirectory of the data directory. The file node.pem
 // holds both the certificate and the key, so that a renewal is atomic. The file next.json exists
-// only during a Rotation.
+// only during a Rotation, which replaces the CA.
 package join

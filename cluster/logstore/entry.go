@@ -90,7 +90,7 @@ func decodeEntry(key, value []byte, l *raft.Log) error {
 	return nil
 }
 
-// encodeStable prefixes a stable value with its checksum.
+// encodeStable prefixes a raft.StableStore value with its checksum.
 func encodeStable(key, value []byte) []byte {
 	return append(binary.LittleEndian.AppendUint32(nil, checksum(key, value)), value...)
 }

@@ -13,7 +13,7 @@ var (
 	ErrDamaged = errors.New("raft log is corrupt")
 	// ErrLocked means that another process has the file open.
 	ErrLocked = errors.New("raft log is locked by another process")
-	// ErrGap means that a write or deletion would leave a gap in the log. It is a mistake of the
+	// ErrGap means that a write or deletion would leave a gap in the log. It indicates a bug in the
 	// caller, and nothing was changed.
 	ErrGap = errors.New("raft log entries must be contiguous")
 	// ErrClosed means that the store is closed.

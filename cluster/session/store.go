@@ -1,8 +1,10 @@
-// Package session manages claims on live streams. It is the only source of epochs, and it tracks
-// each stream's sequence numbers across restarts, so that no file name is ever reused. A sequence
-// number recurs, in a new epoch, only if no reachable node knows that it was used. Claims are in
-// the replicated state. A Store holds the claims that its own node has made, and asks other nodes
-// for the positions of their streams.
+// Package session records which node owns each live stream. A node takes ownership with a claim,
+// which is stored in the replicated state. A Store holds the claims that its own node has made, and
+// asks the other nodes how far their streams have progressed.
+//
+// The package also allocates HLS media sequence numbers, and tracks them across restarts. A number
+// is used twice only if no reachable node knows of its first use. Even then the segments have
+// different file names, because a name also contains the claim's epoch.
 //
 // Run reserves more sequence numbers as streams use them up. A claim briefly starts a goroutine for
 // each node that it queries. The package does not touch media or authorize encoders (see
@@ -13,7 +15,7 @@
 //   - A claim makes a node the owner of a stream and starts a new epoch. Epoch numbers only
 //     increase.
 //   - A provisional claim is made without quorum. The node records it in a local file and commits
-//     it later. Its epoch has a nonzero P (see media.Epoch).
+//     it later. Its epoch is marked as provisional (see media.Epoch).
 //   - The shadow is the standby node that receives all of a stream's media.
 //   - A cursor is the furthest position that a stream has reached.
 //   - A reservation is a block of sequence numbers that is recorded before it is used.

@@ -7,6 +7,10 @@
 //	shoal-pair/1   the same, but dialed by the member
 //	all others     passed to their handler (HandleGuests), or to Options.ServePublic
 //
+// Soft state is a node's latest status, such as its load. It is sent with heartbeats and never
+// stored. A guest is a connection from an address that does not belong to a member. Guests have
+// lower limits.
+//
 // Both sides can open streams on a connection, regardless of which side dialed it, so a node behind
 // NAT is reachable too. A disconnected peer is dialed repeatedly on all of its addresses. If both
 // sides dial at once, both prefer the connection dialed by the lower ID. The other connection gets
@@ -27,8 +31,4 @@
 // read has a size limit and a deadline.
 //
 // The caller supplies the members (SetPeers), retries failed streams and closes the socket.
-//
-// Soft state is a node's latest status, such as its load. It is sent with heartbeats and never
-// stored. A guest is a connection from an address that does not belong to a member. Guests have
-// lower limits.
 package transport

@@ -8,4 +8,7 @@
 //
 // A remote document is read in two steps. Decode accepts every form in common use and drops what it
 // cannot use. Rules then checks whether the remainder is valid by PeerTube's rules.
+//
+// A Place is a parsed local URL, a Phase is a stage of a live stream, and a ViewForm is the meaning
+// of a View activity. Whole embeds an object instead of referring to it by URL.
 package activitypub

@@ -3,6 +3,5 @@
 // ID.
 //
 // The cache is in memory and bounded. Concurrent lookups of one actor share a fetch, which runs on
-// the first caller's goroutine. A host's statements about objects on other hosts are never trusted,
-// and local actors are never fetched.
+// the first caller's goroutine. Local actors are never fetched.
 package actors

@@ -4,4 +4,6 @@
 //
 // Previews include only what anyone with the link may see, and nothing that changes during
 // playback. All text is escaped.
+//
+// Package federation explains the terms in exported names.
 package cards

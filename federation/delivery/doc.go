@@ -20,5 +20,6 @@
 //
 // On the leader, Run starts a bounded number of host workers, a goroutine that commits progress,
 // and goroutines that send viewer counts. It waits for all of them. The package does not render
-// activities or store keys, and sends nothing while the clock is wrong.
+// activities or store keys, and sends nothing until the system clock has been set (see
+// Options.Sane).
 package delivery

@@ -6,5 +6,6 @@
 // forward it. Other comments on a remote video are accepted only from its origin.
 //
 // Package comments stores the comments and ratings, and package delivery sends the activities. In
-// exported names, "remarks" means comments and ratings. Remote HTML is never treated as plain text.
+// exported names, "remarks" means comments and ratings. The HTML of a remote comment is converted
+// to plain text.
 package discussion

@@ -4,4 +4,6 @@
 //
 // Feeds contain at most one page of public videos. Responses are cached until the replicated state
 // changes.
+//
+// Package federation explains the terms in exported names.
 package feeds

@@ -5,6 +5,8 @@
 // crawlers read the outboxes of followed actors, and a scheduler queues all followed actors for
 // crawling once a day. A refresher refetches stale videos when they are viewed.
 //
-// A host's statements about objects on other hosts are never trusted. A video is stored only if it
-// is followed or a user has looked it up. Media is never fetched.
+// A video is accepted only from the host in its ID. It is stored only if this instance follows its
+// channel, account or instance, or a user has looked it up. Media is never fetched.
+//
+// Shelf is the store of remote videos, and World is the client that fetches remote objects.
 package intake

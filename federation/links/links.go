@@ -1,5 +1,6 @@
 // Package links builds the URL paths of videos and avatars. It covers a video's page, playlist,
-// files and images, so that the REST API and ActivityPub use the same paths.
+// files and images, so that the REST API and ActivityPub use the same paths. It also has the checks
+// that choose between paths, such as whether a stream is live (OnAir) or allows P2P (Shared).
 //
 // Callers prepend the instance's origin. They also add a media token where one is needed, after
 // checking access.

@@ -1,5 +1,5 @@
 // Package mirrors manages video mirrors. PeerTube calls them redundancies and announces them with
-// CacheFile objects. A mirror is a directory on another host from which players fetch some
+// CacheFile objects. A mirror is a copy of a video on another host, from which players fetch some
 // segments, to reduce the load on the origin.
 //
 // Mirrors receive viewers' requests, so an admin chooses which hosts may mirror this instance's
@@ -14,4 +14,6 @@
 //
 // Package delivery sends the activities. Mirrors are not probed, because players fall back to the
 // origin if a mirror fails.
+//
+// Package federation explains the terms in exported names.
 package mirrors

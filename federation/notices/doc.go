@@ -2,7 +2,7 @@
 // replies, mentions, new followers, new videos in subscribed channels and, for moderators, items
 // that need review.
 //
-// Triggers create a notification in the same transaction as the row that causes it, so callers
+// SQL triggers create a notification in the same transaction as the row that causes it, so callers
 // cannot forget to create it. A notification holds a reference to its subject, and is listed only
 // while the subject exists. Notifications of new videos are not stored. They are derived from the
 // videos when the list is read. A notification for all moderators is stored once.

@@ -4,4 +4,6 @@
 //
 // Private, internal, password-protected and remote videos are never rendered. Unlisted videos can
 // be fetched by ID but are not announced.
+//
+// Package federation explains the terms in exported names.
 package publish

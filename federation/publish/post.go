@@ -26,9 +26,9 @@ func announcement(language, channel, name string) string {
 	return strings.NewReplacer("{channel}", channel, "{name}", name).Replace(line)
 }
 
-// Post builds the channel's Note announcing the start of a broadcast to microblogging software.
-// Each broadcast of a public stream has one such Note, with a stable ID. Post returns
-// catalog.ErrNotFound if the video had no such broadcast.
+// Post builds the Note that tells a channel's followers on servers such as Mastodon that a
+// broadcast has started. Each broadcast of a public stream has one such Note, with a stable ID.
+// Post returns catalog.ErrNotFound if the video is not public or had no such broadcast.
 func (p *Publisher) Post(ctx context.Context, v *catalog.Video, session string) (*activitypub.Note, error) {
 	if v.Privacy != catalog.Public {
 		return nil, catalog.ErrNotFound

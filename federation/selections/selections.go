@@ -3,8 +3,10 @@
 // whose videos are in the catalog too.
 //
 // Run fetches one playlist at a time, some time after its activity arrives, because the origin
-// sends an activity for every video that is added. Only Find fetches videos. A host's statements
-// about objects on other hosts are never trusted.
+// sends an activity for every video that is added. Selections.Find, which looks up a playlist at a
+// user's request, also imports its videos. A playlist is accepted only from the host in its ID.
+//
+// Shelf is the store of remote playlists, and World is the client that fetches remote objects.
 package selections
 
 import (

@@ -4,4 +4,6 @@
 //
 // The package is read-only (see federation/inbox for incoming activities) and serves only what
 // federation/publish renders. All of that is public, so requests are not authenticated.
+//
+// Package federation explains the terms in exported names.
 package site

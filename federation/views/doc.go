@@ -1,11 +1,11 @@
 // Package views exchanges viewer counts with remote instances. It reports local viewers to a
 // video's origin, and accepts reports about local and remote videos.
 //
-// PeerTube repeatedly sends one View activity per viewer. Shoal instead has twelve numbered slots
-// per video, and sends one View for each slot that a viewer fills. Separate Views are needed
-// because PeerTube counts each View as one viewer. The first slot's View also carries the number of
-// additional viewers, in a field that other Shoal instances understand. A large audience thus costs
-// no more activities than a dozen viewers.
+// PeerTube repeatedly sends one View activity per viewer. Shoal does that for at most twelve
+// viewers of a video, each of whom has a numbered slot. Separate Views are needed because PeerTube
+// counts each View as one viewer. The first slot's View also carries the number of additional
+// viewers, in a field that other Shoal instances understand. A large audience thus costs no more
+// activities than a dozen viewers.
 //
 // Remote counts are limited per sender. They are kept in memory and shared between nodes through
 // internal/network/nodes. Views that must be stored go to the same counter as local views.

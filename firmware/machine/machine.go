@@ -1,6 +1,6 @@
-// Package machine implements the admin operations on the board itself, such as status, reboot,
-// clock and network settings. Package appliance defines their routes. Most operations call
-// shoal-helper, the appliance's root process.
+// Package machine implements the admin operations on the appliance's hardware and system, such as
+// status, reboot, clock and network settings. Package internal/api/appliance defines their routes.
+// Most operations call shoal-helper, the appliance's root process.
 package machine
 
 import (

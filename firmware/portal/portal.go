@@ -1,9 +1,9 @@
 // Package portal makes the board's Wi-Fi access point a captive portal.
 //
-// The helper's DNS server resolves every external host name to RedirectAddress, and the node
-// redirects every HTTP request for that address to its own pages. This catches the connectivity
-// probe of every operating system. No list of probe hosts is needed, which matters because vendors
-// change those hosts.
+// The DNS server in shoal-helper, the appliance's root process, resolves every external host name
+// to RedirectAddress, and the node redirects every HTTP request for that address to its own pages.
+// This catches the connectivity probe of every operating system. No list of probe hosts is needed,
+// which matters because vendors change those hosts.
 package portal
 
 import (

@@ -1,7 +1,10 @@
-// Package provision sets up an appliance. It reads the setup file on the card at each boot and
-// manages the network, SSH and the recordings disk. Most of it runs as root in shoal-helper. The
-// node uses its types and serves the one-time setup page. "The card" means the boot partition of
-// the SD card, which users can edit on any computer. docs/appliance.md is the manual.
+// Package provision configures the appliance's operating system: the network, SSH and the
+// recordings disk. At each boot it applies the setup file on the SD card's boot partition ("the
+// card"), which users can edit on any computer. docs/appliance.md is the manual.
+//
+// Most of the package runs as root in shoal-helper. Tasks are the values from the setup file that
+// the helper passes on to the Shoal server, such as the admin password (see package firstboot) and
+// the settings for running as a relay (RelayTask).
 package provision
 
 import (

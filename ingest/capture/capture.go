@@ -1,4 +1,5 @@
-// Package capture publishes a sound card or camera that is connected to the node.
+// Package capture publishes a live stream from a sound card or camera that is connected to the
+// node.
 //
 // A sandboxed ffmpeg reads the devices through ALSA and V4L2 and writes H.264 and AAC as FLV.
 package capture

@@ -1,7 +1,7 @@
 // Package convert turns audio that players cannot decode into AAC, using a sandboxed ffmpeg.
 //
-// A Stream hands over its output only while the source is calling one of its methods, on
-// the source's goroutine. The source can therefore pass it straight to its ingest.Session.
+// A Stream delivers its output synchronously, during the source's calls to its methods. The source
+// can therefore pass it straight to its ingest.Session.
 //
 // If ffmpeg exits, the Stream starts a new process. The audio that the old process had not
 // converted is lost.

@@ -1,4 +1,5 @@
-// Package fallback loops stored videos into a broadcast while its source is absent.
+// Package fallback loops stored videos into a broadcast while no encoder is connected. Playing a
+// non-public video requires its owner's Consent.
 //
 // The fallback is an ordinary ingest session, and any encoder that connects replaces it at once. It
 // never starts a broadcast. It normally sends the stored frames unchanged. For an audio-only

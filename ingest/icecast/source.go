@@ -19,8 +19,9 @@ import (
 
 const maxEncoderName = 100
 
-// unsupportedTypes maps the content types that sources may announce to format names. Other types
-// are not trusted: ffmpeg announces audio/mpeg for everything by default.
+// unsupportedTypes lists the content types that are rejected at once, with their display names. Any
+// other type is ignored and the format is detected from the data, because ffmpeg announces
+// audio/mpeg for everything by default.
 var unsupportedTypes = map[string]string{
 	"audio/webm": "WebM", "video/webm": "WebM", "audio/x-matroska": "Matroska", "video/x-matroska": "Matroska",
 	"audio/flac": "FLAC", "audio/x-flac": "FLAC", "audio/wav": "WAV", "audio/x-wav": "WAV", "video/mp2t": "MPEG-TS",
@@ -65,7 +66,7 @@ func (s *Server) serveSource(w *response, r *http.Request, in *bufio.Reader, pee
 		defer close(watchDone)
 		select {
 		case <-session.Done():
-			cancel() // the session would refuse what a converter still has to flush
+			cancel() // stop the converter, whose remaining output the closed session would reject
 			_ = w.conn.Close()
 		case <-ctx.Done():
 		}
@@ -112,7 +113,7 @@ func refuse(w http.ResponseWriter, err error) {
 		requestPassword(w)
 	case errors.Is(err, broadcast.ErrStopping):
 		http.Error(w, text, http.StatusServiceUnavailable)
-	case label == "failed":
+	case label == "failed": // an internal error
 		http.Error(w, text, http.StatusInternalServerError)
 	default:
 		http.Error(w, text, http.StatusForbidden)

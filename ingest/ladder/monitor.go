@@ -14,7 +14,7 @@ const (
 	pipelineFrames = 8
 )
 
-// rungLimits decide when a rung has failed.
+// rungLimits decide when a rung (one lower quality) has failed.
 type rungLimits struct {
 	maxLag       time.Duration // how far the rung may be behind the source
 	lagTimeout   time.Duration // how long the rung may exceed maxLag
@@ -30,8 +30,8 @@ var defaultLimits = rungLimits{
 
 var errStalled = errors.New("the transcoder stopped responding")
 
-// monitor watches the progress of a rung (one lower quality). It determines whether the rung is too
-// slow, has stalled, or is only starting or catching up.
+// monitor watches the progress of a rung. It determines whether the rung is too slow, has stalled,
+// or is only starting or catching up.
 type monitor struct {
 	rungLimits
 	lastOnTime     time.Time // when the rung was last not behind

@@ -1,6 +1,6 @@
-// Package pipeline connects a source to its broadcast. Packets pass through the normalizer into the
-// broadcast, and on to the ladder, which transcodes them to lower qualities. The transcoded frames
-// return through the same normalizer.
+// Package pipeline connects a source, such as an encoder, to its broadcast. Packets pass through
+// package normalize into the broadcast, and on to package ladder, which transcodes them to lower
+// qualities. The transcoded frames return through the same normalizer.
 package pipeline
 
 import (

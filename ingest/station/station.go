@@ -1,7 +1,7 @@
-// Package station runs radio stations. It plays the weekly schedule, admits presenters, cuts and
-// names the replays of shows, and keeps the play log. It builds on three other features: fallback
-// playback (package fallback), track titles, and rollover (the splitting of a long recording into
-// several replays).
+// Package station runs radio stations. It plays the weekly schedule, authenticates presenters,
+// saves each show as a named replay, and keeps the play log. It builds on three other features:
+// fallback playback (package fallback), track titles, and rollover (the splitting of a long
+// recording into several replays).
 package station
 
 import (

@@ -123,7 +123,7 @@ func (c *Call) Respond(reply any) error {
 }
 
 // dependsOnSecret reports whether the response may depend on a video's password or token, and so
-// must not be cached.
+// must not be cached. A live stream's routes can return its stream key.
 func (c *Call) dependsOnSecret() bool {
 	return c.Op.Subject == VideoSubject && auth.NeedsToken(&c.Video) || c.Op.Subject == LiveSubject
 }

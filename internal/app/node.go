@@ -1,4 +1,4 @@
-// Package app builds a Shoal node from its configuration, runs it and stops it in order.
+// Package app builds a Shoal node, or a volunteer's Relay, and runs it and stops it in order.
 //
 // The package has little logic of its own. It connects components that may not import each other.
 // New builds a node in steps. Each step returns a struct that embeds the result of the previous

@@ -172,7 +172,7 @@ func (s *Stream) Release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.alt.relayed = false
-	s.alt.parent.finishChildren()
+	s.alt.parent.finishAlternates()
 }
 
 // child returns the alternate with the given ID, even if it was dropped, or nil.
@@ -259,8 +259,8 @@ func (s *Stream) drop() {
 	s.readers = nil
 }
 
-// finishChildren propagates the stream's interruption or end to its alternates.
-func (s *Stream) finishChildren() {
+// finishAlternates propagates the stream's interruption or end to its alternates.
+func (s *Stream) finishAlternates() {
 	for _, c := range s.children {
 		if !c.alt.dropped && !c.alt.relayed && c.init != nil {
 			c.applyEnd(&Snapshot{Ended: s.ended, Interrupted: s.runClosed})

@@ -14,16 +14,16 @@ import (
 type Snapshot struct {
 	Live     media.LiveID
 	Epoch    media.Epoch
-	Init     *media.Init // the current init; nil before the first
-	Chunks   uint64      // the next chunk's number within the epoch
-	Position media.Position
+	Init     *media.Init    // the current init; nil before the first
+	Chunks   uint64         // the next chunk's number within the epoch
+	Position media.Position // the sequence numbers with which the stream continues
 	// Hold is the lowest segment number that may be listed, or 0 if there is no such limit. See
 	// Stream.Begin.
 	Hold        uint64
 	Interrupted bool // the current run has ended
 	Ended       bool
 	Renditions  []RenditionSnapshot // the main rendition first
-	Groups      []Group
+	Groups      []Group             // the segments from each keyframe to the next
 	// Ungrouped reports that the snapshot comes from a node that runs Shoal's first release, which
 	// sends neither Groups nor Position.Omitted.
 	Ungrouped bool
@@ -39,7 +39,7 @@ type RenditionSnapshot struct {
 	End           time.Duration // end time of the last closed part since the current init
 	First         uint64        // number of the first listed segment
 	// Segments holds all segments in memory, with consecutive numbers. Only the last segment can be
-	// incomplete. An incomplete segment may have no parts yet, and does not count as a gap.
+	// incomplete. An incomplete segment may have no parts yet, and its number is then not listed.
 	Segments []*media.Segment
 	Pending  []*media.Chunk // chunks of the open part
 	// The bit rates are computed from these fields. Peak is the highest bit rate of a segment, in
@@ -156,9 +156,9 @@ func (s *Stream) chunksSince(cursor *Cursor) ([]*media.Chunk, bool) {
 // Seed returns ErrStaleEpoch if the stream has seen a higher epoch, and does nothing if the
 // snapshot is not ahead.
 //
-// Listed numbers never decrease. If the snapshot's epoch reuses segment numbers that were listed
-// here, its segments are not listed until their numbers exceed the listed numbers. Begin behaves in
-// the same way.
+// Segment numbers in a playlist never go backwards. If the snapshot's epoch reuses numbers that
+// this node has already listed, the segments with those numbers are withheld. Begin behaves in the
+// same way.
 func (s *Stream) Seed(snap *Snapshot) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -276,7 +276,9 @@ func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
 	}
 	// The new epoch starts with a discontinuity, so its discontinuity sequence number must exceed
 	// that of the last listed segment.
-	if hasNewInit := snap.Init != nil && snap.Init.Epoch.Compare(s.epoch) > 0; (hasNewInit || firstNew != nil || plan.reusesNumbers) && sequence <= lastListed.DiscontinuitySequence {
+	hasNewInit := snap.Init != nil && snap.Init.Epoch.Compare(s.epoch) > 0
+	startsEpoch := hasNewInit || firstNew != nil || plan.reusesNumbers
+	if startsEpoch && sequence <= lastListed.DiscontinuitySequence {
 		plan.shift = lastListed.DiscontinuitySequence + 1 - sequence
 	}
 	return plan
@@ -290,6 +292,8 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 	if snap.Ungrouped {
 		position.Omitted = s.position.Omitted
 	}
+	// This node's playlists must stay consistent: fillers count towards their sequence numbers, and
+	// a playlist's part target cannot change.
 	position.Omitted.Fillers = max(position.Omitted.Fillers, s.position.Omitted.Fillers)
 	if s.position.PartTarget != 0 {
 		position.PartTarget, position.AudioPartTarget = s.position.PartTarget, s.position.AudioPartTarget
@@ -327,9 +331,13 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 		if !plan.reusesNumbers {
 			segments = r.dropConflicting(r.mergeSegments(segments))
 		}
-		if n := len(segments); n > 0 && r.init != nil && segments[n-1].Complete &&
-			(segments[n-1].Number+1 < nextSegment || r.awaitingSegment && r.init.Discontinuity && segments[n-1].DiscontinuitySequence+1 != r.discontinuitySeq) {
-			segments = nil // as in Begin: a playlist must not skip numbers
+		if n := len(segments); n > 0 && r.init != nil && segments[n-1].Complete {
+			last := segments[n-1]
+			skipsSegments := last.Number+1 < nextSegment
+			skipsDiscontinuity := r.awaitingSegment && r.init.Discontinuity && last.DiscontinuitySequence+1 != r.discontinuitySeq
+			if skipsSegments || skipsDiscontinuity {
+				segments = nil // a playlist cannot skip either number, so it starts afresh
+			}
 		}
 		r.replace(consistentSuffix(segments), incoming.Pending)
 		if r == s.main && r.hasOpenSegment() {
@@ -339,7 +347,7 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 	s.adoptGroups(snap)
 	s.updatedAt = time.Now()
 	s.publish()
-	s.finishChildren()
+	s.finishAlternates()
 }
 
 // segments copies the snapshot's segments, reusing the stream's inits. For segments that are newer
@@ -397,13 +405,14 @@ func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
 			incomingSegment.Discontinuity, incomingSegment.DiscontinuitySequence = localSegment.Discontinuity, localSegment.DiscontinuitySequence
 			lastShared = incomingSegment
 		}
+		isOpen := localSegment.Init.Epoch == incomingSegment.Init.Epoch && !localSegment.Complete
 		switch {
-		case localSegment.Init.Epoch == incomingSegment.Init.Epoch && !localSegment.Complete && len(localSegment.Parts) < len(incomingSegment.Parts):
+		case isOpen && len(localSegment.Parts) < len(incomingSegment.Parts): // extend it
 			incomingSegment.Parts = slices.Concat(localSegment.Parts, incomingSegment.Parts[len(localSegment.Parts):])
 			merged = append(merged, incomingSegment)
-		case !localSegment.Complete && localSegment.Init.Epoch == incomingSegment.Init.Epoch && !incomingSegment.Complete:
+		case isOpen && !incomingSegment.Complete: // both are open, and the local one is no shorter
 			merged = append(merged, localSegment)
-		default:
+		default: // keep the local segment, and close it
 			merged = append(merged, completedCopy(localSegment))
 		}
 	}

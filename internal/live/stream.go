@@ -298,7 +298,7 @@ func (s *Stream) Interrupt(e media.Epoch) {
 	if e.Compare(s.epoch) >= 0 {
 		s.closeRun()
 		s.runClosed = true
-		s.finishChildren()
+		s.finishAlternates()
 		s.broadcast(Event{Interrupted: true, Epoch: e}, time.Now())
 	}
 }
@@ -322,7 +322,7 @@ func (s *Stream) end() {
 		r.dirty = true
 	}
 	s.closeRun()
-	s.finishChildren()
+	s.finishAlternates()
 }
 
 // closeRun ends the open part and segment of every rendition.

@@ -14,11 +14,12 @@ import (
 type Brand struct {
 	Name    string
 	Tagline string
-	// Paths on this origin. Each may be empty.
+	// These are paths on this origin, and each may be empty. If Logo is set, Icon is a square
+	// version of it.
 	Logo, Icon, Stylesheet string
 
 	LogoWidth, LogoHeight int
-	LogoPlate             string // background behind the logo: "light", "dark" or "" for none
+	LogoBackground        string // background behind the logo: "light", "dark" or "" for none
 
 	// FrontPage is the path that / redirects to. The list of streams is always at /streams.
 	FrontPage string
@@ -30,12 +31,13 @@ func (h *Handler) UseBrand(brand func(context.Context) Brand, origin func(*http.
 	h.brand, h.origin = brand, origin
 }
 
-// AddStylesheets adds stylesheets to every page, after the UI's own and before the brand's colour.
-// It must be called before the first request. The function must return paths on this origin, and
-// must not do I/O.
+// AddStylesheets adds stylesheets to every page, after the UI's own and before Brand.Stylesheet. It
+// must be called before the first request. The function must return paths on this origin, and must
+// not do I/O.
 func (h *Handler) AddStylesheets(paths func(*http.Request) []string) { h.stylesheets = paths }
 
-// customization is everything that makes a response differ from the built page.
+// customization is everything that makes a response differ from the static page that the UI build
+// produced.
 type customization struct {
 	Brand
 	head        string // replaces the title element
@@ -75,7 +77,7 @@ func (h *Handler) home(w http.ResponseWriter, r *http.Request) {
 	h.servePage(w, r, "home", http.StatusOK)
 }
 
-// The parts of the built pages that are replaced.
+// The parts of the static pages that are replaced.
 var (
 	titleElement = regexp.MustCompile(`<title[^>]*>([^<]*)</title>\n`)
 	iconElement  = regexp.MustCompile(`<link rel="icon"[^>]*>\n`)
@@ -92,7 +94,8 @@ func htmlLine(format string, values ...string) string {
 	return fmt.Sprintf(format, escaped...) + "\n"
 }
 
-// apply returns a built page with the customization.
+// apply returns a static page with the customization. The CSS class "own" marks the elements that
+// show the instance's branding instead of Shoal's.
 func (c *customization) apply(page []byte) []byte {
 	replace := func(part *regexp.Regexp, with string) { page = part.ReplaceAllLiteral(page, []byte(with)) }
 	if c.Name != "" {
@@ -127,7 +130,7 @@ func (c *customization) homeLink() string {
 		class += " wordmark" // a wide logo most likely contains the name
 	}
 	return htmlLine(`<a class="%s" href="/"><img class="logo %s" src="%s" width="%s" height="%s" alt=""><span>%s</span></a>`,
-		class, c.LogoPlate, c.Logo, fmt.Sprint(c.LogoWidth), fmt.Sprint(c.LogoHeight), c.Name)
+		class, c.LogoBackground, c.Logo, fmt.Sprint(c.LogoWidth), fmt.Sprint(c.LogoHeight), c.Name)
 }
 
 // addPreview adds the instance's name to a page's title element, and appends the meta tags for link

@@ -43,7 +43,7 @@ func (c Catalog) Brand(source *branding.Source) func(context.Context) Brand {
 			out.Name, out.Tagline = b.Name, b.Tagline
 		}
 		if b.Logo != nil {
-			out.LogoWidth, out.LogoHeight, out.LogoPlate = b.Logo.Width, b.Logo.Height, b.Logo.Plate
+			out.LogoWidth, out.LogoHeight, out.LogoBackground = b.Logo.Width, b.Logo.Height, b.Logo.Plate
 		}
 		return out
 	}

@@ -2,17 +2,19 @@
 // host them (their origins). Each file is fetched once for all waiting requests, and is then cached
 // in memory for a while.
 //
-// Edge is the mirror: it serves the videos that package federation/mirrors has selected. It fetches
-// a file only if one of the video's playlists lists the file and both are in the same directory. If
-// a live stream's playlist does not list a file yet, the request waits, because players abandon a
-// server after one miss.
+// The cache has two modes, which share one Cache: mirror mode (type Edge) and edge mode (type
+// Proxy).
+//
+// A mirror serves the videos that package federation/mirrors has selected. It fetches a file only
+// if one of the video's playlists lists the file and both are in the same directory. If a live
+// stream's playlist does not list a file yet, the request waits, because players abandon a server
+// after one miss.
 //
 // Each fetch has a goroutine, which Close waits for. The number of waiting requests bounds the
 // fetches, and each host may use only a part of the Cache, so a slow host cannot delay others. A
 // mirror sends the origin nothing about viewers, follows no redirects, and serves the fetched files
 // only with media content types.
 //
-// Proxy implements edge mode, in which an allow-listed origin redirects all of its players here.
-// Unlike a mirror, a Proxy is not notified when videos are added or removed, so it revalidates its
-// cached files. A node's Proxy and Edge share one Cache.
+// In edge mode, an allow-listed origin redirects all of its players here. Unlike a mirror, a Proxy
+// is not notified when videos are added or removed, so it revalidates its cached files.
 package edge

@@ -1,5 +1,6 @@
 // Package fanout arranges the machines that carry a stream into a tree. It has no I/O, clock or
-// randomness, so machines that know the same members compute the same tree.
+// randomness, so machines that know the same members compute the same tree. A member's slots are
+// the number of copies of the stream that it can send.
 package fanout
 
 import (

@@ -7,13 +7,14 @@
 // recent segments in memory), and shared by all viewers. Media is never copied. A Gate reports
 // which streams are public. Playlists of other streams are rendered per request, with the viewer's
 // token in every URI. In a cluster, multivariant playlists list every node, and players choose one
-// from a steering manifest (see Server.Steer).
+// from a steering manifest (see Server.Steer, whose input is a Show). HashFile names the list of
+// segment hashes for PeerTube's players.
 //
 // A held request waits on its own goroutine; the package starts no goroutines. It does not parse
 // media or identify viewers.
 //
 // A classic playlist serves players without low-latency HLS. It lists merged segments, each of
 // which concatenates the short segments from one keyframe to the next. A derived file is generated
-// on request, and is either an MPEG-TS copy of a segment or a filler, which covers a break in the
-// broadcast.
+// on request from a segment (the Original), and is either an MPEG-TS copy of a segment or a filler,
+// which covers a break in the broadcast.
 package hls

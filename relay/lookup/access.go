@@ -1,5 +1,6 @@
-// Package lookup connects the output protocols to the catalog, so that the protocols do not have to
-// import the catalog. The package looks up a video's access rules, name and recordings.
+// Package lookup connects the output protocols to the catalog (the database of videos and
+// channels), so that the protocols do not have to import the catalog. The package looks up a
+// video's access rules, name and recordings. Pathways lists the nodes for HLS content steering.
 package lookup
 
 import (

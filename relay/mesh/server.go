@@ -1,7 +1,8 @@
 // Package mesh coordinates peer-to-peer delivery of live streams. Viewers pass LL-HLS parts to each
 // other over WebRTC. Over one WebSocket per viewer, the node publishes the playlist and the hash of
-// each part, assigns parents and children, and relays session descriptions. See
-// docs/design/mesh.md.
+// each part, assigns parents and children, and relays session descriptions. A Scope selects which
+// viewers may be linked, and a Need describes an audience that would benefit from a volunteer's
+// relay. See docs/design/mesh.md.
 package mesh
 
 import (

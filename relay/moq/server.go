@@ -1,12 +1,12 @@
 // Package moq pushes live streams to viewers with moq-lite, a subset of Media over QUIC.
 //
-// A session carries one stream in the media format named "hang": a JSON catalog, and tracks whose
-// frames are the stream's CMAF chunks. This package serves sessions over WebSocket, and package
-// relay/webtransport adds sessions over QUIC.
+// A session carries one stream in moq-lite's media format, which is named "hang": a JSON catalog,
+// and tracks whose frames are the stream's CMAF chunks. This package serves sessions over
+// WebSocket, and package relay/webtransport adds sessions over QUIC.
 //
-// All viewers of a stream share a broadcast, which reads the stream, checks access and keeps the
-// recent frames of each track. A session holds only a position in each track, and sends whatever is
-// new when the broadcast's pacer wakes it.
+// All viewers of a stream share one broadcast (moq-lite's term for a set of tracks), which reads
+// the stream, checks access and keeps the recent frames of each track. A session holds only a
+// position in each track, and sends whatever is new when the broadcast wakes it.
 package moq
 
 import (

@@ -7,7 +7,7 @@
 //	   |--- stream, follower, starting position --->|
 //	   |<-- nodes that the stream passed through ---|
 //	   |<-- the window's index, or "resume" --------|
-//	   |<-- init segments and chunks, as cut -------|
+//	   |<-- init segments and new chunks -----------|
 //	   |--- acknowledgements ---------------------->|
 //	   |--- fetch parts (separate QUIC stream) ---->|
 //
@@ -18,15 +18,18 @@
 // network queues cannot add latency.
 //
 // A node follows a stream from the first request for it until it has been idle for a while. If the
-// stream moves to another node, the same live.Stream follows it there, and waiting requests keep
-// waiting. Each connection carries a hop list, the nodes that the stream has passed through, to
-// prevent relay loops. A follower that is not a cluster member is a guest, and gets only public
-// media (see Relay.ServeGuest).
+// stream moves to another node, the follower reconnects to that node and keeps the same
+// live.Stream, and waiting requests keep waiting. Each connection carries a hop list, the nodes
+// that the stream has passed through, to prevent relay loops. A follower that is not a cluster
+// member is a guest, and gets only public media (see Relay.ServeGuest).
 //
-// A volunteer's relay may get the chunks from another relay, and only their digests (truncated
-// hashes) from the source (see Parents).
+// A volunteer's relay (see relay/volunteer) may get the chunks from another relay, and only their
+// digests (truncated hashes) from the source (see Parents).
 //
 // Each followed stream has one goroutine, and two more while it is connected to a source. Each
 // fetch and each served follower has one goroutine. Close waits for all of them. Package
 // cluster/session decides which node owns a stream. Chunks are not parsed.
+//
+// ErrNowhere means that a stream has no reachable source, and ErrAbsent that no node has a
+// requested part.
 package peer

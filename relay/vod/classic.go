@@ -34,7 +34,7 @@ type classicState struct {
 // In that case, the response lists only the segments in memory.
 func (s *Server) serveClassic(ex *exchange, res *resource) error {
 	if !m3u8.HasRewindQuery(ex.r.URL.RawQuery) {
-		return noFile
+		return errNoFile
 	}
 	state, err := s.classicState(res)
 	if err != nil {
@@ -62,7 +62,7 @@ func (s *Server) serveClassic(ex *exchange, res *resource) error {
 func (s *Server) classicState(res *resource) (*classicState, error) {
 	stream, ok := s.hub.Stream(media.LiveID(res.uuid))
 	if !ok {
-		return nil, noRewind
+		return nil, errNoRewind
 	}
 	state := &classicState{stream: stream, breaks: stream.Breaks()}
 	state.version = contentVersion{breaks: state.breaks.Version()}

@@ -18,9 +18,9 @@ func (s *Server) serveDerived(ex *exchange, res *resource, rec *sessionRecording
 	scope := res.uuid + retimedPrefix("", res.shift)
 	data, err := s.deriver.File(scope, res.name, originals(nil, rec))
 	if errors.Is(err, fs.ErrNotExist) {
-		return noSegment
+		return errNoSegment
 	} else if err != nil {
-		return errors.Join(unavailable, err)
+		return errors.Join(errUnavailable, err)
 	}
 	contentType := mediaType(res.rendition != media.AudioOnly)
 	if res.name.TS {

@@ -73,7 +73,7 @@ var noMediaYet = &httpd.Error{Status: http.StatusNotFound, Message: "the stream 
 func (s *Server) rewindableStream(res *resource, r media.RenditionID) (*live.Stream, *live.Window, Live, error) {
 	stream, ok := s.hub.Stream(media.LiveID(res.uuid))
 	if !ok {
-		return nil, nil, Live{}, noRewind
+		return nil, nil, Live{}, errNoRewind
 	}
 	w := hls.AdmittedWindow(s.gate, stream, r)
 	var epoch media.Epoch
@@ -82,7 +82,7 @@ func (s *Server) rewindableStream(res *resource, r media.RenditionID) (*live.Str
 	}
 	rewind, ok := s.rewinds.get(stream, epoch, s.library)
 	if !ok {
-		return nil, nil, Live{}, noRewind
+		return nil, nil, Live{}, errNoRewind
 	}
 	if w == nil {
 		return nil, nil, Live{}, noMediaYet

@@ -50,7 +50,7 @@ func (s *Server) serveFile(ex *exchange, res *resource) error {
 			return ex.serveRun(rec, run, "", 0, -1)
 		}
 	}
-	return noFile
+	return errNoFile
 }
 
 // segmentSource is a recording that may contain a requested segment.
@@ -81,7 +81,7 @@ func (s *Server) serveSegment(ex *exchange, res *resource) error {
 		}
 	}
 	var remoteSessions []string // sessions that may be more complete on another node
-	notFoundErr := noSegment
+	notFoundErr := errNoSegment
 	for _, source := range sources {
 		rec, err := s.open(source.session)
 		switch {
@@ -89,7 +89,7 @@ func (s *Server) serveSegment(ex *exchange, res *resource) error {
 			remoteSessions = append(remoteSessions, source.session)
 			continue
 		case errors.Is(err, ErrAway):
-			remoteSessions, notFoundErr = append(remoteSessions, source.session), unavailable
+			remoteSessions, notFoundErr = append(remoteSessions, source.session), errUnavailable
 			continue
 		case err != nil:
 			return err
@@ -149,7 +149,7 @@ func (ex *exchange) serveRun(rec *sessionRecording, run recording.Run, name stri
 	}
 	f, err := rec.File(run)
 	if errors.Is(err, fs.ErrNotExist) {
-		return noSegment // just trimmed
+		return errNoSegment // just trimmed
 	}
 	if err != nil {
 		return fmt.Errorf("open run %s of session %s: %w", run.Name, rec.session, err)
@@ -181,7 +181,7 @@ func (ex *exchange) serveMerged(rec *sessionRecording, m recording.Merged, name 
 	f := rec.OpenMerged(m)
 	defer f.Close()
 	if _, err := f.ReadAt(make([]byte, 1), 0); err != nil {
-		return errors.Join(unavailable, fmt.Errorf("read %s of session %s: %w", name, rec.session, err))
+		return errors.Join(errUnavailable, fmt.Errorf("read %s of session %s: %w", name, rec.session, err))
 	}
 	ex.serveContent(io.NewSectionReader(f, 0, m.Size()), contentHeaders{
 		contentType: mediaType(m[0].Run.HasVideo), publicCacheControl: cacheForever, privateCacheControl: cachePrivate, etag: rec.session + "-" + name + "-" + decimal(m.Size()),
@@ -207,7 +207,7 @@ func (ex *exchange) serveRemoteRun(rec *sessionRecording, run recording.Run, nam
 	// Read one byte first, because an error cannot be reported once the response has started. The
 	// read loads a block that is needed anyway.
 	if _, err := f.ReadAt(make([]byte, 1), offset); err != nil {
-		return errors.Join(unavailable, fmt.Errorf("read run %s of session %s: %w", run.Name, rec.session, err))
+		return errors.Join(errUnavailable, fmt.Errorf("read run %s of session %s: %w", run.Name, rec.session, err))
 	}
 	ex.serveContent(io.NewSectionReader(f, offset, size), contentHeaders{
 		contentType: mediaType(run.HasVideo), publicCacheControl: cacheForever, privateCacheControl: cachePrivate, etag: rec.session + "-" + name + "-" + decimal(size),
@@ -257,13 +257,13 @@ func (s *Server) openCompleteVideo(ex *exchange, res *resource) (Video, []*sessi
 	video, _ := s.library.Video(res.uuid)
 	switch {
 	case res.download && len(video.Recordings) > 0 && !video.Download:
-		return video, nil, downloadsDisabled
+		return video, nil, errDownloadsDisabled
 	case !slices.ContainsFunc(video.Recordings, s.isTruncated):
 		return s.openVideo(ex, res)
 	case s.cluster.Pass(ex.w, ex.r, video.Recordings):
 		return video, nil, errForwarded
 	}
-	return video, nil, unavailable
+	return video, nil, errUnavailable
 }
 
 // serveDownload responds with a whole replay as one MP4 file, which is generated while it is sent.
@@ -274,14 +274,14 @@ func (s *Server) serveDownload(ex *exchange, res *resource) error {
 	}
 	rendition, ok := renditionOf(recs, res.height)
 	if !ok {
-		return noDownload
+		return errNoDownload
 	}
 	if len(recs) > 1 {
-		return multipleBroadcasts
+		return errMultipleBroadcasts
 	}
 	mp4, err := recs[0].MP4(rendition)
 	if errors.Is(err, recording.ErrEmpty) {
-		return noDownload
+		return errNoDownload
 	}
 	if err != nil {
 		return fmt.Errorf("session %s: %w", recs[0].session, err)

@@ -64,7 +64,7 @@ func (s *Server) playlistFiles(res *resource, recs []*sessionRecording, forceMP4
 			if len(files) == 0 || files[len(files)-1].URI != uri {
 				init, err := rec.Init(*run)
 				if err != nil && rec.IsRemote() {
-					return nil, errors.Join(unavailable, err)
+					return nil, errors.Join(errUnavailable, err)
 				}
 				files = append(files, m3u8.File{
 					URI: uri, InitURI: runFile(res.uuid, run), InitSize: run.InitSize,

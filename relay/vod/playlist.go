@@ -25,7 +25,7 @@ func (s *Server) servePlaylist(ex *exchange, res *resource) error {
 	sources := []media.RenditionID{res.rendition}
 	if recording.IsAlternate(res.rendition) {
 		if !slices.Contains(renditions(recs), res.rendition) {
-			return noVideo
+			return errNoVideo
 		}
 		sources = append(sources, media.Main)
 	}
@@ -78,7 +78,7 @@ func versionOf(recs []*sessionRecording, renditions ...media.RenditionID) (versi
 	return version
 }
 
-// renderVOD renders a replay's media playlist. It returns noVideo if there is nothing to list.
+// renderVOD renders a replay's media playlist. It returns errNoVideo if there is nothing to list.
 func renderVOD(files []m3u8.File, longest time.Duration) ([]byte, error) {
 	segmentCount, maxNameLength := 0, 0
 	for i := range files {
@@ -87,7 +87,7 @@ func renderVOD(files []m3u8.File, longest time.Duration) ([]byte, error) {
 	}
 	b, ok := m3u8.AppendVOD(make([]byte, 0, 512+segmentCount*(maxNameLength+110)), files, longest)
 	if !ok {
-		return nil, noVideo
+		return nil, errNoVideo
 	}
 	return b, nil
 }
@@ -105,8 +105,8 @@ func (s *Server) serveMaster(ex *exchange, res *resource) error {
 			return err
 		}
 	}
-	if missingErr == unavailable {
-		return unavailable
+	if missingErr == errUnavailable {
+		return errUnavailable
 	}
 	var variants []m3u8.Variant
 	for _, r := range renditions(recs) {
@@ -122,7 +122,7 @@ func (s *Server) serveMaster(ex *exchange, res *resource) error {
 		}
 	}
 	if len(variants) == 0 {
-		return noVideo
+		return errNoVideo
 	}
 	return s.serveSteered(ex, steering, m3u8.AppendMultivariant(nil, variants...))
 }

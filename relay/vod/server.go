@@ -65,16 +65,16 @@ var errForwarded = errors.New("request was forwarded to another node")
 
 // Error responses. Each message tells the client what to do.
 var (
-	noFile             = cacheableError(http.StatusNotFound, "file not found: start from the video's playlist")
-	noVideo            = cacheableError(http.StatusNotFound, "video not found or has no recording: check the URL on the video's page")
-	noRewind           = cacheableError(http.StatusNotFound, "rewind (DVR) is not available for this stream: use master.m3u8 or classic.m3u8")
-	noSegment          = cacheableError(http.StatusNotFound, "segment not found in the stream or its recording: reload the playlist")
-	noDownload         = cacheableError(http.StatusNotFound, "resolution not available: see the video's page for available downloads")
-	multipleBroadcasts = cacheableError(http.StatusNotFound, "this video contains several broadcasts and cannot be downloaded as one file: use its playlist")
-	downloadsDisabled  = &httpd.Error{Status: http.StatusForbidden, Message: "downloads are disabled for this video: watch it on its page"}
-	notPublic          = &httpd.Error{Status: http.StatusForbidden, Message: hls.NotPublic}
-	unavailable        = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the recording is temporarily unavailable: try again in a few seconds", Cause: ErrAway, RetryAfter: 5 * time.Second}
-	badMethod          = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
+	errNoFile             = cacheableError(http.StatusNotFound, "file not found: start from the video's playlist")
+	errNoVideo            = cacheableError(http.StatusNotFound, "video not found or has no recording: check the URL on the video's page")
+	errNoRewind           = cacheableError(http.StatusNotFound, "rewind (DVR) is not available for this stream: use master.m3u8 or classic.m3u8")
+	errNoSegment          = cacheableError(http.StatusNotFound, "segment not found in the stream or its recording: reload the playlist")
+	errNoDownload         = cacheableError(http.StatusNotFound, "resolution not available: see the video's page for available downloads")
+	errMultipleBroadcasts = cacheableError(http.StatusNotFound, "this video contains several broadcasts and cannot be downloaded as one file: use its playlist")
+	errDownloadsDisabled  = &httpd.Error{Status: http.StatusForbidden, Message: "downloads are disabled for this video: watch it on its page"}
+	errNotPublic          = &httpd.Error{Status: http.StatusForbidden, Message: hls.NotPublic}
+	errUnavailable        = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the recording is temporarily errUnavailable: try again in a few seconds", Cause: ErrAway, RetryAfter: 5 * time.Second}
+	errBadMethod          = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
 )
 
 // cacheableError returns an error response that may be cached for a second, because players retry
@@ -93,7 +93,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Access-Control-Expose-Headers", "Content-Length, Content-Range, Date, ETag")
 	h.Set("Timing-Allow-Origin", "*")
 	res, ok := parsePath(r.URL.Path)
-	var err error = noFile
+	var err error = errNoFile
 	switch {
 	case r.Method == http.MethodOptions:
 		h.Set("Access-Control-Allow-Methods", methods)
@@ -104,7 +104,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		err = nil
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		h.Set("Allow", methods)
-		err = badMethod
+		err = errBadMethod
 	case ok:
 		err = s.serve(w, r, &res)
 	}
@@ -175,12 +175,12 @@ func (s *Server) admit(w http.ResponseWriter, res *resource, query string) (toke
 	switch verdict := s.gate.Admit(id, query); verdict {
 	case hls.Open:
 	case hls.Unknown:
-		return "", noVideo
+		return "", errNoVideo
 	case hls.Unavailable:
-		return "", unavailable
+		return "", errUnavailable
 	default:
 		if token = hls.TokenOf(query); verdict != hls.Token || token == "" {
-			return "", notPublic
+			return "", errNotPublic
 		}
 	}
 	httpd.AbortWhen(w, func() bool {
@@ -208,7 +208,7 @@ func (s *Server) openVideo(ex *exchange, res *resource) (Video, []*sessionRecord
 	if missingErr != nil && s.cluster.Pass(ex.w, ex.r, video.Recordings) {
 		return video, nil, errForwarded
 	}
-	if len(recs) == 0 || missingErr == unavailable {
+	if len(recs) == 0 || missingErr == errUnavailable {
 		return video, nil, missingErr
 	}
 	return video, recs, nil
@@ -218,35 +218,35 @@ func (s *Server) openVideo(ex *exchange, res *resource) (Video, []*sessionRecord
 // order. If those recordings are complete, missingErr is nil. Otherwise missingErr is the error to
 // send if no other node can answer.
 //
-// If missingErr is noVideo, the caller should send it only when this node has no recordings at all.
-// If missingErr is the "unavailable" error, the caller should always send it, because players would
-// cache an incomplete replay playlist.
+// If missingErr is errNoVideo, the caller should send it only when this node has no recordings at
+// all. If missingErr is the "errUnavailable" error, the caller should always send it, because
+// players would cache an incomplete replay playlist.
 func (s *Server) localRecordings(res *resource) (video Video, recs []*sessionRecording, missingErr *httpd.Error, err error) {
 	video, ok := s.library.Video(res.uuid)
 	if !ok {
-		return video, nil, nil, noVideo
+		return video, nil, nil, errNoVideo
 	}
 	setMissing := func(e *httpd.Error) {
-		if missingErr != unavailable {
+		if missingErr != errUnavailable {
 			missingErr = e
 		}
 	}
 	if len(video.Recordings) == 0 {
-		setMissing(noVideo)
+		setMissing(errNoVideo)
 	}
 	for _, session := range video.Recordings {
 		rec, err := s.open(session)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			setMissing(noVideo)
+			setMissing(errNoVideo)
 			continue // the rest can be played
 		case errors.Is(err, ErrAway):
-			setMissing(unavailable)
+			setMissing(errUnavailable)
 			continue
 		case err != nil:
 			return video, nil, nil, err
 		case s.cluster.Better(session):
-			setMissing(noVideo)
+			setMissing(errNoVideo)
 		}
 		recs = append(recs, rec)
 	}
@@ -274,7 +274,7 @@ func retimed(recs ...*sessionRecording) ([]*sessionRecording, error) {
 	for i, rec := range recs {
 		view, err := rec.Retimed()
 		if err != nil {
-			return nil, errors.Join(unavailable, fmt.Errorf("session %s: %w", rec.session, err))
+			return nil, errors.Join(errUnavailable, fmt.Errorf("session %s: %w", rec.session, err))
 		}
 		all[i] = &sessionRecording{view, rec.session}
 	}

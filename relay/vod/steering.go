@@ -91,7 +91,7 @@ func (s *Server) serveRemoteMaster(ex *exchange, steering *hls.Show, sessions []
 }
 
 // holderUnavailable is the error for when the node with a recording does not return its playlist.
-var holderUnavailable = cacheableError(http.StatusServiceUnavailable, "the server that stores this recording is unavailable: try again in a second")
+var holderUnavailable = cacheableError(http.StatusServiceUnavailable, "the server that stores this recording is errUnavailable: try again in a second")
 
 // serveManifest responds with a recording's steering manifest. Every node can serve it.
 func (s *Server) serveManifest(ex *exchange, res *resource) error {
@@ -99,12 +99,12 @@ func (s *Server) serveManifest(ex *exchange, res *resource) error {
 	if res.kind == steeringKind {
 		file = steeringFile(res.uuid)
 		if _, ok := s.library.Video(res.uuid); !ok {
-			return noVideo
+			return errNoVideo
 		}
 	}
 	data, ok := s.steer.Manifest(s.steeringInfo(ex, res, file, s.sessions(res)), ex.r.URL.RawQuery)
 	if !ok {
-		return noFile
+		return errNoFile
 	}
 	h := ex.w.Header()
 	h.Set("Content-Type", hls.ManifestType)

@@ -70,7 +70,7 @@ func parseTorrent(path string) (resource, bool) {
 func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) error {
 	res, ok := parseTorrent(r.URL.Path)
 	if !ok {
-		return noFile
+		return errNoFile
 	}
 	token, err := t.admit(w, &res, r.URL.RawQuery)
 	if err != nil {
@@ -92,13 +92,13 @@ func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) err
 	rendition, ok := renditionOf(recs, res.height)
 	switch {
 	case !ok:
-		return noDownload
+		return errNoDownload
 	case len(recs) > 1:
-		return multipleBroadcasts
+		return errMultipleBroadcasts
 	}
 	mp4, err := recs[0].MP4(rendition)
 	if errors.Is(err, recording.ErrEmpty) {
-		return noDownload
+		return errNoDownload
 	}
 	if err != nil {
 		return fmt.Errorf("session %s: %w", recs[0].session, err)
@@ -138,17 +138,17 @@ func (t *torrentServer) writeTorrent(ex *exchange, res *resource, mp4 *recording
 	// A failed write cancels the request's context, which ends the loop.
 	ctx := ex.r.Context()
 	_, _ = io.WriteString(ex.w, head)
-	for sent := ""; len(sent) < hashBytes; {
+	for sentHashes := ""; len(sentHashes) < hashBytes; {
 		_ = http.NewResponseController(ex.w).Flush()
-		sums, err := t.hasher.extend(ctx, file, sent, func() io.ReadSeekCloser { return mp4.Open() })
+		sums, err := t.hasher.extend(ctx, file, sentHashes, func() io.ReadSeekCloser { return mp4.Open() })
 		if err != nil {
 			if ctx.Err() == nil {
 				t.log.Error("torrent aborted: failed to read recording", "video", res.uuid, "error", err)
 			}
 			return
 		}
-		_, _ = io.WriteString(ex.w, sums[len(sent):])
-		sent = sums
+		_, _ = io.WriteString(ex.w, sums[len(sentHashes):])
+		sentHashes = sums
 	}
 	_, _ = io.WriteString(ex.w, tail)
 }

@@ -1,9 +1,8 @@
 // Package whep plays live streams over WebRTC, using the WebRTC-HTTP Egress Protocol.
 //
 // Each watched stream has one feed, which splits H.264 frames into RTP payloads and converts AAC to
-// Opus. Sessions share those payloads, also for retransmission, and add only headers and
-// encryption. The package does not use pion's interceptors, because they copy every packet for
-// every viewer.
+// Opus. All sessions send and retransmit the same payloads, and add only headers and encryption.
+// The package does not use pion's interceptors, because they copy every packet for every viewer.
 package whep
 
 import (

@@ -8,12 +8,12 @@
 //
 // # Time
 //
-// Each track has a written clock: the total duration of the samples written so far, which is the
-// decode time (tfdt) of the next sample. A unit carries its time on the encoder's clock and an
-// estimated duration. Its sample starts at the written clock and ends when the next unit is
-// expected. One sample therefore absorbs any rounding error or lateness, errors do not accumulate,
-// and a unit can be written without waiting for the next unit. Decode times are contiguous, except
-// at very low frame rates (see track.gapBefore).
+// Each track has its own output time, the "written clock". It is the total duration of the samples
+// written so far, which is the decode time (tfdt) of the next sample. A unit carries its time on
+// the encoder's clock and an estimated duration. Its sample starts at the written clock and ends
+// when the next unit is expected. One sample therefore absorbs any rounding error or lateness,
+// errors do not accumulate, and a unit can be written without waiting for the next unit. Decode
+// times are contiguous, except at very low frame rates.
 //
 // After a discontinuity, the new run continues from the furthest written clock, so decode times
 // never decrease within an epoch. Begin.NotBefore carries the clock over from the previous epoch.
@@ -30,18 +30,18 @@
 // gap, frames are written slightly early (by less than the gap), and the following samples are
 // lengthened until the clock has caught up. Catching up is impossible if a single frame fills a
 // part (below 5.6 fps with 0.21 s parts). Once such a track lags by 0.1 s, the Cutter emits a short
-// part or leaves a gap in the decode times (see overflows and track.gapBefore).
+// part or leaves a gap in the decode times.
 //
 // An audio frame belongs to the part whose video covers the frame's start time. Early audio is held
 // until that video arrives, and late audio goes into the open part. As a result, a started part
 // always has video, a chunk's segment and part numbers are final when it is emitted, and a
 // segment's audio is about as long as its video.
 //
-// If video stops, audio is held for videoPauseThreshold, because late or bursty video may still
-// fill the pause, and the same period must not appear in two parts. After that time, and at the end
-// of a run, audio forms parts on its own until video returns. A video part that is closed short for
-// this reason ends its segment. The first audio-only part is measured from the end of that part,
-// because some of that part's audio may have arrived too late for it.
+// If video stops, audio is held for a second, because late or bursty video may still fill the
+// pause, and the same period must not appear in two parts. After that time, and at the end of a
+// run, audio forms parts on its own until video returns. A video part that is closed short for this
+// reason ends its segment. The first audio-only part is measured from the end of that part, because
+// some of that part's audio may have arrived too late for it.
 //
 // # Segments
 //

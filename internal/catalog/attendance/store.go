@@ -1,5 +1,5 @@
 // Package attendance records how many viewers a broadcast had in each minute. It stores totals
-// only, and nothing about any viewer.
+// only, and no data about individual viewers.
 package attendance
 
 import (

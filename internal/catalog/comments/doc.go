@@ -2,8 +2,8 @@
 // local or remote. The package maintains each video's counts, so that a list can show them by
 // reading one row per video.
 //
-// Triggers delete comments and ratings with their video or account. They also add a comment on a
-// public local video to the change log (see catalog.News and ChangeKey), unless it is a remote
+// SQL triggers delete comments and ratings with their video or account. They also add a comment on
+// a public local video to the change log (see catalog.News and ChangeKey), unless it is a remote
 // comment that is not forwarded. This package's tables must therefore be registered after the
 // catalog's.
 //

@@ -1,5 +1,5 @@
 // Package expiry deletes old notifications, unanswered registration requests and moderation log
-// entries. It uses the time that the node has seen elapse (see clock.Ages) instead of the stored
+// entries. It uses elapsed time as measured by the node (see clock.Ages) instead of the stored
 // dates, so that a wrong clock deletes nothing early.
 package expiry
 

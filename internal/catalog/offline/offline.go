@@ -1,5 +1,5 @@
-// Package offline lets an organizer log in and go live on a node that has no Raft quorum, for
-// example because it is cut off from the other nodes.
+// Package offline lets a user log in and go live on a node that has no Raft quorum, for example
+// because it is cut off from the other nodes.
 //
 // A Store keeps those changes in a file, applies them on top of the catalog, and commits them when
 // quorum returns. Each change records the state on which it was based. A change is ignored once the

@@ -158,8 +158,8 @@ type Filter struct {
 	LocalOnly        bool   // omit remote playlists
 	Later            *bool  // if set, list only (true) or omit (false) "Watch later" playlists
 	Search           string // substring of the name
-	// Sort is createdAt, updatedAt or name, with a "-" prefix for descending order. The default is
-	// -createdAt.
+	// Sort is createdAt, updatedAt, name or displayName (the same as name), with a "-" prefix for
+	// descending order. The default is -createdAt.
 	Sort         string
 	Start, Count int
 }

@@ -1,5 +1,5 @@
 // Package redate corrects stored dates after a jump (step) of the system clock. A step happens, for
-// example, when a board without a clock battery first reaches a time server.
+// example, when a computer without a clock battery first reaches a time server.
 //
 // Comparing the system clock with the monotonic clock gives the exact size of a step. The leader
 // adds that amount to the timestamps that were written since its process started. Timestamps that a

@@ -1,8 +1,8 @@
-// Package shortlinks stores readable names for videos in the replicated state.
+// Package shortlinks stores the short URLs of videos in the replicated state.
 //
-// A name that the owner has chosen can be guessed. Such a link therefore works for a non-public
-// video only if the owner has agreed to that. The rule is checked on every visit, because a video's
-// privacy can change.
+// A short URL whose name the video's owner has chosen can be guessed. It therefore works for a
+// non-public video only if the owner has agreed to that. The rule is checked on every visit,
+// because a video's privacy can change.
 package shortlinks
 
 import (

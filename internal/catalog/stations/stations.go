@@ -1,5 +1,5 @@
-// Package stations stores the data of radio stations. A station is a live stream that has a mount
-// name, presenters and a weekly schedule.
+// Package stations stores the data of radio stations. A station is a live stream that has an
+// Icecast mount name, presenters and a weekly schedule.
 //
 // The name, presenters and schedule are stored as stream settings (see package streamconfig). The
 // play log, episodes (recordings of scheduled shows) and loudness of uploads are stored in this

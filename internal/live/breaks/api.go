@@ -1,8 +1,8 @@
 // Package breaks lets a stream's owner pause a broadcast while its encoder keeps sending.
 //
-// A break is a per-stream setting that names one broadcast, so the break cannot outlast that
-// broadcast. During the break the encoder feeds the stream's rehearsal, a private copy of the
-// stream, and viewers see a message.
+// Such a pause, or break, is stored as a stream setting that holds the broadcast's ID, so it ends
+// with that broadcast. During the break the encoder feeds the stream's rehearsal, a private copy of
+// the stream, and viewers see a message.
 package breaks
 
 import (

@@ -2,34 +2,47 @@
 // stream, enforcing limits, waiting out the grace period after a disconnect, and ending the
 // broadcast. It reaches other components through interfaces and never touches media bytes.
 //
-// The register (see Register) is the persistent record of streams and broadcasts. A shadow is the
-// backup node that receives and records a stream in case its ingest node fails. A fallback is
-// stored video that plays while a stream has no encoder. A rehearsal is a private stream that
-// carries an encoder's media before the owner chooses Go live. A break is a period in which a
-// broadcast stays open without a source, because the encoder is absent or the owner has paused the
-// broadcast. A rollover ends a long recording as a replay and continues the broadcast under a new
-// UUID.
+// # Terms
 //
-// The type Session is one encoder's connection. In fields and parameters of type string, a session
-// is the UUID of a broadcast, as in the catalog. Identifiers call a stream a "live".
+//   - A stream has a key and settings. Identifiers call it a "live", and Lives manages all streams
+//     on a node.
+//   - A broadcast is one period in which a stream is live. In fields and parameters of type string,
+//     a session is the UUID of a broadcast, as in the catalog.
+//   - The type Session is one encoder's connection.
+//   - The register (see Register) is the persistent record of streams and broadcasts.
+//   - A fallback is stored video that plays while a stream has no encoder.
+//   - A rehearsal is a private stream that carries an encoder's media until the user chooses Go
+//     live.
+//   - A break is a period in which a broadcast stays open without a source, because the encoder is
+//     absent or the user has paused the broadcast.
+//   - A rollover ends a long recording as a replay, and continues the broadcast under a new UUID.
+//
+// # Lifecycle
 //
 // Each stream has an actor, which holds its state, from its first encoder until some time after the
 // broadcast ends. After a restart, a broadcast that was left open also gets an actor. When a
 // broadcast ends, a goroutine finishes the recording and updates the register.
 //
-// In a cluster, a node claims a stream when it accepts the stream's source, and each claim starts a
-// new media.Epoch. The node with the latest claim owns the stream and is called its ingest node.
-// Run watches the claims. It disconnects an encoder whose stream another node has claimed, and
-// shadows the streams that are assigned to this node. If an owner is lost, the shadow waits for the
-// encoder and ends the broadcast if the encoder does not return. Without a reachable shadow, the
-// reachable node with the lowest ID takes that role. Handing a stream over, committing a
-// provisional claim, reopening a broadcast and completing a recording each run on their own
-// goroutine. Close waits for all goroutines.
+// # Failover
 //
-// A broadcast that starts or ends without quorum is journaled in a file until it can be committed,
-// possibly after a restart. If the stream was live on another node at the same time, or is live
-// there at the time of the commit, the two broadcasts and their recordings are merged. Otherwise
-// the journaled broadcast is committed as a separate broadcast.
+// In a cluster, a node claims a stream when it accepts the stream's source, and each claim starts a
+// new media.Epoch. The node with the latest claim is the stream's owner, or ingest node. A second
+// node, the shadow, receives and records the stream as a backup.
+//
+// Run watches the claims. It disconnects an encoder whose stream another node has claimed, and
+// shadows the streams that are assigned to this node. If the ingest node fails, the shadow waits
+// for the encoder and ends the broadcast if the encoder does not return. Without a reachable
+// shadow, the reachable node with the lowest ID takes that role. Handing a stream over, committing
+// a claim, reopening a broadcast and completing a recording each run on their own goroutine. Close
+// waits for all goroutines.
+//
+// # Loss of quorum
+//
+// A claim that is made without quorum is provisional until it can be committed. A broadcast that
+// starts or ends without quorum is journaled in a file until it can be committed, possibly after a
+// restart. If the stream was live on another node at the same time, or is live there at the time of
+// the commit, the two broadcasts and their recordings are merged. Otherwise the journaled broadcast
+// is committed as a separate broadcast.
 package broadcast
 
 import (

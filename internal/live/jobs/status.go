@@ -22,20 +22,24 @@ type statusRequest struct {
 	Name   string       `json:"name"`
 }
 
-// Status returns the status of each job for a stream's setting, on whichever node it runs.
+// Status returns the status of the jobs that one of a stream's settings turns on, on whichever node
+// they run. The name identifies the setting. A setting has several jobs if it is split into parts
+// (see Spec.Split), such as one for each restream destination.
 func (s *Supervisor) Status(ctx context.Context, stream media.LiveID, name string) []Status {
 	p := s.plan(stream, name)
 	if len(p.parts) == 0 {
 		return nil
 	}
-	node, defaultState := s.nodeOf(p), Starting
+	node := s.nodeOf(p)
+	defaultState := Starting // for the jobs that the node does not report
 	var reported map[string]Status
 	switch {
 	case node == "" && p.placement == onIngestNode:
 		defaultState = Waiting
-	case node == "":
+	case node == "": // not assigned to a node yet
 	case node == s.cluster.Self():
 		reported = s.localStatus(stream, name)
+		// Without quorum, this node stops the jobs that the majority may have reassigned.
 		if p.placement == onAnyNode && !s.cluster.Quorum() {
 			defaultState = Offline
 		}

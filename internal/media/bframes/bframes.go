@@ -1,4 +1,4 @@
-// Package bframes helps to find the time at which video with B-frames ends. Such video is
+// Package bframes computes the presentation end time of video with B-frames. Such video is
 // reordered, so its presentation ends later than its decoding.
 package bframes
 

@@ -1,5 +1,5 @@
 // Package forward proxies HTTP requests between the nodes of a cluster. Proxy sends a request to
-// another node, and Server handles it there. Each request uses HTTP/1.1 (RFC 9112) on its own
+// another node, and Server handles it there. Each request uses HTTP/1.1 (RFC 9112) on its own QUIC
 // stream.
 //
 // The other node receives the method, the URL, the requested host and the end-to-end headers,

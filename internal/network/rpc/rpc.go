@@ -1,5 +1,5 @@
 // Package rpc carries requests and replies between nodes, with a deadline and a size limit. Each
-// call has a stream of its own, and each message is a line of JSON.
+// call has a QUIC stream of its own, and each message is a line of JSON.
 //
 // Nodes of different releases call each other, so a service's messages may gain fields but must not
 // otherwise change. Package rpctest checks the encoded messages for such changes.

@@ -2,7 +2,7 @@
 // and the oldest replays when the total size is too large. It also deletes recordings that are no
 // longer needed.
 //
-// A recording that the catalog does not know is reported but never deleted.
+// A recording that belongs to no video in the database is reported but never deleted.
 package retention
 
 import (

@@ -5,7 +5,7 @@
 // restored backups. It can be changed or undone at any time.
 //
 // If a replay's codecs change during the broadcast, the same row also limits the replay to one
-// combination of codecs (see Splitter).
+// combination of codecs, and the rest becomes further replays (see Splitter).
 package trim
 
 import (

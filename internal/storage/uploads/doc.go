@@ -5,9 +5,9 @@
 //	uploads/<video>.file    the bytes received so far
 //
 // A file stays on the node that received it until its video is ready. If processing takes more than
-// a minute, the file is replicated to a second node (see Service). That node takes over if the
-// first node is lost. A file that failed for a reason other than its contents is kept for a day, so
-// that it can be retried.
+// a minute, the file is replicated to a second node. That node takes over if the first node is
+// lost. A file that failed for a reason other than its contents is kept for a day, so that it can
+// be retried.
 //
 // H.264 and AAC are copied as they are, unless the video has long pauses. Everything else is
 // transcoded by ffmpeg to a constant frame rate, with limits on time, size and memory. The format

@@ -15,7 +15,8 @@ const IDParam = "upload_id"
 
 // ForwardToOwner wraps the upload routes, so that a request goes to the node that stores its file.
 // A request names an upload with IDParam, or a video with the path value "id". If the node is
-// unreachable, status queries are answered locally and other requests get 503 with Retry-After.
+// unreachable, a GET request for a video is answered locally, and other requests get 503 with
+// Retry-After. The function isMember reports whether a node is still in the cluster.
 func (u *Uploads) ForwardToOwner(api http.Handler, proxy *forward.Proxy, isMember func(context.Context, string) bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, node, ok := strings.Cut(r.URL.Query().Get(IDParam), ".")

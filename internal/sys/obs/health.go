@@ -86,7 +86,7 @@ func (h *Health) respond(w http.ResponseWriter, r *http.Request, registered map[
 }
 
 // ProbeReady requests /readyz from a local listener, and returns an error for the first failed
-// check. Checks whose names are passed as the final arguments are ignored.
+// check. Checks that are named in ignore are skipped.
 func ProbeReady(ctx context.Context, addr net.TCPAddr, ignore ...string) error {
 	if addr.IP.IsUnspecified() {
 		addr.IP = net.IPv4(127, 0, 0, 1)

@@ -1,5 +1,6 @@
-// Package appliance runs shoal-helper's board and network services inside a test. They work in a
-// temporary directory and record their commands instead of running them.
+// Package appliance runs the services of shoal-helper, the root process that manages the
+// appliance's hardware and network, inside a test. They work in a temporary directory and record
+// system commands instead of running them.
 package appliance
 
 import (

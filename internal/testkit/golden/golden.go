@@ -1,5 +1,5 @@
-// Package golden compares lists with golden files in testdata, so that they change only on purpose.
-// It rewrites the files when a test runs with -update.
+// Package golden compares lines of test output with golden files in testdata. It rewrites the files
+// when a test runs with -update.
 package golden
 
 import (

@@ -4,7 +4,10 @@
 // returns the parsed result together with the tool's warnings and errors. One known false alarm is
 // ignored; see PlaylistResult.PartLimitIgnored.
 //
-// The package also provides PeerTube's P2P players as a web page. The players are prebuilt bundles
-// that need none of their declared dependencies, so the empty package in the directory "none" is
-// installed in place of those dependencies.
+// The package also provides PeerTube's P2P players as a web page.
+//
+// # Dependencies
+//
+// Those players are prebuilt bundles that need none of their declared npm dependencies, so
+// package.json replaces each dependency with an empty package, the directory "none".
 package judges

@@ -1,7 +1,7 @@
 // Package tube simulates a PeerTube 6.3 instance for tests. The instance follows the node under
-// test, and is built on actorstest. It verifies signatures, and fetches announced objects together
-// with the objects that they reference. Anything that PeerTube would reject is recorded as a fault
-// of the node. See PeerTube's lib/activitypub and middlewares/activitypub.ts.
+// test over ActivityPub. It verifies signatures, and fetches announced objects together with the
+// objects that they reference. Anything that PeerTube would reject is recorded as a fault of the
+// node. See PeerTube's lib/activitypub and middlewares/activitypub.ts.
 //
 // Like PeerTube, it responds once the signature is verified and then processes activities one at a
 // time. Each activity is processed on its own goroutine, which finishes before the test ends.

@@ -1,7 +1,9 @@
-// Package updatetest runs the real update helper on a simulated board.
+// Package updatetest tests the appliance's system updates. It runs the real update service on a
+// simulated device.
 //
-// Bundles are built and verified by the real RAUC. The slots, the boot loader and reboots are
-// simulated, so no test changes the machine that it runs on.
+// RAUC, the A/B update tool, builds and verifies the update bundles. The two system partitions
+// (slots), the boot loader and reboots are simulated, so no test changes the machine that it runs
+// on.
 package updatetest
 
 import (

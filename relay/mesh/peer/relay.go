@@ -19,8 +19,8 @@ import (
 type RelayOptions struct {
 	// Fetch returns a part from the relay's copy of the stream.
 	Fetch func(context.Context, wire.Part) ([]byte, error)
-	// Slots returns how many slots the relay may offer, up to wire.MaxRelaySlots. A slot is one
-	// child in one tree. It is called on every tick.
+	// Slots returns how many slots the relay may offer, up to wire.MaxRelaySlots. A slot serves one
+	// downstream peer in one distribution tree. The scheduler calls the function on every tick.
 	Slots func() int
 	// WebRTC and Intercept have the same meaning as in Options.
 	WebRTC    *webrtc.API
@@ -34,9 +34,9 @@ func RelaySettings() (s webrtc.SettingEngine) {
 	s.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
 	s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4, webrtc.NetworkTypeUDP6})
 	s.SetDTLSRetransmissionInterval(200 * time.Millisecond)
-	// By default, a lost packet can delay a part by a second, and 1% loss shrinks the window below
-	// the size that a stream needs. These settings weaken SCTP's congestion control; a relay
-	// responds to congestion instead by offering fewer slots.
+	// By default, a lost packet can delay a part by a second, and 1% loss shrinks the congestion
+	// window below the size that a stream needs. These settings weaken SCTP's congestion control; a
+	// relay responds to congestion instead by offering fewer slots.
 	s.SetSCTPRTOMin(300 * time.Millisecond)
 	s.SetSCTPMinCwnd(20 << 10)
 	return s
@@ -53,16 +53,16 @@ func RunRelay(ctx context.Context, conn net.Conn, o RelayOptions) error {
 // relayNode is a relay's connection to the node.
 type relayNode struct {
 	conn       net.Conn
-	lines      *rpc.Conn
+	messages   *rpc.Conn
 	fetchLocal func(context.Context, wire.Part) ([]byte, error)
 }
 
-func (n relayNode) receive(u *wire.Update) error { return n.lines.Receive(u) }
-func (n relayNode) close()                       { n.lines.Close() }
+func (n relayNode) receive(u *wire.Update) error { return n.messages.Receive(u) }
+func (n relayNode) close()                       { n.messages.Close() }
 
 func (n relayNode) send(r wire.Request) error {
 	_ = n.conn.SetWriteDeadline(time.Now().Add(nodeTimeout))
-	return n.lines.Send(r)
+	return n.messages.Send(r)
 }
 
 func (n relayNode) fetch(ctx context.Context, part wire.Part) ([]byte, error) {

@@ -1,5 +1,7 @@
 // Package link defines the protocol between a volunteer's relay and a node. It covers the
-// invitation, the QUIC connection and its messages. docs/design/relays.md describes the protocol.
+// invitation, the QUIC connection and its messages. docs/design/relays.md describes the protocol. A
+// slot is the capacity to feed one viewer or child relay, and a Place is a relay's request to join
+// a stream's tree of relays.
 //
 // Each side is known by the digest of an Ed25519 key, and presents that key in a self-signed
 // certificate. The cluster's certificate authority is not involved, so a relay's credentials can

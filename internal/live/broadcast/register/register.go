@@ -1,5 +1,6 @@
-// Package register implements package broadcast's persistent state on top of the catalog: stream
-// keys, the instance's limits, the start and end of each broadcast, and its replay.
+// Package register implements package broadcast's persistent state in the catalog (the database of
+// videos and channels). That state covers stream keys, the instance's limits, the start and end of
+// each broadcast, and its replay.
 //
 // It does not touch media, but reports which recordings are no longer needed.
 package register

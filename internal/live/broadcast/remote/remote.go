@@ -1,8 +1,15 @@
-// Package remote controls broadcasts on any node of a cluster.
+// Package remote lets any node of a cluster end a broadcast, disconnect its encoder or read its
+// health, by forwarding the request to the node that receives the stream.
 //
-// A request is one line: "end UUID", "end-interrupted UUID", "expel UUID" or "empty". The last of
-// these waits for the node to drain. The reply is one line: "done", "none" if the stream was not
-// live, or an error message. The reply to "health UUID" is JSON instead.
+// A request is one line:
+//
+//   - "end UUID" ends a stream's broadcast.
+//   - "end-interrupted UUID" ends it unless its encoder is connected.
+//   - "expel UUID" disconnects the stream's encoder.
+//   - "health UUID" returns the stream's health as JSON.
+//   - "empty" waits until the node has no broadcasts and no unreplicated recordings.
+//
+// Except for health, the reply is "done", "none" if the stream was not live, or an error message.
 package remote
 
 import (
