@@ -378,7 +378,7 @@ func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
 		return incoming
 	}
 	first, next := local[0].Number, local[len(local)-1].Number+1
-	if len(incoming) == 0 {
+	if len(incoming) == 0 || incoming[len(incoming)-1].Number+1 < first {
 		local[len(local)-1] = completedCopy(local[len(local)-1])
 		return local
 	}
