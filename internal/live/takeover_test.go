@@ -24,12 +24,15 @@ type resident struct {
 	*twin
 	seen map[string]string // what each segment was listed as, by rendition and number
 	last map[media.RenditionID]uint64
+	// truncated holds the segments that were closed early, because the source no longer had their
+	// main rendition. It may still have had all of their audio.
+	truncated map[uint64]bool
 }
 
 func newHouse(t *testing.T, seed uint64) *house {
 	h := &house{t: t, random: rand.New(rand.NewPCG(seed, 1))}
 	for i := range h.nodes {
-		h.nodes[i] = &resident{&twin{t: t, s: newStream("live", DefaultConfig(), media.Position{})}, map[string]string{}, map[media.RenditionID]uint64{}}
+		h.nodes[i] = &resident{&twin{t: t, s: newStream("live", DefaultConfig(), media.Position{})}, map[string]string{}, map[media.RenditionID]uint64{}, map[uint64]bool{}}
 	}
 	h.feed = &feed{t: t, epoch: media.Epoch{N: 1}, seg: 1}
 	h.begins(0, media.Position{Segment: 1})
@@ -78,6 +81,9 @@ func (h *house) follows(i, from int) {
 	n.r = r
 	h.note("%d follows %d, by a snapshot: %v", i, from, snapshot != nil)
 	if snapshot != nil {
+		if open, theirs := n.s.main.segment, snapshot.Renditions[0].Segments; open != nil && len(theirs) > 0 && theirs[0].Number > open.Number {
+			n.truncated[open.Number] = true
+		}
 		if err := n.s.Seed(snapshot); err != nil {
 			h.note("%v", err) // of an epoch that is past: it is asked again
 			n.r.Close()
@@ -148,7 +154,7 @@ func (h *house) holds() {
 						}
 					}
 				}
-				if !g.Complete || !known {
+				if !g.Complete || !known || n.truncated[g.Number] {
 					continue
 				}
 				if r == media.Main {
