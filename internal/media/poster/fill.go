@@ -42,7 +42,7 @@ func (f OutputSize) fill(src image.Image) (file []byte, scaled image.Image, err 
 	draw.Draw(dst, dst.Bounds(), image.White, image.Point{}, draw.Src)
 	w, h := float64(src.Bounds().Dx()), float64(src.Bounds().Dy())
 	scale := min(w/float64(f.Width), h/float64(f.Height))
-	draw.BiLinear.Scale(dst, dst.Bounds(), src, centred(src.Bounds(), float64(f.Width)*scale, float64(f.Height)*scale), draw.Over, nil)
+	resample(dst, dst.Bounds(), src, centred(src.Bounds(), float64(f.Width)*scale, float64(f.Height)*scale))
 	file, err = encodeWithin(dst, f.MaxBytes)
 	return file, dst, err
 }

@@ -8,6 +8,7 @@ import (
 	"image/jpeg"
 
 	"golang.org/x/image/draw"
+	"golang.org/x/image/math/f64"
 )
 
 // Thumbnail dimensions in pixels. They match PeerTube's THUMBNAILS_SIZE and PREVIEWS_SIZE
@@ -26,16 +27,27 @@ type Set struct {
 // jpegQuality is the JPEG quality. At 90, files are a third larger with no visible gain.
 const jpegQuality = 80
 
-// renderLock serializes decoding and scaling, because an 8-megapixel image briefly needs up to
-// 100 MB.
+// renderLock serializes decoding and scaling, because an 8-megapixel image takes up to 32 MB, and
+// more while it is decoded.
 var renderLock = make(chan struct{}, 1)
+
+// resample draws part of src over part of dst. It is slower than draw.BiLinear.Scale, but needs no
+// scratch buffer, which would take 20 MB for a 720p frame and 50 MB for a photo.
+func resample(dst *image.RGBA, to image.Rectangle, src image.Image, from image.Rectangle) {
+	x, y := float64(to.Dx())/float64(from.Dx()), float64(to.Dy())/float64(from.Dy())
+	srcToDst := f64.Aff3{
+		x, 0, float64(to.Min.X) - x*float64(from.Min.X),
+		0, y, float64(to.Min.Y) - y*float64(from.Min.Y),
+	}
+	draw.BiLinear.Transform(dst, srcToDst, src, from, draw.Over, nil)
+}
 
 // scaleToPreview scales src to the preview size.
 func scaleToPreview(src image.Image) *image.RGBA {
 	preview := image.NewRGBA(image.Rect(0, 0, PreviewWidth, PreviewHeight))
 	draw.Draw(preview, preview.Bounds(), image.NewUniform(colorBackground), image.Point{}, draw.Src)
 	from, to := cropOrLetterbox(src.Bounds(), preview.Bounds())
-	draw.BiLinear.Scale(preview, to, src, from, draw.Over, nil)
+	resample(preview, to, src, from)
 	return preview
 }
 
