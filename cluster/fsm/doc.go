@@ -30,8 +30,8 @@
 // message. A sum of hashes protects against accidents, not attackers. The machine's own metadata
 // (index, clock and sum) has a separate checksum (see checkpoint.checksum).
 //
-// With 100,000 videos and their full-text index, Open takes 1.2 s on a server core, including 0.7 s
-// for SQLite's integrity_check and 0.3 s for the scan. quick_check is little faster and misses an
+// With Shoal's catalog of 100,000 videos, Open takes about 5 s on a server core: two thirds for
+// SQLite's integrity_check and one third for the scan. quick_check is little faster and misses an
 // index that disagrees with its table. Neither check detects damage in free space or in a full-text
 // index.
 //
