@@ -9,9 +9,9 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// ErrAway is the "storage errUnavailable" error. It means that a recording exists, but its storage is
+// ErrAway is the "storage unavailable" error. It means that a recording exists, but its storage is
 // temporarily unreachable.
-var ErrAway = errors.New("recording temporarily errUnavailable")
+var ErrAway = errors.New("recording temporarily unavailable")
 
 // Library looks up recordings. It is called for every request, so it should answer from memory.
 type Library interface {

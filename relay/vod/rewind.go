@@ -92,7 +92,7 @@ func (s *Server) earlierSegments(stream *live.Stream, r media.RenditionID, rewin
 	// A recording error must not affect the live stream. If the recording does not exist yet, the
 	// broadcast has only just started.
 	if uuid := string(stream.ID()); err != nil && !errors.Is(err, fs.ErrNotExist) && s.rewinds.shouldLog(uuid) {
-		s.log.Error("failed to read live stream recording; rewind is errUnavailable", "live", uuid, "session", rewind.Session, "error", err)
+		s.log.Error("failed to read live stream recording; rewind is unavailable", "live", uuid, "session", rewind.Session, "error", err)
 	}
 	slices.Reverse(b.found)
 	return b.found

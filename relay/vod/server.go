@@ -73,7 +73,7 @@ var (
 	errMultipleBroadcasts = cacheableError(http.StatusNotFound, "this video contains several broadcasts and cannot be downloaded as one file: use its playlist")
 	errDownloadsDisabled  = &httpd.Error{Status: http.StatusForbidden, Message: "downloads are disabled for this video: watch it on its page"}
 	errNotPublic          = &httpd.Error{Status: http.StatusForbidden, Message: hls.NotPublic}
-	errUnavailable        = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the recording is temporarily errUnavailable: try again in a few seconds", Cause: ErrAway, RetryAfter: 5 * time.Second}
+	errUnavailable        = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the recording is temporarily unavailable: try again in a few seconds", Cause: ErrAway, RetryAfter: 5 * time.Second}
 	errBadMethod          = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
 )
 

@@ -91,7 +91,7 @@ func (s *Server) serveRemoteMaster(ex *exchange, steering *hls.Show, sessions []
 }
 
 // holderUnavailable is the error for when the node with a recording does not return its playlist.
-var holderUnavailable = cacheableError(http.StatusServiceUnavailable, "the server that stores this recording is errUnavailable: try again in a second")
+var holderUnavailable = cacheableError(http.StatusServiceUnavailable, "the server that stores this recording is unavailable: try again in a second")
 
 // serveManifest responds with a recording's steering manifest. Every node can serve it.
 func (s *Server) serveManifest(ex *exchange, res *resource) error {
