@@ -39,7 +39,7 @@ func Check(addr netip.Addr) error {
 		return err
 	}
 	_, socketErr := os.Stat(HelperSocket)
-	// Under systemd, the socket appears when Shoal starts.
+	// Under systemd, a missing socket is not a problem, because it is created when Shoal starts.
 	_, systemdErr := os.Stat("/run/systemd/system")
 	if !privileged() && socketErr != nil && systemdErr != nil {
 		return Problem{Code: NoPrivilege}
@@ -61,7 +61,7 @@ func findInterface(addr netip.Addr) (*net.Interface, error) {
 		}
 		for _, a := range addrs {
 			p, _ := netip.ParsePrefix(a.String())
-			if p.Addr() == addr && (!p.IsSingleIP() || isLocalAddr(a)) {
+			if p.Addr() == addr && (!p.IsSingleIP() || isRegularAddr(a)) {
 				// The machine already has addr as a regular address. Holding it as the floating IP
 				// would give it a lifetime, and it would expire.
 				return nil, Problem{InUse, i.HardwareAddr.String()}
@@ -77,9 +77,9 @@ func findInterface(addr netip.Addr) (*net.Interface, error) {
 	return found, nil
 }
 
-// isLocalAddr reports whether a is one of the machine's own addresses, rather than a floating IP.
+// isRegularAddr reports whether a is one of the machine's own addresses, rather than a floating IP.
 // It returns true if that cannot be determined.
-func isLocalAddr(a net.Addr) bool {
+func isRegularAddr(a net.Addr) bool {
 	own, err := listen.OwnAddrs()
 	return err != nil || slices.ContainsFunc(own, func(o net.Addr) bool { return o.String() == a.String() })
 }

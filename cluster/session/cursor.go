@@ -59,23 +59,23 @@ type Local interface {
 // query asks for a stream's position, or whether a node is reachable.
 type query struct {
 	Live media.LiveID `json:"live"`
-	Node string       `json:"node,omitempty"` // the node whose reachability is queried
+	Node string       `json:"node,omitempty"` // if set, asks whether the responder can reach it
 }
 
 // response is a node's reply to a query.
 type response struct {
-	// Seen is true if the node has the stream. Only then are N, P, By, At and Omitted valid.
-	Seen bool   `json:"seen,omitempty"`
-	N    uint64 `json:"n,omitempty"` // media.Epoch.N
-	P    uint32 `json:"p,omitempty"` // media.Epoch.P
-	// By is media.Epoch.Node, the node that created a provisional epoch.
-	By string `json:"by,omitempty"`
-	// At is the position at which the stream would continue.
-	At      streamMark    `json:"at"`
-	Omitted media.Omitted `json:"omitted,omitzero"`  // the part of media.Position that is not in At
-	Feeding bool          `json:"feeding,omitempty"` // the node has an encoder for the stream
-	Silent  int64         `json:"silent,omitempty"`  // ms since that encoder last sent media
-	Hears   bool          `json:"hears,omitempty"`   // the queried node is reachable
+	// HasStream is true if the node has the stream. Only then are the next five fields valid.
+	HasStream bool `json:"seen,omitempty"`
+
+	N        uint64        `json:"n,omitempty"`      // media.Epoch.N
+	P        uint32        `json:"p,omitempty"`      // media.Epoch.P
+	By       string        `json:"by,omitempty"`     // media.Epoch.Node
+	Position streamMark    `json:"at"`               // where the stream would continue
+	Omitted  media.Omitted `json:"omitted,omitzero"` // media.Position.Omitted; not in streamMark
+
+	HasEncoder    bool  `json:"feeding,omitempty"` // the stream's encoder is connected to the node
+	SilenceMillis int64 `json:"silent,omitempty"`  // time since that encoder last sent media
+	Reachable     bool  `json:"hears,omitempty"`   // the node can reach query.Node
 }
 
 func (r *response) epoch() media.Epoch { return media.Epoch{N: r.N, P: r.P, Node: r.By} }
@@ -101,8 +101,8 @@ func parseResponse(line []byte) (response, error) {
 	if err := json.Unmarshal(line, &resp); err != nil {
 		return response{}, fmt.Errorf("%w: %w", errInvalidMessage, err)
 	}
-	if resp.Silent < 0 || resp.Silent > int64(24*time.Hour/time.Millisecond) || resp.At.PartTarget < 0 || resp.At.AudioPartTarget < 0 ||
-		resp.N > maxSequence || max(resp.Omitted.Segments, resp.Omitted.Discontinuities, resp.Omitted.Fillers) > maxSequence || resp.Omitted.Away < 0 || resp.At.Segment > maxSequence || resp.At.Discontinuities > maxSequence || (resp.P == 0) != (resp.By == "") {
+	if resp.SilenceMillis < 0 || resp.SilenceMillis > int64(24*time.Hour/time.Millisecond) || resp.Position.PartTarget < 0 || resp.Position.AudioPartTarget < 0 ||
+		resp.N > maxSequence || max(resp.Omitted.Segments, resp.Omitted.Discontinuities, resp.Omitted.Fillers) > maxSequence || resp.Omitted.Away < 0 || resp.Position.Segment > maxSequence || resp.Position.Discontinuities > maxSequence || (resp.P == 0) != (resp.By == "") {
 		return response{}, fmt.Errorf("%w: out of range", errInvalidMessage)
 	}
 	return resp, nil
@@ -122,18 +122,18 @@ func (s *Store) serve(_ string, c net.Conn) {
 
 // reply builds the response to q.
 func (s *Store) reply(q query) response {
-	resp := response{Hears: q.Node == s.self || q.Node != "" && s.peers.Alive(q.Node)}
+	resp := response{Reachable: q.Node == s.self || q.Node != "" && s.peers.Alive(q.Node)}
 	if q.Live == "" {
 		return resp
 	}
 	epoch, pos, seen := s.localPosition(q.Live)
 	if seen {
-		resp.Seen, resp.N, resp.P, resp.By, resp.At = true, epoch.N, epoch.P, epoch.Node, newMark("", epoch.N, pos)
+		resp.HasStream, resp.N, resp.P, resp.By, resp.Position = true, epoch.N, epoch.P, epoch.Node, newMark("", epoch.N, pos)
 		resp.Omitted = pos.Omitted
 	}
 	if l := s.localSource(); l != nil {
 		silence, feeding := l.Feeding(q.Live)
-		resp.Feeding, resp.Silent = feeding, min(silence, 24*time.Hour).Milliseconds()
+		resp.HasEncoder, resp.SilenceMillis = feeding, min(silence, 24*time.Hour).Milliseconds()
 	}
 	return resp
 }
@@ -186,18 +186,18 @@ type peerResponses struct {
 	encoders    []broadcast.Encoder
 	epochs      map[string]uint64 // the epoch that each node has seen
 	responded   map[string]bool   // the nodes that responded
-	reachable   bool              // some node can reach the queried node
+	reachable   bool              // some responder can reach query.Node
 }
 
 // sawEpoch reports whether the given node responded with a position in the given epoch.
-func (peers *peerResponses) sawEpoch(node string, epoch uint64) bool {
-	n, ok := peers.epochs[node]
+func (r *peerResponses) sawEpoch(node string, epoch uint64) bool {
+	n, ok := r.epochs[node]
 	return ok && n == epoch
 }
 
-// queryAll sends q concurrently to the media nodes and to the extra nodes, and combines their
-// responses. It skips unreachable nodes. If q only asks whether a node is reachable, that node
-// itself is not asked.
+// queryAll sends q concurrently to the nodes that Peers.Nodes lists and to the extra nodes, and
+// combines their responses. It skips unreachable nodes. If q only asks whether a node is reachable,
+// that node itself is not asked.
 func (s *Store) queryAll(ctx context.Context, q query, extra ...string) peerResponses {
 	responses := peerResponses{epochs: map[string]uint64{}, responded: map[string]bool{}}
 	if s.peers == nil {
@@ -226,24 +226,24 @@ func (s *Store) queryAll(ctx context.Context, q query, extra ...string) peerResp
 		})
 	}
 	wg.Wait()
-	slices.SortFunc(responses.encoders, func(resp, b broadcast.Encoder) int { return cmp.Compare(resp.Node, b.Node) })
+	slices.SortFunc(responses.encoders, func(a, b broadcast.Encoder) int { return cmp.Compare(a.Node, b.Node) })
 	return responses
 }
 
 // add merges one node's response.
-func (peers *peerResponses) add(node string, resp *response) {
-	peers.reachable = peers.reachable || resp.Hears
-	peers.responded[node] = true
-	if resp.Feeding {
-		peers.encoders = append(peers.encoders, broadcast.Encoder{Node: node, Epoch: resp.epoch(), Silent: time.Duration(resp.Silent) * time.Millisecond})
+func (r *peerResponses) add(node string, resp *response) {
+	r.reachable = r.reachable || resp.Reachable
+	r.responded[node] = true
+	if resp.HasEncoder {
+		r.encoders = append(r.encoders, broadcast.Encoder{Node: node, Epoch: resp.epoch(), Silent: time.Duration(resp.SilenceMillis) * time.Millisecond})
 	}
-	if !resp.Seen {
+	if !resp.HasStream {
 		return
 	}
-	peers.position, peers.hasPosition = maxPosition(peers.position, resp.At.position()), true
-	peers.position.Omitted = peers.position.Omitted.Max(resp.Omitted)
-	peers.epochs[node] = resp.N
-	if resp.epoch().Compare(peers.epoch) > 0 {
-		peers.epoch = resp.epoch()
+	r.position, r.hasPosition = maxPosition(r.position, resp.Position.position()), true
+	r.position.Omitted = r.position.Omitted.Max(resp.Omitted)
+	r.epochs[node] = resp.N
+	if resp.epoch().Compare(r.epoch) > 0 {
+		r.epoch = resp.epoch()
 	}
 }

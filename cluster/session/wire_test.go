@@ -16,7 +16,7 @@ func TestCursorWireFormat(t *testing.T) {
 	)
 	s := &Store{self: "a", peers: oldPeers{open: rpctest.Peer(t, "cursor", request, reply)}}
 	rpctest.CheckHandler(t, s.serve, request, reply)
-	if a, err := s.queryNode(t.Context(), "old", query{Node: "a"}); err != nil || a != (response{Hears: true}) {
+	if a, err := s.queryNode(t.Context(), "old", query{Node: "a"}); err != nil || a != (response{Reachable: true}) {
 		t.Errorf("got %+v, %v", a, err)
 	}
 }
