@@ -1,6 +1,6 @@
 // Package fsm is the Raft state machine: a SQLite database to which hashicorp/raft applies the
 // commands in its log. Its only built-in commands upgrade the cluster's command set (the commands
-// that may be used) and schemas (see Raise), and check that all nodes have the same database
+// that may be used) and schemas (see Upgrade), and check that all nodes have the same database
 // checksum. Other packages define their own commands with cluster/state.
 //
 // Raft calls Apply, ApplyBatch, Snapshot and Restore sequentially, and reads can come from any

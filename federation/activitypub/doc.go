@@ -1,5 +1,5 @@
 // Package activitypub parses, builds and validates ActivityPub objects and activities in PeerTube's
-// dialect. It defines their URLs, and also parses Mastodon's variants.
+// dialect. It also defines the URLs of local objects, and parses Mastodon's variants.
 //
 // The package does no I/O and reads no clock. It does not depend on the catalog. Instead, callers
 // fill in the Builder's input structs, whose names end in Facts (such as VideoFacts). Remote values
@@ -8,7 +8,4 @@
 //
 // A remote document is read in two steps. Decode accepts every form in common use and drops what it
 // cannot use. Rules then checks whether the remainder is valid by PeerTube's rules.
-//
-// A Place is a parsed local URL, a Phase is a stage of a live stream, and a ViewForm is the meaning
-// of a View activity. Whole embeds an object instead of referring to it by URL.
 package activitypub

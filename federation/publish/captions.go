@@ -12,7 +12,8 @@ import (
 )
 
 // subtitles returns the captions to federate. PeerTube drops a whole video if a caption has an
-// unknown or duplicate language, and it refetches a caption only when the URL changes.
+// unknown or duplicate language, and it refetches a caption only when the URL changes. Such
+// captions are therefore skipped, and the URL includes the update time.
 func (p *Publisher) subtitles(v *catalog.Video, captions []catalog.Caption) (all []activitypub.Subtitle) {
 	for _, c := range captions {
 		code := peerTubeLanguage(c.Language)
@@ -25,8 +26,8 @@ func (p *Publisher) subtitles(v *catalog.Video, captions []catalog.Caption) (all
 	return all
 }
 
-// notInPeerTube lists the languages that Shoal offers and PeerTube lacks (constants.ts,
-// buildLanguages).
+// notInPeerTube lists the languages that Shoal offers and PeerTube lacks (see buildLanguages in
+// PeerTube's constants.ts).
 var notInPeerTube = []string{"ae", "cu", "ia", "ie", "io", "pi", "sa", "vo"}
 
 // peerTubeLanguage returns PeerTube's code for a language, such as "en" for "en-US", or "".

@@ -3,10 +3,7 @@
 // broadcaster's dashboard). It is built on package internal/api. Other packages declare their own
 // routes with internal/api, and API.Mount adds those routes.
 //
-// Options holds the services that the handlers call. Among them, Finder looks up remote videos and
-// channels, Elsewhere refreshes remote videos, Office applies blocks to remote instances, and Mesh
-// connects viewers peer to peer. Node and Nodes report the status of this node and of the cluster,
-// and Servers assigns viewers to nodes. A Way holds a node's addresses for encoders and viewers.
+// Options holds the services that the handlers call, and documents each of them.
 //
 // Each file lists the routes of one area in an Operations method, and their handlers follow. A
 // handler receives the request, the decoded query and the decoded body. The type None means that

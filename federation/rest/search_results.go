@@ -82,6 +82,7 @@ func (c *call) indexedActor(signer imageSigner, a *sepia.Actor) shape.Actor {
 	out := shape.Actor{ID: a.ID, DisplayName: a.DisplayName, Name: a.Name, URL: a.URL, Host: a.Host, Avatars: []shape.Image{}}
 	for _, image := range a.Avatars {
 		path := signer.path(image.URL)
+		// Avatars are square.
 		out.Avatars = append(out.Avatars, shape.Image{Path: path, FileURL: c.Origin.String() + path, Width: image.Width, Height: image.Width})
 	}
 	return out

@@ -8,7 +8,8 @@
 // activities than a dozen viewers.
 //
 // Remote counts are limited per sender. They are kept in memory and shared between nodes through
-// internal/network/nodes. Views that must be stored go to the same counter as local views.
+// internal/network/nodes. A remote view of a local video is added to its stored view count, like a
+// local view.
 //
 // Run must be called on every node, because each node reports its own viewers. It starts a bounded
 // number of goroutines, one per host, and waits for them. Viewers' identities are never sent or

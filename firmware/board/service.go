@@ -28,7 +28,7 @@ const CodeSynchronized = "clock_synchronized"
 // MaxLogBytes limits the reply to CallLogs. The newest lines are kept.
 const MaxLogBytes = 4 << 20
 
-// Service performs the board's root operations in shoal-helper.
+// Service performs the board's privileged operations in shoal-helper.
 type Service struct {
 	Machine Machine
 	Clock   *Clock
@@ -61,7 +61,8 @@ func (s Service) power(verb string) func(context.Context, struct{}) (struct{}, e
 	}
 }
 
-// generatedPassword matches the line in which "shoal serve" prints root's first password.
+// generatedPassword matches the line in which "shoal serve" prints the generated password of the
+// admin account.
 var generatedPassword = regexp.MustCompile(`(?m)(\]: +password  )\S+$`)
 
 // logs writes the end of the system journal to w, with the generated admin password redacted.

@@ -126,12 +126,12 @@ func (tr *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_
 		}
 		return tr.appendFrame(packets, p, t.data), nil
 	case exSequenceEnd:
-		if p.End = p.Track > 0; p.End { // the first track ends with the session
+		if p.End = p.Track > 0; p.End { // track 0 lasts until the encoder disconnects
 			tr.codec = nil
 			packets = append(packets, p)
 		}
 		return packets, nil
-	case exMPEG2TS: // describes AV1, whose keyframes carry the sequence header too
+	case exMPEG2TS: // an AV1 descriptor; not needed, because keyframes repeat the sequence header
 		return packets, nil
 	}
 	return packets, malformed("unknown enhanced video packet type")
@@ -205,7 +205,7 @@ func (tr *track) parseVideoHeader(record []byte) error {
 	if tr.format == fourCCHEVC {
 		lengthSizeOffset, countMask = 21, 255
 	}
-	clone, empty := bytes.Clone(record), len(record) == 4
+	clone, empty := bytes.Clone(record), len(record) == 4 // for AV1: no sequence header follows
 	if tr.format != fourCCAV1 {
 		if len(record) <= lengthSizeOffset {
 			return malformed("truncated video sequence header")

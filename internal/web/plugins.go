@@ -21,8 +21,8 @@ import (
 // pluginDir holds the output of plugins.mjs.
 const pluginDir = "dist/plugins"
 
-// AllowsTheme reports whether the page at a path may load a theme. The admin, login and setup pages
-// never load a theme, so that an administrator can always remove a broken theme.
+// AllowsTheme reports whether the page at a path may load a theme. The admin, login, setup and
+// welcome pages never load a theme, so that an administrator can always remove a broken theme.
 func AllowsTheme(path string) bool {
 	section, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	return !slices.Contains([]string{"admin", "login", "setup", "welcome"}, section)
@@ -77,7 +77,8 @@ func buildHostStyle() (pluginFile, error) {
 	return pluginFile{contentType: contentTypes[".css"], content: css}, err
 }
 
-// buildAnnotations packs the bundled plugin, which is then installed like any other archive.
+// buildAnnotations zips the bundled annotations plugin, which is then installed like any other
+// archive.
 func buildAnnotations() (pluginFile, error) {
 	names, err := fs.Glob(dist, pluginDir+"/annotations/*.gz")
 	if err != nil {

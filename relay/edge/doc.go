@@ -2,8 +2,8 @@
 // host them (their origins). Each file is fetched once for all waiting requests, and is then cached
 // in memory for a while.
 //
-// The cache has two modes, which share one Cache: mirror mode (type Edge) and edge mode (type
-// Proxy).
+// Two handlers share one Cache. Edge serves mirrored videos. Proxy implements edge mode, for
+// origins that redirect their players to this node.
 //
 // A mirror serves the videos that package federation/mirrors has selected. It fetches a file only
 // if one of the video's playlists lists the file and both are in the same directory. If a live

@@ -219,8 +219,8 @@ func (s *Server) openVideo(ex *exchange, res *resource) (Video, []*sessionRecord
 // send if no other node can answer.
 //
 // If missingErr is errNoVideo, the caller should send it only when this node has no recordings at
-// all. If missingErr is the "errUnavailable" error, the caller should always send it, because
-// players would cache an incomplete replay playlist.
+// all. If missingErr is errUnavailable, the caller should always send it, because players would
+// cache an incomplete replay playlist.
 func (s *Server) localRecordings(res *resource) (video Video, recs []*sessionRecording, missingErr *httpd.Error, err error) {
 	video, ok := s.library.Video(res.uuid)
 	if !ok {

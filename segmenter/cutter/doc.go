@@ -40,8 +40,8 @@
 // If video stops, audio is held for a second, because late or bursty video may still fill the
 // pause, and the same period must not appear in two parts. After that time, and at the end of a
 // run, audio forms parts on its own until video returns. A video part that is closed short for this
-// reason ends its segment. The first audio-only part is measured from the end of that part, because
-// some of that part's audio may have arrived too late for it.
+// reason ends its segment. The first audio-only part's duration is counted from the end of the last
+// video part. Audio that arrived too late for that video part is included, but not counted.
 //
 // # Segments
 //

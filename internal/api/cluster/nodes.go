@@ -1,6 +1,6 @@
 // Package cluster declares the API routes for managing a cluster. The routes list and change nodes,
-// and assign viewers to nodes. They cannot be declared in the top-level cluster package. Package
-// federation/rest must keep serving them for compatibility, and it may not import that package.
+// and assign viewers to nodes. They are here, not in shoal/cluster, because federation/rest serves
+// them and may not import shoal/cluster.
 package cluster
 
 import (
@@ -44,7 +44,7 @@ var (
 	TokenSubject = &api.Subject{Description: "Join token ID."}
 )
 
-// Routes describes the routes for admins.
+// Routes implements the admin API for nodes and join tokens.
 type Routes struct {
 	Node     func() string                                // returns this node's ID
 	Snapshot func(context.Context) (nodes.Picture, error) // returns this node's view of the cluster

@@ -39,7 +39,8 @@ func (g *Generator) Entries() Object {
 	return all
 }
 
-// Reply returns the schema of a response. All fields are required except those with omitempty.
+// Reply returns the schema of a response. A field with omitempty or omitzero is optional unless it
+// is tagged as required. All other fields are required.
 func (g *Generator) Reply(t reflect.Type) Object { return g.schema(t, false) }
 
 // Body returns the schema of a request body. Only fields tagged as required are required.
@@ -61,7 +62,7 @@ func (g *Generator) Parameters(t reflect.Type) []any {
 	return all
 }
 
-// schema returns the schema of a type, for a request if the flag is true and for a response
+// schema returns the schema of a type, for a request if isRequest is true and for a response
 // otherwise.
 func (g *Generator) schema(t reflect.Type, isRequest bool) Object {
 	switch t {
@@ -124,7 +125,7 @@ func (g *Generator) reference(t reflect.Type, isRequest bool) Object {
 		if e.typ != t {
 			panic(fmt.Sprintf("schema: %s and %s have the same name", e.typ, t))
 		}
-		if e.isRequest == isRequest || e.schema == nil {
+		if e.isRequest == isRequest || e.schema == nil { // nil inside a recursive type
 			return ref
 		}
 		// The type is used in both a request and a response, so both uses must have the same

@@ -109,9 +109,9 @@ func (a *Auth) LogOut(ctx context.Context, accessToken string) error {
 }
 
 // ChangePassword sets a new password for the user identified by accessToken, and ends the user's
-// other logins. The other updates in the UserChange are applied in the same Raft command.
-// ChangePassword can return ErrInvalidCredentials if currentPassword is wrong, ErrPasswordLength if
-// nextPassword is not acceptable, or *ThrottledError.
+// other logins. Any updates in change are applied in the same Raft command. ChangePassword can
+// return ErrInvalidCredentials if currentPassword is wrong, ErrPasswordLength if nextPassword is
+// not acceptable, or *ThrottledError.
 func (a *Auth) ChangePassword(ctx context.Context, accessToken, currentPassword, nextPassword string, clientAddr netip.Addr, change catalog.UserChange) (catalog.User, error) {
 	u, err := a.Check(ctx, accessToken)
 	if err != nil {

@@ -1,5 +1,5 @@
 // Package rpc carries requests and replies between nodes, with a deadline and a size limit. Each
-// call has a QUIC stream of its own, and each message is a line of JSON.
+// call has a QUIC stream of its own, and by default each message is a line of JSON.
 //
 // Nodes of different releases call each other, so a service's messages may gain fields but must not
 // otherwise change. Package rpctest checks the encoded messages for such changes.
@@ -74,7 +74,7 @@ func (s Service) Accept(stream net.Conn, message any) error {
 }
 
 // Serve reads a request, passes it to the handler, sends the reply unless it is nil, and closes the
-// stream. It reports no errors, because the caller notices a missing reply.
+// stream. It reports no errors, because the requesting node notices a missing reply.
 func Serve[Request any](s Service, stream net.Conn, handle func(Request) (reply any)) {
 	c := s.Attach(context.Background(), stream)
 	defer c.Close()

@@ -11,7 +11,9 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// The HTTP signaling that WHIP (RFC 9725) and WHEP share. Errors are of type *httpd.Error.
+// This file implements the HTTP signaling that WHIP (RFC 9725) and WHEP share. Errors are of type
+// *httpd.Error.
+
 const (
 	sdpType      = "application/sdp"
 	fragmentType = "application/trickle-ice-sdpfrag" // RFC 8840
@@ -34,7 +36,7 @@ func SetHeaders(h http.Header, r *http.Request, methods string) {
 // ReadOffer returns the body of a POST request.
 func ReadOffer(r *http.Request) ([]byte, error) { return readBody(r, sdpType) }
 
-// WriteAnswer reports a new session, whose URL is location.
+// WriteAnswer responds with 201 Created, the SDP answer and the new session's URL.
 func WriteAnswer(w http.ResponseWriter, location string, answer []byte) {
 	w.Header().Set("Content-Type", sdpType)
 	w.Header().Set("Location", location)

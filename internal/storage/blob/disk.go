@@ -8,8 +8,8 @@ type Disk struct {
 	Err         error // why the space is unknown; recording continues in that case
 }
 
-// maxHeadroom is the maximum amount of free space that is kept above the disk's reserve for running
-// broadcasts. It holds several minutes of any stream.
+// maxHeadroom caps the space that is kept free for running broadcasts, in addition to the reserve.
+// It holds several minutes of any stream.
 const maxHeadroom = 1 << 30
 
 // Spare returns the free bytes beyond the reserve and the headroom for running broadcasts. If the
@@ -35,7 +35,7 @@ func (s *Store) Disk() Disk {
 }
 
 // Free returns the number of bytes that recordings may still use. ok is false if the disk is below
-// its reserve.
+// its reserve. If the space is unknown, it returns 0 and true.
 func (s *Store) Free() (bytes int64, ok bool) {
 	d := s.Disk()
 	return max(0, d.Free-d.Reserve), !d.Low

@@ -37,10 +37,10 @@ func (s Section) Contains(p Position) bool {
 	return s.From.compare(p) <= 0 && (s.To == Position{} || p.compare(s.To) < 0)
 }
 
-// segmentRange returns the positions [from, to) of the segments that the section includes, within a
+// segmentRange returns the indexes [from, to) of the segments that the section includes, within a
 // run of n segments.
 func (s Section) segmentRange(run *Run, n int) (from, to int) {
-	// This function counts the run's segments that come before p.
+	// countBefore returns the number of the run's segments that precede p.
 	countBefore := func(p Position) int {
 		switch c := run.Epoch.Compare(p.Epoch); {
 		case c < 0:
@@ -57,7 +57,7 @@ func (s Section) segmentRange(run *Run, n int) (from, to int) {
 }
 
 // Section returns a read-only view that behaves like a recording of only the selected segments.
-// Nothing is copied, and no method of the view returns other media.
+// Nothing is copied, and the view never returns media outside the section.
 //
 // A run that is only partly included gets a new name, because caches identify a run's bytes by its
 // name.
@@ -84,6 +84,7 @@ func (r *Recording) Section(s Section) (*Recording, error) {
 			}
 			view.runs = append(view.runs, run)
 			if run.cut != nil {
+				// A cut run has no files of its own, so the view reads it through sectionFiles.
 				files.cuts[run.Name], view.remote = run.cut, files
 			}
 		}
@@ -112,7 +113,8 @@ func (r *Recording) cutRun(run Run, s Section) (_ Run, ok bool, err error) {
 	}
 	cut.size = last.end() - cut.first.Offset
 	run.cut, run.First = cut, cut.first.Number
-	// Setting the top bit avoids the piece numbers of recorded runs, which stay far below 2^31.
+	// Piece is part of the run's name. Derive it from the range, so that each cut has its own name.
+	// The top bit keeps it distinct from recorded runs, whose values stay far below 2^31.
 	run.Piece = 1<<31 | crc32.Checksum(fmt.Appendf(nil, "%s %d %d", run.Name, from, to), castagnoli)
 	run.Name = run.name().String()
 	return run, true, nil
@@ -123,7 +125,7 @@ func (r *Recording) cutRun(run Run, s Section) (_ Run, ok bool, err error) {
 func (r *Recording) Whole() *Recording { return cmp.Or(r.parent, r) }
 
 // Version returns a suffix for cache keys and entity tags that distinguishes the sections of one
-// recording. It is empty for a recording that was never trimmed.
+// recording. It is empty if r is not a section.
 func (r *Recording) Version() string {
 	if r.parent == nil {
 		return ""
