@@ -28,7 +28,9 @@ func (b *bench) attack(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return b.withStreams(ctx, 1, func(n *node) (err error) {
+	// Without ffmpeg, the node makes no thumbnail, which would raise the baseline's memory.
+	spec := nodeSpec{streamCount: 1, env: []string{"PATH="}}
+	return b.withNode(ctx, spec, func(n *node) (err error) {
 		pub := publish(ctx, n, n.lives[0], clip)
 		defer func() { err = errors.Join(err, pub.stop()) }()
 		baseline, err := b.measureViewers(ctx, n, n.lives[0], probeViewers, nil)
@@ -47,9 +49,7 @@ func (b *bench) attack(ctx context.Context) error {
 		if attackers.connections.Load() == 0 {
 			return errors.New("no attacker reached the node")
 		}
-		// Child processes are left out, because ffmpeg creates the thumbnail during one of
-		// the windows.
-		growth := loaded.server.OwnAnonPeak - baseline.server.OwnAnonPeak
+		growth := loaded.server.AnonPeak - baseline.server.AnonPeak
 		return b.report.add(
 			figure{"attack", "growth of RssAnon", mb(growth), "MB", 16, note},
 			figure{

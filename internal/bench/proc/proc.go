@@ -135,8 +135,6 @@ type Usage struct {
 	RSSPeak  int64         // bytes
 	AnonPeak int64         // bytes; see Memory.Anon
 	AnonMean int64         // bytes
-	// OwnAnonPeak is AnonPeak without the descendants.
-	OwnAnonPeak int64
 	// OtherCPU is the CPU use, in cores, of everything but the sampled process and this one.
 	// Latencies are unreliable when it is high.
 	OtherCPU float64
@@ -197,16 +195,13 @@ func (s *Sampler) run() {
 }
 
 func (s *Sampler) sample() {
-	var m, own Memory
+	var m Memory
 	times := map[int]time.Duration{}
 	for _, p := range processTree(s.pid, s.except) {
 		if usage, err := ReadMemory(p); err == nil {
 			m.RSS += usage.RSS
 			m.Anon += usage.Anon
 			times[p] = cpuOrZero(p)
-			if p == s.pid {
-				own = usage
-			}
 		}
 	}
 	s.mu.Lock()
@@ -216,7 +211,6 @@ func (s *Sampler) sample() {
 	}
 	s.usage.RSSPeak = max(s.usage.RSSPeak, m.RSS)
 	s.usage.AnonPeak = max(s.usage.AnonPeak, m.Anon)
-	s.usage.OwnAnonPeak = max(s.usage.OwnAnonPeak, own.Anon)
 	s.anonSum += m.Anon
 	s.sampleCount++
 }

@@ -72,9 +72,6 @@ func TestSamplerSeesDescendants(t *testing.T) {
 	if u.CPU <= 0 || u.AnonPeak <= 0 || u.RSSPeak < u.AnonPeak || u.AnonMean > u.AnonPeak || u.Cores() <= 0 {
 		t.Errorf("%+v", u)
 	}
-	if u.OwnAnonPeak <= 0 || u.OwnAnonPeak > u.AnonPeak {
-		t.Errorf("OwnAnonPeak = %d, want 1 to %d", u.OwnAnonPeak, u.AnonPeak)
-	}
 	if slices.Contains(processTree(os.Getpid(), []int{cmd.Process.Pid}), cmd.Process.Pid) || without.AnonPeak <= 0 {
 		t.Errorf("without the child: %+v", without)
 	}
