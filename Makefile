@@ -216,6 +216,8 @@ SOAK := TEST_SUITE=soak $(GOTEST) -timeout 90m
 IDLE := ^Test(LongRun|Idle|IdleCluster|TakenOver)$$
 PLAYBACK := ^Test(MoQ|WHEP|Mesh|Firefox|Viewer|Painted|FirstViewer|ReplaySharing|Quality|CodecsInBrowsers|Seeking|AudioPlays|Plays)
 STUDIO := ^Test(Studio|Browser|GoLiveFromBrowser|Evening|Organizer|Upload|Playlist|OBS|FloatingIPWithOBS|FloatingIPPages|Files|Lives)
+# These sections mostly wait, so they run beside the others.
+SOAK_LIGHT := soak-idle soak-pages
 SOAK_SLOWEST := ./internal/app ./cluster/session ./cluster ./cluster/fsm
 
 # $(call sections,SUITE,ALL) gives the targets of the sections that SECTIONS chooses.
@@ -225,8 +227,7 @@ SOAK_TARGETS = $(call sections,soak,$(SOAK_SECTIONS))
 .PHONY: soak soak-sections $(SOAK_SECTIONS:%=soak-%) fuzz
 soak: deps deps-soak test-binaries ## run the long form of every test, or resume (SECTIONS, or PKG and ARGS="-run NAME")
 ifeq ($(PKG)$(ARGS),./...)
-	@# The idle section only waits, so it runs beside the others.
-	@printf '%s\n' '$(filter soak-idle,$(SOAK_TARGETS))' '$(filter-out soak-idle,$(SOAK_TARGETS))' | xargs -L1 -P2 $(RESUME)
+	@printf '%s\n' '$(filter $(SOAK_LIGHT),$(SOAK_TARGETS))' '$(filter-out $(SOAK_LIGHT),$(SOAK_TARGETS))' | xargs -L1 -P2 $(RESUME)
 else
 	$(SOAK) -p 1 $(PKG) $(ARGS)
 endif
