@@ -86,7 +86,7 @@ func TestStation(t *testing.T) {
 		listener.await(strings.ReplaceAll(title, "+", " "))
 	}
 	listener.await("Listen in another player")
-	listener.await("Jazz with Ada")
+	listener.await("Quiet hours") // the second entry may be on a later day, whose list is closed
 	listener.shoot("station-page", "")
 	p.Reload()
 	p.click("Source")
