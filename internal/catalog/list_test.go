@@ -247,7 +247,11 @@ func TestVideos(t *testing.T) {
 				want = append(want, v)
 			}
 		}
-		slices.SortFunc(want, compare(f.Sort))
+		order := f.Sort
+		if order == "match" && f.Search != "" && !strings.ContainsFunc(f.Search, isSpacelessScript) {
+			order = "-match" // a ranked search lists the best matches first in either direction
+		}
+		slices.SortFunc(want, compare(order))
 		total := len(want)
 		want = want[min(f.Start, total):min(f.Start+cmp.Or(f.Count, defaultCount), total)]
 		got, n, err := c.Videos(t.Context(), f)
