@@ -86,7 +86,7 @@ func (l *localIndex) crawl(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		l.service.recordFailure(l.noteCorruption(err))
+		l.service.recordFailure(l.noteCorruption(err), "")
 		if retry.Sleep(ctx, checkInterval) != nil {
 			return
 		}
@@ -110,7 +110,7 @@ func (l *localIndex) runListUpdater(ctx context.Context) {
 			return
 		}
 		if err := l.updateList(ctx); err != nil && ctx.Err() == nil {
-			l.service.recordFailure(l.noteCorruption(err))
+			l.service.recordFailure(l.noteCorruption(err), "")
 		}
 	}
 }

@@ -79,8 +79,9 @@ type Service struct {
 
 // failure is the latest error, for the Admin page.
 type failure struct {
-	text string
-	at   time.Time
+	text     string
+	at       time.Time
+	indexURL string // set if a search of a remote index failed
 }
 
 // New returns a Service. Run must be running for this node to store the index.
@@ -151,14 +152,14 @@ func (s *Service) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-changed:
-			s.failure.Store(nil)
+			s.clearOutdatedFailure(ctx)
 		case <-recheck:
 		case <-ctx.Done():
 			return nil
 		}
 		mode, err := s.reconcile(ctx)
 		if err != nil && ctx.Err() == nil {
-			s.recordFailure(err)
+			s.recordFailure(err, "")
 		}
 		if recheck = nil; mode == ModeIndex || err != nil {
 			recheck = time.After(checkInterval)
@@ -168,9 +169,21 @@ func (s *Service) Run(ctx context.Context) error {
 
 // recordFailure records a failure for the Admin page. Only the first of several consecutive
 // failures is logged.
-func (s *Service) recordFailure(err error) {
-	if s.failure.Swap(&failure{err.Error(), time.Now()}) == nil {
+func (s *Service) recordFailure(err error, indexURL string) {
+	if s.failure.Swap(&failure{err.Error(), time.Now(), indexURL}) == nil {
 		s.o.Log.Warn("fediverse search failed", "error", err)
+	}
+}
+
+// clearOutdatedFailure clears the failure unless it concerns the remote index that is now in use.
+// Searches use new settings before Run notices them, so the failure may be newer than the change.
+func (s *Service) clearOutdatedFailure(ctx context.Context) {
+	f := s.failure.Load()
+	if f == nil {
+		return
+	}
+	if settings, _ := s.settings(ctx); settings.Mode != ModeRemote || settings.IndexURL != f.indexURL {
+		s.failure.CompareAndSwap(f, nil)
 	}
 }
 
@@ -245,7 +258,7 @@ func (s *Service) Search(ctx context.Context, kind sepia.Kind, q *sepia.Query) (
 	if page, err = s.searchRemote(ctx, settings.IndexURL, kind, q); err == nil {
 		s.failure.Store(nil)
 	} else if ctx.Err() == nil {
-		s.recordFailure(err)
+		s.recordFailure(err, settings.IndexURL)
 	}
 	return page, err
 }

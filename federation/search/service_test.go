@@ -432,3 +432,20 @@ func TestFailedRemoteSearchIsReportedWithoutItsQuery(t *testing.T) {
 		}
 	})
 }
+
+func TestRemoteFailureLastsUntilTheIndexChanges(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.network["index.example"] = serveText("<html>")
+		f.pass(time.Second)
+		f.save(Settings{Mode: ModeRemote, IndexURL: "index.example"})
+		// Run has not noticed the new settings yet.
+		_, err := f.node("n2").Search(f.Context(), sepia.Videos, &sepia.Query{Search: "boat"})
+		if f.pass(time.Second); err == nil || f.status().Error != err.Error() {
+			f.Errorf("error %v, status %+v", err, f.status())
+		}
+		f.save(Settings{Mode: ModeRemote, IndexURL: "other.example"})
+		if f.pass(time.Second); f.status().Error != "" {
+			f.Errorf("status with another index: %+v", f.status())
+		}
+	})
+}
