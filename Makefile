@@ -41,7 +41,7 @@ help: ## list these targets
 # stage-TARGET makes TARGET and prints its duration. An earlier stage has made its prerequisites.
 stage-%:
 	@TIMEFORMAT='==> $* took %0R s (CPU: %0U s user, %0S s system)'; \
-		time $(MAKE) $(addprefix -o ,$(filter-out $*,deps test-binaries test-cross)) $*
+		time $(MAKE) $(addprefix -o ,$(filter-out $*,deps test-binaries)) $*
 
 # Building
 
@@ -115,11 +115,17 @@ check-release:
 
 # make test compiles Shoal five times, and omits inlining and debug information to save time.
 # It still inlines the packages in which tests and linters spend their time, and m3u8, whose tests
-# count allocations. The soak and bench suites compile as a release does.
+# count allocations, except for ARM. The soak and bench suites compile as a release does.
 INLINED := std modernc.org/... golang.org/x/crypto/... golang.org/x/image/... golang.org/x/tools/... \
 	honnef.co/... shoal/internal/live/m3u8
-QUICK_COMPILE := '-gcflags=all=-dwarf=false -l' $(foreach p,$(INLINED),-gcflags=$p=-dwarf=false)
-test test-go test-sequential test-browser test-acceptance lint lint-go lint-web: GOFLAGS += $(QUICK_COMPILE)
+NO_INLINING := '-gcflags=all=-dwarf=false -l'
+QUICK_COMPILE := $(NO_INLINING) $(foreach p,$(INLINED),-gcflags=$p=-dwarf=false)
+test test-go test-sequential test-browser test-acceptance test-boards lint lint-go lint-web: GOFLAGS += $(QUICK_COMPILE)
+test-cross: GOFLAGS += $(NO_INLINING)
+
+# The compiler and the linters are faster when they collect garbage less often. Tests must not
+# inherit this setting.
+LAZY_GC := GOGC=1000 GOMEMLIMIT=3GiB
 
 # -count=1 bypasses the test cache. Linking is faster without debug information.
 GOTEST := TEST_BINARY="$(CURDIR)/build/test/shoal" go test -count=1 -vet=off -ldflags='-s -w' \
@@ -141,6 +147,9 @@ SLOWEST := ./federation/rest ./relay/hls ./cluster ./segmenter/recorder ./ingest
 # This test checks the HLS checker. Other tests run the same server under the race detector.
 HLS_MUTATIONS := '^TestHLSCheckFindsMutations$$'
 
+# This test needs the ARM binaries, so it has a stage of its own.
+BOARD_BINARY := '^TestBoardBinary$$'
+
 # The tests of these packages share nothing between goroutines. The race detector would only slow
 # them down, so it runs on them only if PKG names them. Remove a package that gains a concurrent test.
 SEQUENTIAL := deploy firmware/board internal/app/doctor internal/config \
@@ -156,38 +165,34 @@ SEQUENTIAL := deploy firmware/board internal/app/doctor internal/config \
 NOT_RACED := internal/acceptance internal/web internal/tools/screenshots $(SEQUENTIAL)
 PACKAGES = $(if $(filter ./...,$(PKG)),$$(go list $(SLOWEST) ./... | grep -vxF $(NOT_RACED:%=-e shoal/%)),$(PKG))
 
-.PHONY: test test-stages test-host test-others test-binaries test-cross test-baseline
-.PHONY: test-web test-go test-sequential test-browser test-acceptance
+.PHONY: test test-stages test-others test-binaries test-cross test-baseline
+.PHONY: test-web test-go test-sequential test-browser test-acceptance test-boards
 test: stage-test-stages ## install the prerequisites, then run the linters and all tests
 
-# Each line runs two jobs, so that one fills the core that the other leaves idle.
+# Jobs on one line run together, so that one fills the core that another leaves idle.
 test-stages:
-	@$(MAKE) stage-deps
-	@$(MAKE) -j2 test-host test-others
+	@$(LAZY_GC) $(MAKE) stage-deps
+	@$(MAKE) -j2 stage-test-binaries stage-test-web
+	@$(MAKE) -j2 stage-lint-go test-others
 	@$(MAKE) -j2 stage-test-browser stage-test-go
-	@$(MAKE) -j2 stage-test-acceptance stage-test-sequential
+	@$(MAKE) -j3 stage-test-acceptance stage-test-sequential stage-test-boards
 
-# The web UI's API types reuse what test-binaries has compiled.
-test-host:
-	@$(MAKE) stage-test-binaries
-	@$(MAKE) stage-lint-web
-	@$(MAKE) stage-lint-go
-
+# These reuse what test-binaries has compiled.
 test-others:
-	@$(MAKE) stage-test-web
-	@$(MAKE) stage-test-cross
+	@$(MAKE) stage-lint-web
 	@$(MAKE) stage-test-baseline
 
 test-binaries:
-	go build -ldflags='-s -w' -o build/test/shoal ./cmd/shoal
+	$(LAZY_GC) go build -ldflags='-s -w' -o build/test/shoal ./cmd/shoal
 
+# With a low priority, these builds use the time in which the acceptance tests wait.
 test-cross:
-	VERSION=v0-test $(BUILD) arm64 build/test/shoal-linux-arm64
-	VERSION=v0-test $(BUILD) armv6 build/test/shoal-linux-armv6
+	$(LAZY_GC) VERSION=v0-test nice -n 5 $(BUILD) arm64 build/test/shoal-linux-arm64
+	$(LAZY_GC) VERSION=v0-test nice -n 5 $(BUILD) armv6 build/test/shoal-linux-armv6
 
 # This fills the cache from which the upgrade tests take the last release.
 test-baseline:
-	@internal/tools/baseline.sh --quick build/test/shoal-released || \
+	@$(LAZY_GC) internal/tools/baseline.sh --quick build/test/shoal-released || \
 		{ [ $$? -eq 3 ] && echo "WARNING: the tests that run the last release will be skipped"; }
 
 test-web: deps ## run the web UI's unit tests
@@ -199,9 +204,12 @@ test-go: deps test-binaries ## run the Go package tests with the race detector (
 	$(COARSE_TIMERS) CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) $(RACE) -shuffle=on -p $$(($(CORES) + 2)) \
 		-timeout 15m $(if $(filter ./...,$(PKG)),-skip $(HLS_MUTATIONS)) $(PACKAGES)
 
-test-sequential: deps test-binaries test-cross ## run the Go package tests that need no race detector
-	TEST_CROSS_DIR="$(CURDIR)/build/test" $(GOTEST) -shuffle=on -p 1 $(SEQUENTIAL:%=./%)
+test-sequential: deps test-binaries ## run the Go package tests that need no race detector
+	$(GOTEST) -shuffle=on -p 1 -skip $(BOARD_BINARY) $(SEQUENTIAL:%=./%)
 	$(GOTEST) -run $(HLS_MUTATIONS) ./relay/hls
+
+test-boards: deps test-cross ## run the ARM binaries in QEMU
+	TEST_CROSS_DIR="$(CURDIR)/build/test" $(GOTEST) -run $(BOARD_BINARY) ./internal/archtest
 
 # These tests exercise TypeScript, so they run without the race detector.
 test-browser: deps test-binaries ## run the web UI's tests in Chromium
@@ -291,11 +299,11 @@ bench-figures: deps-bench ## measure the published figures (ARGS="-sections cost
 
 .PHONY: lint lint-go lint-web vulncheck fmt
 lint: lint-go lint-web ## run all linters, and check the import rules and generated files
-	$(GOTEST) -skip TestBoardBinary ./internal/archtest ./internal/tools/notices
+	$(GOTEST) -skip $(BOARD_BINARY) ./internal/archtest ./internal/tools/notices
 
 # The analyzers need every package and test compiled, so they use test-go's settings and share its
-# build. They spend a third of their time collecting garbage unless they may use more memory.
-ANALYZE = CGO_ENABLED=1 GOFLAGS="$$GOFLAGS $(RACE)" GOGC=400 GOMEMLIMIT=3GiB
+# build.
+ANALYZE = CGO_ENABLED=1 GOFLAGS="$$GOFLAGS $(RACE)" $(LAZY_GC)
 
 lint-go: deps
 	$(ANALYZE) go vet ./...
