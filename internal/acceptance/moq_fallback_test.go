@@ -151,7 +151,6 @@ func TestMoQLossyNetwork(t *testing.T) {
 	running.Go(func() { _ = server.Do(func() { _ = publisher.Run(t.Context()) }) }) // a failure stops playback
 
 	p := browser.StartInNamespace(t, viewer.Namespace(), "no-proxy-server", "ignore-certificate-errors").Open(t, smallWindow)
-	time.Sleep(2 * time.Second) // just after its start, Chromium may abort requests with ERR_NETWORK_CHANGED
 	for _, transport := range []string{"WebTransport", "WebSocket"} {
 		openOver(t, p, "https://"+at+"/w/stage", transport)
 		awaitProgress(p, 40) // longer than any idle timeout

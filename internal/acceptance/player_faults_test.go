@@ -65,7 +65,6 @@ func TestViewerNetworkFaults(t *testing.T) {
 	t.Cleanup(running.Wait)
 	running.Go(func() { _ = server.Do(func() { _ = publisher.Run(t.Context()) }) }) // a failure stops playback
 	b := browser.StartInNamespace(t, viewer.Namespace(), "no-proxy-server", "ignore-certificate-errors")
-	time.Sleep(2 * time.Second) // just after its start, Chromium may abort requests with ERR_NETWORK_CHANGED
 
 	for _, tc := range []struct{ transport, scheme, host string }{
 		{"WebTransport", "https", secure},

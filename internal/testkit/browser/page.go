@@ -110,14 +110,7 @@ func (p *Page) Goto(url string) {
 		bidi.mustCall("browsingContext.navigate", object{"context": bidi.tab, "url": url, "wait": "complete"}, nil)
 		return
 	}
-	// Just after its start, Chromium may report a change of network and abort its requests.
-	err := chromedp.Do(p.ctx, chromedp.Navigate(url))
-	if err != nil && strings.Contains(err.Error(), "net::ERR_NETWORK_CHANGED") {
-		err = chromedp.Do(p.ctx, chromedp.Navigate(url))
-	}
-	if err != nil {
-		p.tb.Fatalf("open %s: %v", url, err)
-	}
+	p.do("open "+url, chromedp.Navigate(url))
 }
 
 // Reload reloads the page.

@@ -246,7 +246,7 @@ func TestMulticast(t *testing.T) {
 	var err error
 	if derr := b.Do(func() {
 		var on *net.Interface
-		if on, err = net.InterfaceByName("tun0"); err == nil {
+		if on, err = net.InterfaceByName("eth0"); err == nil {
 			heard, err = net.ListenMulticastUDP("udp4", on, group)
 		}
 	}); errors.Join(err, derr) != nil {

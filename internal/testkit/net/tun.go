@@ -15,7 +15,11 @@ import (
 // mtu is below Ethernet's, as behind many DSL routers, and large enough for QUIC.
 const mtu = 1400
 
-// openTUN creates tun0 in the thread's namespace, with address a and a default route.
+// device is the name of a host's interface. Chromium ignores interfaces whose names start with
+// "tun", so it would consider the host offline, and abort its first requests.
+const device = "eth0"
+
+// openTUN creates a TUN device in the thread's namespace, with address a and a default route.
 func openTUN(a netip.Addr) (_ *os.File, err error) {
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
@@ -26,21 +30,21 @@ func openTUN(a netip.Addr) (_ *os.File, err error) {
 			_ = unix.Close(fd)
 		}
 	}()
-	req, err := unix.NewIfreq("tun0")
+	req, err := unix.NewIfreq(device)
 	if err != nil {
 		return nil, err
 	}
 	req.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
 	if err := unix.IoctlIfreq(fd, unix.TUNSETIFF, req); err != nil {
-		return nil, fmt.Errorf("make tun0: %w", err)
+		return nil, fmt.Errorf("create %s: %w", device, err)
 	}
 	if err := configure(a); err != nil {
 		return nil, err
 	}
-	return os.NewFile(uintptr(fd), "tun0"), nil
+	return os.NewFile(uintptr(fd), device), nil
 }
 
-// configure sets up lo and tun0 in the thread's namespace (netdevice(7)).
+// configure sets up lo and the TUN device in the thread's namespace (netdevice(7)).
 func configure(a netip.Addr) error {
 	sock, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -72,21 +76,21 @@ func configure(a netip.Addr) error {
 		fill func(*unix.Ifreq) error
 	}{
 		{"lo", unix.SIOCSIFFLAGS, flags(unix.IFF_UP)},
-		{"tun0", unix.SIOCSIFADDR, address(a.As4())},
-		{"tun0", unix.SIOCSIFNETMASK, address([4]byte{255, 255, 255, 0})},
-		{"tun0", unix.SIOCSIFMTU, func(req *unix.Ifreq) error { req.SetUint32(mtu); return nil }},
-		{"tun0", unix.SIOCSIFFLAGS, flags(unix.IFF_UP | unix.IFF_MULTICAST)},
+		{device, unix.SIOCSIFADDR, address(a.As4())},
+		{device, unix.SIOCSIFNETMASK, address([4]byte{255, 255, 255, 0})},
+		{device, unix.SIOCSIFMTU, func(req *unix.Ifreq) error { req.SetUint32(mtu); return nil }},
+		{device, unix.SIOCSIFFLAGS, flags(unix.IFF_UP | unix.IFF_MULTICAST)},
 	} {
 		if _, err := set(step.name, step.what, step.fill); err != nil {
 			return err
 		}
 	}
-	req, err := set("tun0", unix.SIOCGIFINDEX, func(*unix.Ifreq) error { return nil })
+	req, err := set(device, unix.SIOCGIFINDEX, func(*unix.Ifreq) error { return nil })
 	if err != nil {
 		return err
 	}
 	if err := addDefaultRoute(req.Uint32()); err != nil {
-		return fmt.Errorf("route to tun0: %w", err)
+		return fmt.Errorf("add the default route: %w", err)
 	}
 	return nil
 }
