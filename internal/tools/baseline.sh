@@ -31,11 +31,15 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/shoal/releases
 binary=$cache/$commit-$(go env GOVERSION)-$(go env GOHOSTARCH)$quick
 mkdir -p "$cache" "${file%/*}"
 
-# build [FILE...] builds the revision, with the given files of this tree in place of its own.
-build() {
-	git archive "$commit" | tar -x -C "$source"
-	[ $# -eq 0 ] || cp "$@" "$source"
-	VERSION=${commit:0:7} "$source/internal/tools/build.sh" here "$binary.new"
+extract() { git archive "$commit" | tar -x -C "$source"; }
+build() { VERSION=${commit:0:7} "$source/internal/tools/build.sh" here "$binary.new"; }
+
+# With -mod=mod, the go command adds the modules that only the earlier revision needs.
+build_quick() {
+	extract
+	cp go.mod "$source"
+	cat go.sum >>"$source/go.sum"
+	GOFLAGS="${GOFLAGS:-} -mod=mod" build
 }
 
 exec 9>"$binary.lock"
@@ -43,10 +47,9 @@ flock 9
 if [ ! -x "$binary" ]; then
 	source=$(mktemp -d)
 	trap 'rm -rf "$source"' EXIT
-	if [ -z "$quick" ]; then
-		build
-	elif ! build go.mod go.sum; then
-		echo "baseline.sh: $revision does not build with this tree's dependencies; using its own" >&2
+	if [ -z "$quick" ] || ! build_quick; then
+		[ -z "$quick" ] || echo "baseline.sh: $revision does not build with this tree's dependencies; using its own" >&2
+		extract
 		build
 	fi
 	mv "$binary.new" "$binary"
