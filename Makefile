@@ -114,8 +114,8 @@ check-release:
 # Testing
 
 # make test compiles Shoal five times, and omits inlining and debug information to save time.
-# It still inlines the packages in which tests and linters spend their time, and m3u8, whose tests
-# count allocations, except for ARM. The soak and bench suites compile as a release does.
+# For this machine, it still inlines the packages in which tests and linters spend their time, and
+# m3u8, whose tests count allocations. The soak and bench suites compile as a release does.
 INLINED := std modernc.org/... golang.org/x/crypto/... golang.org/x/image/... golang.org/x/tools/... \
 	honnef.co/... shoal/internal/live/m3u8
 NO_INLINING := '-gcflags=all=-dwarf=false -l'
@@ -129,7 +129,7 @@ LAZY_GC := GOGC=1000 GOMEMLIMIT=3GiB
 
 # -count=1 bypasses the test cache. Linking is faster without debug information.
 GOTEST := TEST_BINARY="$(CURDIR)/build/test/shoal" go test -count=1 -vet=off -ldflags='-s -w' \
-	-toolexec="'$(CURDIR)/internal/tools/linkcache.sh'"
+	-toolexec="env $(LAZY_GC) '$(CURDIR)/internal/tools/linkcache.sh'"
 
 # This lets Linux fire the timers of a recipe's processes up to 1 ms late, and so together. Idle
 # nodes then wake up less often. Benchmarks must not use it.
@@ -301,8 +301,7 @@ bench-figures: deps-bench ## measure the published figures (ARGS="-sections cost
 lint: lint-go lint-web ## run all linters, and check the import rules and generated files
 	$(GOTEST) -skip $(BOARD_BINARY) ./internal/archtest ./internal/tools/notices
 
-# The analyzers need every package and test compiled, so they use test-go's settings and share its
-# build.
+# The analyzers need every package and test compiled, so they share test-go's settings and build.
 ANALYZE = CGO_ENABLED=1 GOFLAGS="$$GOFLAGS $(RACE)" $(LAZY_GC)
 
 lint-go: deps

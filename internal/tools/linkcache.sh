@@ -19,7 +19,7 @@ done
 slot=${XDG_CACHE_HOME:-$HOME/.cache}/shoal/test-binaries/$TOOLEXEC_IMPORTPATH$race
 cached=$slot/${id%%/*}
 if cp "$cached" "$output" 2>/dev/null; then exit; fi
-GOGC=1000 GOMEMLIMIT=3GiB "$@" # as LAZY_GC in the Makefile
+"$@"
 
 # The rename is atomic, so another run never copies a partial file. A full disk is no error.
 rm -f "$slot"/* 2>/dev/null || :
