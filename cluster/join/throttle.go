@@ -25,7 +25,7 @@ const (
 // by using more networks. It is safe for concurrent use.
 type throttle struct {
 	mu         sync.Mutex
-	networks   *simplelru.LRU[netip.Prefix, failureCount]
+	networks   simplelru.LRUCache[netip.Prefix, failureCount]
 	logs       *rate.Limiter
 	suppressed int
 }

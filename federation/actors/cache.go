@@ -33,10 +33,10 @@ type cache[V any] struct {
 	now func() time.Time
 
 	mu         sync.Mutex
-	recent     *simplelru.LRU[string, *entry[V]] // entries with a value
-	failed     *simplelru.LRU[string, *entry[V]] // entries without a value
-	totalBytes int                               // total size of the entries in the recent LRU
-	inFlight   map[string]chan struct{}          // fetches in progress; closed when done
+	recent     simplelru.LRUCache[string, *entry[V]] // entries with a value
+	failed     simplelru.LRUCache[string, *entry[V]] // entries without a value
+	totalBytes int                                   // total size of the entries in the recent LRU
+	inFlight   map[string]chan struct{}              // fetches in progress; closed when done
 }
 
 // entry is the cached result of looking up one name.
@@ -170,7 +170,7 @@ func (c *cache[V]) store(name string, value V, sizeBytes int, err error) {
 }
 
 // lruFor returns the LRU that should hold e.
-func (c *cache[V]) lruFor(e *entry[V]) *simplelru.LRU[string, *entry[V]] {
+func (c *cache[V]) lruFor(e *entry[V]) simplelru.LRUCache[string, *entry[V]] {
 	if e.hasValue {
 		return c.recent
 	}

@@ -87,7 +87,7 @@ type Assets struct {
 	hostSlots [64]chan struct{} // semaphores, indexed by a hash of the host
 
 	mu          sync.Mutex
-	cache       *simplelru.LRU[cacheKey, *cachedFile]
+	cache       simplelru.LRUCache[cacheKey, *cachedFile]
 	cachedBytes int
 }
 

@@ -53,7 +53,7 @@ type Server struct {
 	sessions map[string]*session
 	// terminated holds the IDs of sessions that the server ended on purpose. Requests for them get
 	// 410, which tells the client not to reconnect.
-	terminated *simplelru.LRU[string, struct{}]
+	terminated simplelru.LRUCache[string, struct{}]
 }
 
 // New returns a server. The caller must close it.

@@ -2,6 +2,13 @@ package catalog
 
 import "sync"
 
+// cache hides memo from the packages that use a Catalog, each of which would otherwise compile all
+// of its instantiations again.
+type cache[K comparable, V any] interface {
+	get(index uint64, key K) (value V, ok bool)
+	put(index uint64, key K, v V)
+}
+
 // memo is a bounded cache for query results. Its values are valid for one index (version) of the
 // replicated state. A cache hit takes no lock, because the cache is on the media path: a media
 // token's user is looked up for every chunk that a viewer receives.

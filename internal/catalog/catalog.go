@@ -16,13 +16,13 @@ type Catalog struct {
 	reader   state.Reader
 
 	// Caches of query results. A change to the replicated state invalidates them.
-	videos   memo[string, Video]
-	users    memo[int64, User]
-	settings memo[struct{}, Settings]
-	stats    memo[struct{}, Stats]
+	videos   cache[string, Video]
+	users    cache[int64, User]
+	settings cache[struct{}, Settings]
+	stats    cache[struct{}, Stats]
 
-	continuations memo[string, Continuation]
-	events        memo[string, Event]
+	continuations cache[string, Continuation]
+	events        cache[string, Event]
 }
 
 // memoSize is the capacity of the per-video caches. Every media request looks up its video, so the
@@ -33,13 +33,13 @@ const memoSize = 128
 func New(p state.Proposer, r state.Reader) *Catalog {
 	return &Catalog{
 		proposer: p, reader: r,
-		videos:   memo[string, Video]{limit: memoSize},
-		users:    memo[int64, User]{limit: 4096}, // room for all viewers of a restricted stream
-		settings: memo[struct{}, Settings]{limit: 1},
-		stats:    memo[struct{}, Stats]{limit: 1},
+		videos:   &memo[string, Video]{limit: memoSize},
+		users:    &memo[int64, User]{limit: 4096}, // room for all viewers of a restricted stream
+		settings: &memo[struct{}, Settings]{limit: 1},
+		stats:    &memo[struct{}, Stats]{limit: 1},
 
-		continuations: memo[string, Continuation]{limit: memoSize},
-		events:        memo[string, Event]{limit: memoSize},
+		continuations: &memo[string, Continuation]{limit: memoSize},
+		events:        &memo[string, Event]{limit: memoSize},
 	}
 }
 
@@ -48,7 +48,7 @@ func New(p state.Proposer, r state.Reader) *Catalog {
 func (c *Catalog) Index() uint64 { return c.reader.Index() }
 
 // readCached is like state.Get, but caches the result under key until the state changes.
-func readCached[K comparable, T any](ctx context.Context, c *Catalog, m *memo[K, T], key K, f func(state.Querier) (T, error)) (T, error) {
+func readCached[K comparable, T any](ctx context.Context, c *Catalog, m cache[K, T], key K, f func(state.Querier) (T, error)) (T, error) {
 	index := c.reader.Index() // get the index first, so the query sees at least this state
 	if v, ok := m.get(index, key); ok {
 		return v, nil

@@ -115,7 +115,7 @@ const nextStartSQL = `(SELECT min(start_at) FROM live_schedule WHERE video_id = 
 
 // Event returns a stream's Event. It returns the zero value if the video is not a stream.
 func (c *Catalog) Event(ctx context.Context, uuid string) (Event, error) {
-	return readCached(ctx, c, &c.events, uuid, func(q state.Querier) (e Event, err error) {
+	return readCached(ctx, c, c.events, uuid, func(q state.Querier) (e Event, err error) {
 		if ok, err := hasEvents(ctx, q); err != nil || !ok {
 			return e, err
 		}

@@ -49,7 +49,7 @@ type Continuation struct {
 // Continuation returns a session's link to the previous session, or the zero value for a
 // broadcast's first session.
 func (c *Catalog) Continuation(ctx context.Context, session string) (Continuation, error) {
-	return readCached(ctx, c, &c.continuations, session, func(q state.Querier) (Continuation, error) {
+	return readCached(ctx, c, c.continuations, session, func(q state.Querier) (Continuation, error) {
 		return continuationOf(ctx, q, session)
 	})
 }

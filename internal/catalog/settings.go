@@ -33,7 +33,7 @@ func DefaultSettings() Settings {
 
 // Settings returns the instance settings.
 func (c *Catalog) Settings(ctx context.Context) (Settings, error) {
-	return readCached(ctx, c, &c.settings, struct{}{}, func(q state.Querier) (Settings, error) {
+	return readCached(ctx, c, c.settings, struct{}{}, func(q state.Querier) (Settings, error) {
 		s := DefaultSettings()
 		body, err := queryOne(ctx, q, "the settings", state.ScanColumn[string], `SELECT body FROM settings WHERE id = 1`)
 		if isNotFound(err) {
@@ -115,7 +115,7 @@ func (c *Catalog) Stats(ctx context.Context) (Stats, error) {
 		err = r.Scan(&s.Users, &s.Admins, &s.Moderators, &s.Videos, &s.Channels, &s.Views, &s.Bytes, &s.Elsewhere)
 		return s, err
 	}
-	return readCached(ctx, c, &c.stats, struct{}{}, func(q state.Querier) (Stats, error) {
+	return readCached(ctx, c, c.stats, struct{}{}, func(q state.Querier) (Stats, error) {
 		return queryOne(ctx, q, "instance statistics", scan, `SELECT
 			(SELECT count(*) FROM user), (SELECT count(*) FROM user WHERE role = ?), (SELECT count(*) FROM user WHERE role = ?),
 			(SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = 0 AND class >> 8 = ? AND (class >> 2) & 63 = ?), (SELECT count(*) FROM channel WHERE `+localCondition("name")+`),

@@ -56,7 +56,7 @@ func userByID(ctx context.Context, q state.Querier, id int64) (User, error) {
 
 // User returns the user with an ID, or ErrNotFound.
 func (c *Catalog) User(ctx context.Context, id int64) (User, error) {
-	return readCached(ctx, c, &c.users, id, func(q state.Querier) (User, error) { return userByID(ctx, q, id) })
+	return readCached(ctx, c, c.users, id, func(q state.Querier) (User, error) { return userByID(ctx, q, id) })
 }
 
 // UserByName returns the user with a name or email address, ignoring case, and their password hash.

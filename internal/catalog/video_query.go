@@ -135,7 +135,7 @@ func scanRecording(s scanner) (r Recording, err error) {
 
 // Video returns the video with an ID, UUID, short UUID or alias, or ErrNotFound.
 func (c *Catalog) Video(ctx context.Context, ref string) (Video, error) {
-	return readCached(ctx, c, &c.videos, ref, func(q state.Querier) (Video, error) {
+	return readCached(ctx, c, c.videos, ref, func(q state.Querier) (Video, error) {
 		if len(ref) == 36 {
 			if u, err := uuid.Parse(ref); err == nil {
 				return videoByUUID(ctx, q, u.String())

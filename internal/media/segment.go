@@ -49,9 +49,23 @@ type digest struct {
 	known bool
 	sum   [sha256.Size]byte
 
-	// merged holds the results of Merge that end with this segment. It maps the first segment's
-	// number to a *digest.
-	merged sync.Map
+	// merged holds the digests of the results of Merge that end with this segment, by the number of
+	// their first segment.
+	mergedMu sync.Mutex
+	merged   map[uint64]*digest
+}
+
+// mergedFrom returns the digest of the segments from number first up to d's segment.
+func (d *digest) mergedFrom(first uint64) *digest {
+	d.mergedMu.Lock()
+	defer d.mergedMu.Unlock()
+	if d.merged == nil {
+		d.merged = map[uint64]*digest{}
+	}
+	if d.merged[first] == nil {
+		d.merged[first] = new(digest)
+	}
+	return d.merged[first]
 }
 
 // Finish marks the segment complete. It must be called before the segment is published.
@@ -120,8 +134,7 @@ func Merge(segments []*Segment) *Segment {
 		}
 	}
 	if lastDigest != nil {
-		d, _ := lastDigest.merged.LoadOrStore(merged.Number, new(digest))
-		merged.digest = d.(*digest)
+		merged.digest = lastDigest.mergedFrom(merged.Number)
 	}
 	return &merged
 }

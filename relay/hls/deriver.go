@@ -59,7 +59,7 @@ type Deriver struct {
 	fillers *lru.Cache[string, *repack.Filler]
 
 	mu          sync.Mutex
-	files       *simplelru.LRU[string, []byte]
+	files       simplelru.LRUCache[string, []byte]
 	cachedBytes int // total size of the cached files, in bytes
 }
 

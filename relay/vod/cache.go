@@ -44,7 +44,7 @@ type playlistCache struct {
 	onRender     func(start time.Time) // called after each render and compression
 
 	mu      sync.Mutex
-	entries *simplelru.LRU[cacheKey, *cacheEntry]
+	entries simplelru.LRUCache[cacheKey, *cacheEntry]
 	size    int64 // total bytes cached
 }
 

@@ -81,7 +81,7 @@ type Server struct {
 	mu            sync.Mutex
 	sessions      map[string]*session
 	feeds         map[*live.Stream]*feed
-	audioFailures *simplelru.LRU[media.LiveID, time.Time]
+	audioFailures simplelru.LRUCache[media.LiveID, time.Time]
 }
 
 // New returns a server. The caller must close it.

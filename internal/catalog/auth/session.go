@@ -18,7 +18,7 @@ const maxSessions = 1024
 type sessionCache struct {
 	mu    sync.Mutex
 	index uint64
-	cache *simplelru.LRU[digest, catalog.Token]
+	cache simplelru.LRUCache[digest, catalog.Token]
 }
 
 func (s *sessionCache) init() { s.cache = newLRU[digest, catalog.Token](maxSessions) }

@@ -101,10 +101,10 @@ type throttle struct {
 	mu sync.Mutex
 	// The failure counts by (address, name) pair, by address, by ISP customer (see siteBackoff) and
 	// by name. A name is a username, or a video's UUID for video passwords.
-	pairs     *simplelru.LRU[uint64, failureCount]
-	addresses *simplelru.LRU[uint64, failureCount]
-	sites     *simplelru.LRU[uint64, failureCount]
-	names     *simplelru.LRU[uint64, failureCount]
+	pairs     simplelru.LRUCache[uint64, failureCount]
+	addresses simplelru.LRUCache[uint64, failureCount]
+	sites     simplelru.LRUCache[uint64, failureCount]
+	names     simplelru.LRUCache[uint64, failureCount]
 }
 
 func newThrottle(p policy) *throttle {
@@ -194,7 +194,7 @@ func (a attempt) forgiveOne() {
 	defer t.mu.Unlock()
 	pair, _ := t.pairs.Get(a.pair)
 	forgiven := min(2, pair.level) // includes this attempt
-	for table, key := range map[*simplelru.LRU[uint64, failureCount]]uint64{t.pairs: a.pair, t.addresses: a.address, t.sites: a.site, t.names: a.name} {
+	for table, key := range map[simplelru.LRUCache[uint64, failureCount]]uint64{t.pairs: a.pair, t.addresses: a.address, t.sites: a.site, t.names: a.name} {
 		if n, ok := table.Get(key); ok {
 			table.Add(key, failureCount{max(0, n.level-forgiven), n.last})
 		}
@@ -212,7 +212,7 @@ func (a attempt) cancel() {
 	t.decrement(t.names, a.name)
 }
 
-func (t *throttle) decrement(table *simplelru.LRU[uint64, failureCount], key uint64) {
+func (t *throttle) decrement(table simplelru.LRUCache[uint64, failureCount], key uint64) {
 	if n, ok := table.Get(key); ok {
 		n.level = max(0, n.level-1)
 		table.Add(key, n)

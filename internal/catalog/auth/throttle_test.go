@@ -185,7 +185,7 @@ func TestThrottleIsBounded(t *testing.T) {
 	for i := range 5 * maxEntries {
 		th.begin(fmt.Sprint(i), netip.AddrFrom4([4]byte{198, byte(i >> 16), byte(i >> 8), byte(i)}), time.Unix(int64(i), 0))
 	}
-	for _, table := range []*simplelru.LRU[uint64, failureCount]{th.pairs, th.addresses, th.sites, th.names} {
+	for _, table := range []simplelru.LRUCache[uint64, failureCount]{th.pairs, th.addresses, th.sites, th.names} {
 		if table.Len() != maxEntries {
 			t.Errorf("a table has %d entries", table.Len())
 		}

@@ -17,7 +17,7 @@ const maxVerifiers = 256
 // verifiers holds a verifier for each recently used set of password hashes.
 type verifiers struct {
 	mu  sync.Mutex
-	all *simplelru.LRU[[sha256.Size]byte, *verifier]
+	all simplelru.LRUCache[[sha256.Size]byte, *verifier]
 }
 
 func newVerifiers() *verifiers {

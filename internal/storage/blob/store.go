@@ -57,7 +57,7 @@ type Store struct {
 	sizes            map[string]int64 // size of each recording in bytes, by session
 	growing          map[string]bool  // sessions that a recorder is writing
 	growthMeasuredAt time.Time        // when the growing recordings were last measured
-	openCache        *simplelru.LRU[string, *recording.Recording]
+	openCache        simplelru.LRUCache[string, *recording.Recording]
 	trashSeq         int // makes trash names unique
 	disk             Disk
 	diskCheckedAt    time.Time // when disk was last updated

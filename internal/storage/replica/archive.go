@@ -100,8 +100,8 @@ type archive struct {
 	mu      sync.Mutex
 	backoff [numOperations]backoff
 	// opened holds the recordings played from the bucket, by session.
-	opened *simplelru.LRU[string, *bucketRecording]
-	blocks *simplelru.LRU[blockID, *cachedBlock]
+	opened simplelru.LRUCache[string, *bucketRecording]
+	blocks simplelru.LRUCache[blockID, *cachedBlock]
 }
 
 func newArchive(o Options) *archive {
