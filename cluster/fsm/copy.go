@@ -143,9 +143,9 @@ func (m *Machine) receive(r io.Reader) (err error) {
 	return readDBFile(path, func(q state.Querier) error { return verifyContents(context.Background(), q, path, m.reg) })
 }
 
-// finishRestore moves a verified copy into place, if there is one, and removes other temporary
-// copies.
-func finishRestore(path string) error {
+// removeTemporaryCopies removes the unfinished copies that a crash left. It must not run while the
+// machine is open, because WriteCopy may be using one.
+func removeTemporaryCopies(path string) error {
 	dir := filepath.Dir(path)
 	files, err := os.ReadDir(dir)
 	if err != nil {
@@ -160,10 +160,16 @@ func finishRestore(path string) error {
 			return fmt.Errorf("remove temporary database copy: %w", err)
 		}
 	}
+	return nil
+}
+
+// finishRestore moves a verified copy into place, if there is one.
+func finishRestore(path string) error {
+	dir := filepath.Dir(path)
 	if _, err := os.Stat(path + readySuffix); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
-		return fmt.Errorf("list temporary database copies: %w", err)
+		return fmt.Errorf("restore database copy: %w", err)
 	}
 	// The old WAL must be durably gone before the rename, or SQLite would replay it into the new
 	// file.

@@ -87,6 +87,9 @@ func Open(path string, reg *state.Registry, o Options) (*Machine, error) {
 	if m.onFull == nil {
 		m.onFull = func(error) {}
 	}
+	if err := removeTemporaryCopies(path); err != nil {
+		return nil, err
+	}
 	if err := finishRestore(path); err != nil {
 		return nil, err
 	}

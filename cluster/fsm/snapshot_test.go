@@ -322,6 +322,32 @@ func TestReadersDuringRestore(t *testing.T) {
 	k.hash()
 }
 
+// A restore that removed WriteCopy's temporary file would make the copy fail, or leave it empty.
+func TestRestoreKeepsOutgoingCopy(t *testing.T) {
+	k := keep(t)
+	var stream bytes.Buffer
+	if _, err := k.WriteCopy(&stream); err != nil {
+		t.Fatal(err)
+	}
+	r, w := io.Pipe()
+	var copier sync.WaitGroup
+	defer copier.Wait()
+	defer r.Close()
+	copier.Go(func() {
+		_, err := k.WriteCopy(w)
+		w.CloseWithError(err)
+	})
+	if _, err := r.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	if err := k.Restore(io.NopCloser(&stream)); err != nil {
+		t.Fatal(err)
+	}
+	if files := folder(t, k.path); !strings.Contains(files, outgoingSuffix) {
+		t.Errorf("the copy being written is not among %s", files)
+	}
+}
+
 // TestCutWAL cuts the WAL where a pulled plug might: commits after the last snapshot may be gone, no others, and the log
 // gives them back.
 func TestCutWAL(t *testing.T) {
