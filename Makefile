@@ -41,7 +41,7 @@ help: ## list these targets
 # stage-TARGET makes TARGET and prints its duration. An earlier stage has made its prerequisites.
 stage-%:
 	@TIMEFORMAT='==> $* took %0R s (CPU: %0U s user, %0S s system)'; \
-		time $(MAKE) $(addprefix -o ,$(filter-out $*,deps test-binaries)) $*
+		time $(MAKE) $(addprefix -o ,$(filter-out $*,deps test-binaries test-arm64)) $*
 
 # Building
 
@@ -114,14 +114,14 @@ check-release:
 # Testing
 
 # make test compiles Shoal five times, and omits inlining and debug information to save time.
-# For this machine, it still inlines the packages in which tests and linters spend their time, and
-# m3u8, whose tests count allocations. The soak and bench suites compile as a release does.
+# It still inlines the packages in which tests and linters spend their time, and m3u8, whose tests
+# count allocations. The soak and bench suites compile as a release does.
 INLINED := std modernc.org/... golang.org/x/crypto/... golang.org/x/image/... golang.org/x/tools/... \
 	honnef.co/... shoal/internal/live/m3u8
 NO_INLINING := '-gcflags=all=-dwarf=false -l'
 QUICK_COMPILE := $(NO_INLINING) $(foreach p,$(INLINED),-gcflags=$p=-dwarf=false)
 test test-go test-sequential test-browser test-acceptance test-boards lint lint-go lint-web: GOFLAGS += $(QUICK_COMPILE)
-test-cross: GOFLAGS += $(NO_INLINING)
+test-armv6: GOFLAGS += $(NO_INLINING)
 
 # The compiler and the linters are faster when they collect garbage less often. Tests must not
 # inherit this setting.
@@ -165,17 +165,20 @@ SEQUENTIAL := deploy firmware/board internal/app/doctor internal/config \
 NOT_RACED := internal/acceptance internal/web internal/tools/screenshots $(SEQUENTIAL)
 PACKAGES = $(if $(filter ./...,$(PKG)),$$(go list $(SLOWEST) ./... | grep -vxF $(NOT_RACED:%=-e shoal/%)),$(PKG))
 
-.PHONY: test test-stages test-others test-binaries test-cross test-baseline
+.PHONY: test test-stages test-setup test-others test-binaries test-arm64 test-armv6 test-baseline
 .PHONY: test-web test-go test-sequential test-browser test-acceptance test-boards
 test: stage-test-stages ## install the prerequisites, then run the linters and all tests
 
 # Jobs on one line run together, so that one fills the core that another leaves idle.
 test-stages:
-	@$(LAZY_GC) $(MAKE) stage-deps
-	@$(MAKE) -j2 stage-test-binaries stage-test-web
+	@$(MAKE) -j test-setup stage-test-arm64
 	@$(MAKE) -j2 stage-lint-go test-others
 	@$(MAKE) -j2 stage-test-browser stage-test-go
 	@$(MAKE) -j3 stage-test-acceptance stage-test-sequential stage-test-boards
+
+test-setup:
+	@$(LAZY_GC) $(MAKE) stage-deps
+	@$(MAKE) -j2 stage-test-binaries stage-test-web
 
 # These reuse what test-binaries has compiled.
 test-others:
@@ -185,9 +188,13 @@ test-others:
 test-binaries:
 	$(LAZY_GC) go build -ldflags='-s -w' -o build/test/shoal ./cmd/shoal
 
-# With a low priority, these builds use the time in which the acceptance tests wait.
-test-cross:
-	$(LAZY_GC) VERSION=v0-test nice -n 5 $(BUILD) arm64 build/test/shoal-linux-arm64
+# This build uses the time in which deps downloads. It must have test-go's GOFLAGS, because
+# TestKnownHashOnBoards compiles many of the same packages.
+test-arm64:
+	$(LAZY_GC) VERSION=v0-test $(BUILD) arm64 build/test/shoal-linux-arm64
+
+# With a low priority, this build uses the time in which the acceptance tests wait.
+test-armv6:
 	$(LAZY_GC) VERSION=v0-test nice -n 5 $(BUILD) armv6 build/test/shoal-linux-armv6
 
 # This fills the cache from which the upgrade tests take the last release.
@@ -208,7 +215,7 @@ test-sequential: deps test-binaries ## run the Go package tests that need no rac
 	$(GOTEST) -shuffle=on -p 1 -skip $(BOARD_BINARY) $(SEQUENTIAL:%=./%)
 	$(GOTEST) -run $(HLS_MUTATIONS) ./relay/hls
 
-test-boards: deps test-cross ## run the ARM binaries in QEMU
+test-boards: deps test-arm64 test-armv6 ## run the ARM binaries in QEMU
 	TEST_CROSS_DIR="$(CURDIR)/build/test" $(GOTEST) -run $(BOARD_BINARY) ./internal/archtest
 
 # These tests exercise TypeScript, so they run without the race detector.

@@ -22,7 +22,7 @@ import (
 const startsWithin = 2 * time.Minute
 
 // TestBoardBinary runs the ARM binaries, under QEMU on other processors. Only the 32-bit one reveals
-// integer overflows and misaligned atomics. In make test, both are compiled without inlining.
+// integer overflows and misaligned atomics. make test compiles both with little or no inlining.
 func TestBoardBinary(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		testenv.Missing(t, "QEMU's user mode runs on Linux only")
