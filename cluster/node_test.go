@@ -85,7 +85,10 @@ func TestOutcomes(t *testing.T) {
 func TestAContextThatEndsOnTheWay(t *testing.T) {
 	n := start(t, t.TempDir())
 	ctx, cancel := context.WithCancel(t.Context())
-	applying.Store(&gate{func() { cancel(); <-ctx.Done() }})
+	// The command must not finish before Propose returns, or Propose may report its result.
+	returned := make(chan struct{})
+	defer close(returned)
+	applying.Store(&gate{func() { cancel(); <-returned }})
 	defer applying.Store(nil)
 	if _, err := n.Propose(ctx, slow{}); !errors.Is(err, state.ErrUnknownOutcome) || !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
