@@ -120,7 +120,9 @@ INLINED := std modernc.org/... golang.org/x/crypto/... golang.org/x/image/... go
 	honnef.co/... shoal/internal/live/m3u8
 NO_INLINING := '-gcflags=all=-dwarf=false -l'
 QUICK_COMPILE := $(NO_INLINING) $(foreach p,$(INLINED),-gcflags=$p=-dwarf=false)
-test test-go test-sequential test-browser test-acceptance test-boards lint lint-go lint-web: GOFLAGS += $(QUICK_COMPILE)
+test test-go test-sequential test-browser test-acceptance test-boards test-arm64: GOFLAGS += $(QUICK_COMPILE)
+lint lint-go lint-web: GOFLAGS += $(QUICK_COMPILE)
+# The ARMv6 binary runs only briefly, so no package is worth inlining.
 test-armv6: GOFLAGS += $(NO_INLINING)
 
 # The compiler and the linters are faster when they collect garbage less often. Tests must not
