@@ -146,6 +146,32 @@ func TestABroadcastWhoseNodeIsLostEndsOnce(t *testing.T) {
 	})
 }
 
+// TestFormerOwnerEndsBroadcast moves the encoder to node b just before the grace period expires on
+// node a, which therefore leaves the broadcast open. When node b is lost, node a must end it.
+func TestFormerOwnerEndsBroadcast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const grace = 20 * time.Second
+		w := newWorld(t, grace, "a", "b", "c")
+		w.split([]string{"a", "b"}) // so that nodes a and b are each other's shadow
+		cam := w.must("a")
+		time.Sleep(10*time.Second + 10*time.Millisecond)
+		cam.leave(broadcast.Lost)
+		time.Sleep(grace - time.Millisecond)
+		cam = w.must("b")
+		w.split()
+		time.Sleep(5 * time.Second)
+		if o := w.owner("c"); o.Node != "b" || o.Shadow != "a" {
+			t.Fatalf("owner: %+v; want node b and shadow a", o)
+		}
+		w.node("b").quit()
+		<-cam.gone
+		time.Sleep(grace + 5*time.Second)
+		if open, over, replays := w.ends("c"); open != 0 || over != 1 || replays != 1 {
+			t.Errorf("%d open, %d over, %d replays; want 0, 1 and 1", open, over, replays)
+		}
+	})
+}
+
 func TestAnOwnerThatComesBackIsGivenItsBroadcast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 30*time.Second, "a", "b", "c")

@@ -256,7 +256,9 @@ func (a *actor) takeOver(open *OpenBroadcast, owner Owner, standingIn bool) {
 	defer a.unlockTransition()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	ended := a.state == Ended && a.broadcastUUID == open.Session
+	// The list of open broadcasts may be older than this node's end of the broadcast. However, if
+	// another node holds the claim, that end was never committed and the broadcast is still open.
+	ended := a.state == Ended && a.broadcastUUID == open.Session && !standingIn
 	if a.stopped || a.dropped || a.state == Running || a.state == Interrupted || ended {
 		return
 	}
