@@ -281,6 +281,11 @@ func (l *leader) maybeCheckpoint(ctx context.Context) {
 
 func (l *leader) commitCheckpoint(ctx context.Context) error {
 	cp := l.scheduler.takeCheckpoint(l.o.Now())
+	if !l.o.Leader.Leads() {
+		// The next leader may already be repeating these direct activities. Deleting them now would
+		// make it stop halfway, for example after a Follow but before its Undo.
+		cp.Letters = nil
+	}
 	_, err := l.o.Proposer.Propose(ctx, cp)
 	l.scheduler.finishCheckpoint(&cp, err == nil, l.o.Now())
 	return err

@@ -53,6 +53,39 @@ func TestLetters(t *testing.T) {
 	})
 }
 
+// TestDirectActivitiesRepeatInOrder changes the leader before the first one has committed its
+// progress. The new leader repeats a Follow, so it must also repeat the Undo that came after it.
+func TestDirectActivitiesRepeatInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		o := &others{answer: func(context.Context, string, string) error {
+			time.Sleep(400 * time.Millisecond)
+			return nil
+		}}
+		first, second := newThrone(true), newThrone(false)
+		var d *Delivery
+		for _, leader := range []*throne{first, second} {
+			opts := options(t, w, o)
+			opts.Leader = leader
+			var stop func()
+			d, stop = run(t, opts)
+			defer stop()
+		}
+		inbox := inboxOf("a.example")
+		for _, body := range []string{"Follow", "Undo"} {
+			if err := d.Post(t.Context(), inbox, instance, []byte(body)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(1200 * time.Millisecond)
+		second.set(true)
+		time.Sleep(100 * time.Millisecond)
+		first.set(false)
+		time.Sleep(time.Minute)
+		same(t, "received", o.at(inbox), "Follow", "Undo", "Follow", "Undo")
+	})
+}
+
 // TestFirstLetter has the answer to a Follow leave after the state knows from where on the follower gets news.
 func TestFirstLetter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
