@@ -468,14 +468,18 @@ func (s *scissors) relay(c *media.Chunk) {
 			s.followers[o].open = false
 		}
 	}
-	w.unheard[s.n.id] = len(to) == 0
 	w.mu.Unlock()
+	heard := false
 	for _, o := range to {
-		s.feed(o, *c)
+		heard = s.feed(o, *c) || heard
 	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.unheard[s.n.id] = !heard
 }
 
-func (s *scissors) feed(o *node, c media.Chunk) {
+// feed reports whether o received c. A node that has just reconnected waits for the next segment.
+func (s *scissors) feed(o *node, c media.Chunk) bool {
 	st := o.hub.Open(s.live, media.Position{Segment: c.Segment})
 	f := s.followers[o]
 	if f == nil || f.stream != st {
@@ -484,22 +488,23 @@ func (s *scissors) feed(o *node, c media.Chunk) {
 	}
 	if !f.open {
 		if c.Part != 0 {
-			return
+			return false
 		}
 		i := *s.init
 		i.Segment = c.Segment
 		if st.Begin(&i) != nil {
-			return // it has listed higher numbers, or a higher epoch
+			return false // it has listed higher numbers, or a higher epoch
 		}
 		f.open = true
 	}
 	c.Seq = f.seq
 	if st.Append(&c) != nil {
 		f.open = false
-		return
+		return false
 	}
 	f.seq++
 	o.listed()
+	return true
 }
 
 // listed holds that the numbers that a node lists never go back.
