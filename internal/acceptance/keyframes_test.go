@@ -138,7 +138,14 @@ func TestSeekingWithDefaultKeyframes(t *testing.T) {
 					seekAndShow(p, at, at+4.5) // before the next keyframe
 				}
 				p.Do(`v.currentTime = v.duration - 1.5, void v.play()`)
-				p.Wait(patience, `v.ended`)
+				ended := `v.ended`
+				if name == "Firefox" && player == "PeerTube" {
+					// The B-frames that were lost with the connection leave a 100 ms hole. hls.js 1.5
+					// therefore appends the last segments again, and Firefox may then stop at the end
+					// of the audio, two frames early.
+					ended += ` || v.currentTime > v.duration - 0.1`
+				}
+				p.Wait(patience, ended)
 				if player == "PeerTube" {
 					p.Wait(patience, `seen.good >= 4 && seen.refused === 0`)
 				}
