@@ -71,9 +71,14 @@ func measureMesh(t *testing.T, pages []*browser.Page, sent *sendTimes, minOffloa
 	return offload
 }
 
-// TestMeshBrowsers measures eight watch pages over loopback.
+// TestMeshBrowsers measures eight watch pages over loopback. At 25 fps they need two fast cores, so
+// only the benchmark uses that rate.
 func TestMeshBrowsers(t *testing.T) {
-	m := newMeshSite(t, meshClip(t, rate))
+	fps := lightRate
+	if testenv.Bench() {
+		fps = rate
+	}
+	m := newMeshSite(t, meshClip(t, fps))
 	var pages []*browser.Page
 	for range 8 {
 		pages = append(pages, m.watch(smallWindow))
