@@ -26,6 +26,12 @@ type Follower interface {
 	Follow(context.Context, media.LiveID) (*live.Stream, error)
 }
 
+// Preloader is implemented by a Follower whose streams may list media that is on another node.
+type Preloader interface {
+	// Preload fetches the media from the stream's latest keyframe on. It waits only briefly.
+	Preload(context.Context, *live.Stream)
+}
+
 // Gate decides who may access a video's media. It is called for every request and every pushed
 // chunk, so it must answer from memory.
 type Gate interface {

@@ -78,9 +78,10 @@ func (s *Source) Find(ctx context.Context, r Request) (*live.Stream, error) {
 	return stream, nil
 }
 
-// Admit is like Find, but also reserves capacity for a new viewer. It returns ErrFull if the node
-// has no room. The callback returns the viewer's bit rate in bit/s, or an error if the output
-// cannot serve the stream. If the callback is nil, Admit uses the bit rate of the main quality.
+// Admit is like Find, but also reserves capacity for a new viewer, and fetches the media at which
+// the viewer will start (see Preloader). It returns ErrFull if the node has no room. The callback
+// returns the viewer's bit rate in bit/s, or an error if the output cannot serve the stream. If the
+// callback is nil, Admit uses the bit rate of the main quality.
 func (s *Source) Admit(ctx context.Context, r Request, bitRateOf func(*live.Stream) (int64, error)) (*live.Stream, error) {
 	stream, err := s.Find(ctx, r)
 	if err != nil {
@@ -94,6 +95,9 @@ func (s *Source) Admit(ctx context.Context, r Request, bitRateOf func(*live.Stre
 	}
 	if err := s.Capacity.Admit(r.Query, bitRate); err != nil {
 		return nil, err
+	}
+	if p, ok := s.Lives.(Preloader); ok {
+		p.Preload(ctx, stream)
 	}
 	return stream, nil
 }

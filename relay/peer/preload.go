@@ -1,0 +1,56 @@
+package peer
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+)
+
+// preloadTimeout limits the wait in Preload. It is shorter than the time after which the player
+// tries another transport.
+const preloadTimeout = 500 * time.Millisecond
+
+// Preload fetches a stream's missing media from the latest keyframe on, so that a live.Viewer can
+// start there. A node that has just started to follow a stream has only the index of that media,
+// and its first viewer would otherwise wait for the next keyframe. If the media does not arrive
+// within half a second, Preload returns and the transfers continue.
+func (r *Relay) Preload(ctx context.Context, s *live.Stream) {
+	ctx, cancel := context.WithTimeout(ctx, preloadTimeout)
+	defer cancel()
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, req := range missingSinceKeyframe(s.ID(), s.Window(media.Main)) {
+		wg.Go(func() { r.load(ctx, req) })
+	}
+}
+
+// missingSinceKeyframe returns one request for each segment that has absent parts at or after the
+// latest keyframe. It returns nil if the window has no keyframe of the current run.
+func missingSinceKeyframe(id media.LiveID, w *live.Window) (requests []*partsRequest) {
+	if w == nil {
+		return nil
+	}
+	for seg := w.Last(); seg != nil && seg.Init == w.Last().Init; seg = w.Segment(seg.Number - 1) {
+		var absent []uint32
+		foundKeyframe := false
+		for n, p := range slices.Backward(seg.Parts) {
+			if p.Absent() {
+				absent = slices.Insert(absent, 0, uint32(n))
+			}
+			if foundKeyframe = p.Independent; foundKeyframe {
+				break
+			}
+		}
+		if len(absent) > 0 {
+			requests = append(requests, &partsRequest{live: id, rendition: w.Rendition, epoch: seg.Init.Epoch, segment: seg.Number, parts: absent})
+		}
+		if foundKeyframe {
+			return requests
+		}
+	}
+	return nil
+}
