@@ -173,7 +173,12 @@ func TestRTSPPlayers(t *testing.T) {
 
 // TestRTSPOtherPlayers records with players that share no code with the server.
 func TestRTSPOtherPlayers(t *testing.T) {
-	testenv.SoakOnly(t)
+	// By default, GStreamer corrects timestamps by arrival times, which needs an idle machine.
+	bufferMode := "auto"
+	if !testenv.Bench() {
+		testenv.SoakOnly(t)
+		bufferMode = "none"
+	}
 	parallel(t, 40*time.Second)
 	const (
 		ffmpeg = "ffmpeg -v error -nostdin -rtsp_transport tcp -i URL -t 8 -c:v mpeg4 -c:a pcm_s16le OUT"
@@ -185,6 +190,7 @@ func TestRTSPOtherPlayers(t *testing.T) {
 		"H.265 and Opus": {"-c:v libx265 -preset ultrafast -x265-params log-level=error -c:a libopus", ffmpeg},
 		"MP3":            {"-c:v libx264 -preset ultrafast -c:a libmp3lame", ffmpeg},
 		"GStreamer": {"-c:v libx264 -preset ultrafast -c:a aac", "timeout --foreground -s INT --preserve-status 14 gst-launch-1.0 -e rtspsrc location=URL latency=200 name=s" +
+			" buffer-mode=" + bufferMode +
 			" s. ! application/x-rtp,media=video ! queue ! rtph264depay ! h264parse ! m." +
 			" s. ! application/x-rtp,media=audio ! queue ! rtpmp4gdepay ! aacparse ! m. matroskamux name=m ! filesink location=OUT"},
 	} {
