@@ -6,6 +6,7 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,27 +17,48 @@ import (
 )
 
 // forward relays UDP between its clients and a node, like the public address of a cloud machine.
+// Each client gets its own socket, because a member dials the node for Raft while it still waits for
+// the end of the pairing.
 func forward(t *testing.T, to *net.UDPAddr) string {
 	t.Helper()
 	public, err := net.ListenPacket("udp", loopback)
 	must(t, err)
-	t.Cleanup(func() { _ = public.Close() })
-	go func() {
-		var client net.Addr
+	var wg sync.WaitGroup
+	t.Cleanup(func() {
+		_ = public.Close()
+		wg.Wait()
+	})
+	reply := func(upstream net.PacketConn, client net.Addr) {
 		b := make([]byte, 2048)
 		for {
-			n, from, err := public.ReadFrom(b)
-			switch {
-			case err != nil:
+			n, _, err := upstream.ReadFrom(b)
+			if err != nil {
 				return
-			case from.String() != to.String():
-				client = from
-				_, _ = public.WriteTo(b[:n], to)
-			case client != nil:
-				_, _ = public.WriteTo(b[:n], client)
 			}
+			_, _ = public.WriteTo(b[:n], client)
 		}
-	}()
+	}
+	wg.Go(func() {
+		upstreams := map[string]net.PacketConn{}
+		b := make([]byte, 2048)
+		for {
+			n, client, err := public.ReadFrom(b)
+			if err != nil {
+				return
+			}
+			upstream := upstreams[client.String()]
+			if upstream == nil {
+				if upstream, err = net.ListenPacket("udp", loopback); err != nil {
+					t.Error(err)
+					return
+				}
+				defer func() { _ = upstream.Close() }()
+				upstreams[client.String()] = upstream
+				wg.Go(func() { reply(upstream, client) })
+			}
+			_, _ = upstream.WriteTo(b[:n], to)
+		}
+	})
 	return public.LocalAddr().String()
 }
 
