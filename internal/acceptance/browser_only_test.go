@@ -97,8 +97,6 @@ func newVenueLAN(t *testing.T) venueLAN {
 	parallelHeavy(t, time.Minute)
 	lan := testnet.NewLAN(t)
 	client := lan.Host("client")
-	// A link-local address becomes usable after a second or two, and Chromium then aborts its requests.
-	lan.IP(client, "link set eth0 addrgenmode none", "address flush dev eth0 scope link")
 	// The organizer accepts the certificate warning. The domain leads to the first node.
 	return venueLAN{lan, t, client, browser.StartInNamespace(t, client.Namespace(), browser.WithoutMDNS, "no-proxy-server", "ignore-certificate-errors",
 		"host-resolver-rules=MAP live.example.org 10.98.0.2",

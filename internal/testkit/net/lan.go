@@ -18,7 +18,7 @@ import (
 // LAN is an Ethernet segment: a kernel bridge in a namespace of its own, and one veth pair per
 // host. Unlike a Network it has ARP, IPv6 and carrier detection, but no delay or loss.
 //
-// Each host has the interface eth0, with the addresses 10.98.0.N/24 and fd98::N/64.
+// Each host has the interface eth0, with the addresses 10.98.0.N/24, fd98::N/64 and fe80::N/64.
 type LAN struct {
 	tb        testing.TB
 	ip        string // path of the ip(8) program
@@ -57,12 +57,15 @@ func (l *LAN) attach(name string, number int) *Host {
 	h := l.namespace(name)
 	h.number = number
 	l.IP(l.bridge, fmt.Sprintf("link add %s up master br0 type veth peer name eth0 netns %s", portName(h), h.Namespace()))
-	l.IP(h, "link set lo up", "link set eth0 up")
+	// The kernel's own link-local address would become usable only after a second or two. Chromium
+	// sees that as a network change, and aborts its requests.
+	l.IP(h, "link set lo up", "link set eth0 addrgenmode none", "link set eth0 up",
+		fmt.Sprintf("address add fe80::%d/64 dev eth0 nodad", number))
 	l.Renumber(h, 0)
 	return h
 }
 
-// Renumber replaces the host's addresses with 10.98.SUBNET.N/24 and fd98:0:0:SUBNET::N/64.
+// Renumber replaces the host's global addresses with 10.98.SUBNET.N/24 and fd98:0:0:SUBNET::N/64.
 func (l *LAN) Renumber(h *Host, subnet byte) {
 	l.tb.Helper()
 	h.Addr = netip.AddrFrom4([4]byte{10, 98, subnet, byte(h.number)})

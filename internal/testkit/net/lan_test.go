@@ -33,6 +33,9 @@ func TestLAN(t *testing.T) {
 			t.Fatalf("%s: dial returned %v, want success = %t", step, err, want)
 		}
 	}
+	if out := lan.IP(b, "address show tentative"); out != "" {
+		t.Errorf("a new host has addresses that are not usable yet:\n%s", out)
+	}
 	expect("connected", true)
 	lan.Isolate(b)
 	expect("isolated", false)
