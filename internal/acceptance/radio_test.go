@@ -157,8 +157,9 @@ func decodeTones(t *testing.T, file []byte) (tones []int) {
 	if err != nil {
 		t.Fatalf("decode: %v", err)
 	}
+	high := false // kept between windows, so that a period across their boundary counts once
 	for last, run := 0, 0; len(pcm) >= window; pcm = pcm[window:] {
-		periods, high := 0, false
+		periods := 0
 		for _, b := range pcm[:window] {
 			if v := int8(b); v > 3 && !high {
 				periods, high = periods+1, true
