@@ -4,6 +4,8 @@ package foreign
 
 import (
 	"bytes"
+	"fmt"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -31,15 +33,27 @@ func Tool(tb testing.TB, name string) string {
 }
 
 // FreeAddress returns an unused loopback address, for programs that must be told their address
-// before they start.
+// before they start. No other call, in any process, returns the same address until the test ends.
 func FreeAddress(tb testing.TB) string {
 	tb.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		tb.Fatal(err)
+	// The ports are below 32768, so the kernel does not assign them to other sockets meanwhile.
+	// A listener on the corresponding port of a second range serves as a lock.
+	const firstPort, portCount = 11000, 10000
+	loopback := func(port int) string { return fmt.Sprint("127.0.0.1:", port) }
+	for range 100 {
+		port := firstPort + rand.IntN(portCount)
+		lock, err := net.Listen("tcp", loopback(port+portCount))
+		if err != nil {
+			continue
+		}
+		tb.Cleanup(func() { _ = lock.Close() })
+		if l, err := net.Listen("tcp", loopback(port)); err == nil {
+			_ = l.Close()
+			return loopback(port)
+		}
 	}
-	defer l.Close()
-	return l.Addr().String()
+	tb.Fatal("found no free loopback port")
+	return ""
 }
 
 // ListeningProbe returns a function that reports whether address accepts TCP connections.
