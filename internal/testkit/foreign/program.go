@@ -4,8 +4,6 @@ package foreign
 
 import (
 	"bytes"
-	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -30,30 +28,6 @@ func Tool(tb testing.TB, name string) string {
 		testenv.Missing(tb, "%v; run make deps, or make soak for a soak test", err)
 	}
 	return path
-}
-
-// FreeAddress returns an unused loopback address, for programs that must be told their address
-// before they start. No other call, in any process, returns the same address until the test ends.
-func FreeAddress(tb testing.TB) string {
-	tb.Helper()
-	// The ports are below 32768, so the kernel does not assign them to other sockets meanwhile.
-	// A listener on the corresponding port of a second range serves as a lock.
-	const firstPort, portCount = 11000, 10000
-	loopback := func(port int) string { return fmt.Sprint("127.0.0.1:", port) }
-	for range 100 {
-		port := firstPort + rand.IntN(portCount)
-		lock, err := net.Listen("tcp", loopback(port+portCount))
-		if err != nil {
-			continue
-		}
-		tb.Cleanup(func() { _ = lock.Close() })
-		if l, err := net.Listen("tcp", loopback(port)); err == nil {
-			_ = l.Close()
-			return loopback(port)
-		}
-	}
-	tb.Fatal("found no free loopback port")
-	return ""
 }
 
 // ListeningProbe returns a function that reports whether address accepts TCP connections.
