@@ -137,11 +137,13 @@ GOTEST := TEST_BINARY="$(CURDIR)/build/test/shoal" go test -count=1 -vet=off -ld
 # nodes then wake up less often. Benchmarks must not use it.
 COARSE_TIMERS := { echo 1000000 >/proc/self/timerslack_ns; } 2>/dev/null || :;
 
-# SQLite is C translated to Go. The race detector finds nothing in it and makes it four times slower.
-# The same goes for Argon2 and the image packages. Keep raceFlags in internal/testkit/node in step.
-RACE := -race -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc/...=-race=false \
-	-gcflags=modernc.org/memory=-race=false -gcflags=golang.org/x/crypto/argon2=-race=false \
-	-gcflags=image/...=-race=false -gcflags=golang.org/x/image/...=-race=false
+# The race detector would slow these packages down several times and find nothing in them. SQLite
+# is C translated to Go, and locks a mutex for each allocation. A mutex (internal/sync) still reports
+# its locks and unlocks to the detector. Keep raceFlags in internal/testkit/node in step.
+UNINSTRUMENTED := modernc.org/sqlite/lib modernc.org/libc/... modernc.org/memory internal/sync \
+	golang.org/x/crypto/argon2 $(addprefix crypto/internal/fips140/,bigmod edwards25519/... mlkem nistec/...) \
+	image/... golang.org/x/image/...
+RACE := -race $(UNINSTRUMENTED:%=-gcflags=%=-race=false)
 
 # The slowest packages start first, so that none of them runs alone at the end.
 SLOWEST := ./federation/rest ./relay/hls ./cluster ./segmenter/recorder ./ingest/rtmp ./relay/vod
@@ -174,13 +176,13 @@ test: stage-test-stages ## install the prerequisites, then run the linters and a
 # Jobs on one line run together, so that one fills the core that another leaves idle.
 test-stages:
 	@$(MAKE) -j test-setup stage-test-arm64
-	@$(MAKE) -j2 stage-lint-go test-others
+	@$(MAKE) -j2 stage-lint-go test-others stage-test-web
 	@$(MAKE) -j2 stage-test-browser stage-test-go
 	@$(MAKE) -j3 stage-test-acceptance stage-test-sequential stage-test-boards
 
 test-setup:
 	@$(LAZY_GC) $(MAKE) stage-deps
-	@$(MAKE) -j2 stage-test-binaries stage-test-web
+	@$(MAKE) stage-test-binaries
 
 # These reuse what test-binaries has compiled.
 test-others:

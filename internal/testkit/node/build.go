@@ -22,6 +22,9 @@ var useRace = flag.Bool("node.race", false, "build the node under test with the 
 var raceFlags = []string{
 	"-race", "-gcflags=modernc.org/sqlite/lib=-race=false", "-gcflags=modernc.org/libc/...=-race=false",
 	"-gcflags=modernc.org/memory=-race=false", "-gcflags=golang.org/x/crypto/argon2=-race=false",
+	"-gcflags=internal/sync=-race=false", "-gcflags=crypto/internal/fips140/bigmod=-race=false",
+	"-gcflags=crypto/internal/fips140/edwards25519/...=-race=false",
+	"-gcflags=crypto/internal/fips140/mlkem=-race=false", "-gcflags=crypto/internal/fips140/nistec/...=-race=false",
 	"-gcflags=image/...=-race=false", "-gcflags=golang.org/x/image/...=-race=false",
 }
 
