@@ -16,6 +16,7 @@ import (
 	"shoal/ingest"
 	"shoal/internal/sys/ffmpeg"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -98,7 +99,7 @@ func TestSamplesStayOnTheSourceClock(t *testing.T) {
 		{Input{"s16be", 44100, 2}, ":s=44100 -t 4 -ac 2 -f s16be -"},
 	} {
 		t.Run(tc.in.Format, func(t *testing.T) {
-			raw := runFFmpeg(t, nil, beepSource+tc.args)
+			raw := clips.Encode(t, beepSource+tc.args)
 			s, packets := start(t, tc.in)
 			ms := func(n int) int64 { return int64(n * tc.in.SampleRate / 1000) }
 			size := len(raw) / 200
@@ -131,7 +132,7 @@ func TestFramesStayOnTheSourceClock(t *testing.T) {
 		samples, size   int // of a frame at 128 kbit/s
 	}{{"mp3", "mp2", 1152, 384}, {"ac3", "ac3", 1536, 512}} {
 		t.Run(tc.encoder, func(t *testing.T) {
-			frames := runFFmpeg(t, nil, beepSource+":s=48000 -t 3 -b:a 128k -f "+tc.encoder+" -")
+			frames := clips.Encode(t, beepSource+":s=48000 -t 3 -b:a 128k -f "+tc.encoder+" -")
 			s, packets := start(t, Input{tc.format, 48000, 1})
 			for i := range len(frames) / tc.size {
 				if i >= 35 && i < 40 {
@@ -165,7 +166,7 @@ func TestClockFollowsDrift(t *testing.T) {
 func TestChainedOgg(t *testing.T) {
 	s, packets := start(t, Input{Format: "ogg"})
 	for _, link := range []string{":s=44100 -ac 2", ":s=22050 -ac 1", ":s=48000 -ac 2 -q:a 7"} {
-		for piece := range slices.Chunk(runFFmpeg(t, nil, beepSource+link+" -t 1 -c:a libvorbis -f ogg -"), 1000) {
+		for piece := range slices.Chunk(clips.Encode(t, beepSource+link+" -t 1 -c:a libvorbis -f ogg -"), 1000) {
 			if _, err := s.Write(piece); err != nil {
 				t.Fatal(err)
 			}
@@ -198,7 +199,7 @@ func TestStartErrors(t *testing.T) {
 }
 
 func TestRestartStaysOnTheSourceClock(t *testing.T) {
-	raw := runFFmpeg(t, nil, beepSource+":s=8000 -t 2 -f mulaw -")
+	raw := clips.Encode(t, beepSource+":s=8000 -t 2 -f mulaw -")
 	s, packets := start(t, Input{"mulaw", 8000, 1})
 	write := func(pts int64, samples []byte) {
 		if err := s.WriteSamples(pts, samples); err != nil {

@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -27,6 +26,7 @@ import (
 	"shoal/internal/media/mpegaudio"
 	"shoal/internal/media/ogg"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -217,12 +217,7 @@ func TestChainedOgg(t *testing.T) {
 		"-c:a libopus -metadata ARTIST=Été -metadata TITLE=One", "-c:a libopus -ac 2 -frame_duration 60",
 		"-c:a libvorbis -metadata title=Three", "-c:a libvorbis -ar 22050 -metadata title=Four", "-c:a libopus -metadata title=Five",
 	} {
-		args := strings.Fields("-v error -f lavfi -i sine=d=1 " + link + " -f ogg -")
-		out, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), args...).Output()
-		if err != nil {
-			t.Fatal(err)
-		}
-		chain = append(chain, out...)
+		chain = append(chain, clips.Encode(t, "-f lavfi -i sine=d=1 "+link+" -f ogg -")...)
 	}
 	r := publish(t, string(chain))
 	var codecs []string
@@ -249,11 +244,7 @@ type readerFunc func([]byte) (int, error)
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
 func TestVorbisSourceSurvivesItsConverter(t *testing.T) {
-	args := strings.Fields("-v error -f lavfi -i sine=d=60:r=8000 -c:a libvorbis -page_duration 100000 -f ogg -")
-	vorbis, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), args...).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	vorbis := clips.Encode(t, "-f lavfi -i sine=d=60:r=8000 -c:a libvorbis -page_duration 100000 -f ogg -")
 	var frames, killedAt int
 	d := demuxer{converter: convert.New(sandbox.New(discard)), setTitle: func(string) {}, emit: func(ingest.Packet) error {
 		if frames++; frames == 2 {
@@ -265,12 +256,13 @@ func TestVorbisSourceSurvivesItsConverter(t *testing.T) {
 	const maxBufferedFrames = 200
 	pages := ogg.NewReader(bytes.NewReader(vorbis))
 	var rest []byte
-	err = d.run(t.Context(), readerFunc(func(p []byte) (int, error) {
+	err := d.run(t.Context(), readerFunc(func(p []byte) (int, error) {
 		if len(rest) == 0 {
 			if killedAt == 0 && frames >= 2 {
 				killedAt = frames
 			}
 			time.Sleep(20 * time.Millisecond)
+			var err error
 			if rest, err = pages.Next(); err != nil || killedAt > 0 && frames > killedAt+maxBufferedFrames {
 				return 0, io.EOF
 			}

@@ -1,26 +1,20 @@
 package icecast
 
 import (
-	"os/exec"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"shoal/internal/media"
 	"shoal/internal/media/mpegaudio"
-	"shoal/internal/testkit/testenv"
+	"shoal/internal/testkit/clips"
 )
 
 func TestStationFormat(t *testing.T) {
 	defer func(d time.Duration) { flushTimeout = d }(flushTimeout)
 	flushTimeout = time.Minute // these sources end before ffmpeg has started
 	second := func(args string) string {
-		out, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields("-v error -f lavfi -i sine=r=48000:d=1 "+args+" -")...).Output()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(out)
+		return string(clips.Encode(t, "-f lavfi -i sine=r=48000:d=1 "+args+" -"))
 	}
 	station := mpegaudio.Format{Codec: mpegaudio.MP3, SampleRate: 44100, Channels: 2}
 	const put = "PUT /live HTTP/1.1\r\n"

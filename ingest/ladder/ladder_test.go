@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +19,7 @@ import (
 	"shoal/internal/media/codec"
 	"shoal/internal/sys/ffmpeg"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -54,11 +54,10 @@ func newLadder(t testing.TB, peers map[string]func(string, net.Conn)) *Ladder {
 
 // clip returns the packets of a video that ffmpeg makes with the given options.
 func clip(t testing.TB, options string) (packets []ingest.Packet) {
-	args := strings.Fields("-v error -f lavfi -i " + options + " -f mp4 -movflags delay_moov+default_base_moof+frag_keyframe -")
-	out, err := exec.Command(testenv.Program(t, "ffmpeg"), args...).Output()
+	out := clips.Encode(t, "-f lavfi -i "+options+" -f mp4 -movflags delay_moov+default_base_moof+frag_keyframe -")
 	var header fmp4.Init
 	var parts fmp4.Parts
-	if err := errors.Join(err, header.Unmarshal(bytes.NewReader(out)), parts.Unmarshal(out)); err != nil {
+	if err := errors.Join(header.Unmarshal(bytes.NewReader(out)), parts.Unmarshal(out)); err != nil {
 		t.Fatal(err)
 	}
 	c, err := codec.FromSampleEntry(header.Tracks[0].Codec)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -19,7 +18,7 @@ import (
 	"shoal/internal/live/vitals"
 	"shoal/internal/media"
 	"shoal/internal/sys/sandbox"
-	"shoal/internal/testkit/testenv"
+	"shoal/internal/testkit/clips"
 )
 
 const (
@@ -32,12 +31,7 @@ var converter = convert.New(sandbox.New(slog.New(slog.DiscardHandler)))
 // encode returns two seconds of MPEG-TS.
 func encode(tb testing.TB, options string) []byte {
 	tb.Helper()
-	args := "-v error -f lavfi -i testsrc2=s=64x64:r=25:d=2 -f lavfi -i sine=r=48000:d=2 " + options + " -f mpegts -"
-	out, err := exec.CommandContext(tb.Context(), testenv.Program(tb, "ffmpeg"), strings.Fields(args)...).Output()
-	if err != nil {
-		tb.Fatalf("ffmpeg %s: %v", args, err)
-	}
-	return out
+	return clips.Encode(tb, "-f lavfi -i testsrc2=s=64x64:r=25:d=2 -f lavfi -i sine=r=48000:d=2 "+options+" -f mpegts -")
 }
 
 // result is what a normalizer makes of a stream.

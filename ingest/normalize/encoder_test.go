@@ -2,9 +2,6 @@ package normalize
 
 import (
 	"encoding/binary"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -13,30 +10,19 @@ import (
 	"shoal/ingest"
 	"shoal/ingest/flv"
 	"shoal/internal/media"
-	"shoal/internal/testkit/testenv"
+	"shoal/internal/testkit/clips"
 )
 
 // encode lets ffmpeg make an FLV file of 4 s, and gives what an encoder would have said.
 func encode(t *testing.T, args string) (ingest.Announcement, []ingest.Packet) {
 	t.Helper()
-	ffmpeg := testenv.Program(t, "ffmpeg")
-	dir := t.TempDir()
-	file := filepath.Join(dir, "x.flv")
-	common := "-nostdin -v error -y -threads 1 "
-	cmd := exec.CommandContext(t.Context(), ffmpeg, append(strings.Fields(common+args), "-f", "flv", file)...)
-	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("ffmpeg: %v\n%s", err, out)
-	}
-	b, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := clips.Encode(t, "-threads 1 "+args+" clip.flv")
 	var (
 		a      ingest.Announcement
 		ps     []ingest.Packet
 		parser flv.Parser
 		start  = int64(-1)
+		err    error
 	)
 	// A tag: type, 3 bytes of size, 3 + 1 of time, 3 of stream, body, 4 of its size (FLV 10.1, E.4.1).
 	for b = b[13:]; len(b) > 15; {

@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -34,7 +33,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/network/webrtc"
-	"shoal/internal/testkit/testenv"
+	"shoal/internal/testkit/clips"
 )
 
 const sdpType, fragmentType = "application/sdp", "application/trickle-ice-sdpfrag"
@@ -181,11 +180,7 @@ func TestSessionResource(t *testing.T) {
 func packetize(t *testing.T, sizes ...string) (packets []*rtp.Packet) {
 	packetizer := rtp.NewPacketizer(500, 0, 0, &codecs.H264Payloader{}, rtp.NewFixedSequencer(65530), 90000)
 	for _, size := range sizes {
-		args := "-v error -f lavfi -i testsrc2=r=25:d=0.4:s=" + size + " -c:v libx264 -preset ultrafast -x264-params aud=1 -f h264 -"
-		out, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields(args)...).Output()
-		if err != nil {
-			t.Fatal(err)
-		}
+		out := clips.Encode(t, "-f lavfi -i testsrc2=r=25:d=0.4:s="+size+" -c:v libx264 -preset ultrafast -x264-params aud=1 -f h264 -")
 		delimiter := []byte{0, 0, 0, 1, byte(h264.NALUTypeAccessUnitDelimiter)}
 		for _, frame := range bytes.Split(out, delimiter)[1:] {
 			packets = append(packets, packetizer.Packetize(slices.Concat(delimiter, frame), 3600)...)

@@ -4,13 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 
 	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/clips"
 )
 
 // recipe says how ffmpeg makes a clip. Times are in seconds, so that lengths are whole numbers of frames of both tracks.
@@ -72,16 +71,13 @@ func (r recipe) make() (*encoder.Clip, error) {
 	if audio == "" {
 		audio = "-ac 2 -ar 48000 -b:a 64k"
 	}
-	args := strings.Fields(fmt.Sprintf("-v error -f lavfi -i testsrc2=size=%s:rate=%s -f lavfi -i sine=frequency=440:beep_factor=4:sample_rate=48000 -t %s"+
+	flv, err := clips.Load(fmt.Sprintf("-f lavfi -i testsrc2=size=%s:rate=%s -f lavfi -i sine=frequency=440:beep_factor=4:sample_rate=48000 -t %s"+
 		" -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 300k -maxrate 400k -bufsize 400k -threads 1 -g %d -keyint_min %d -sc_threshold 0 %s -c:a aac -aac_coder fast %s -f flv -",
 		size, r.rate, r.length, r.gop, r.gop, r.video, audio))
-	cmd := exec.Command("ffmpeg", args...)
-	var out, complaint bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &complaint
-	if err := cmd.Run(); err != nil {
-		return nil, fmt.Errorf("%w: %s", err, complaint.Bytes())
+	if err != nil {
+		return nil, err
 	}
-	return encoder.LoadFLV(&out)
+	return encoder.LoadFLV(bytes.NewReader(flv))
 }
 
 // file writes a clip for programs that read files.

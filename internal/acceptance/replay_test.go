@@ -17,6 +17,7 @@ import (
 
 	"shoal/internal/live/encoder"
 	"shoal/internal/live/encoder/rtmp"
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/judges"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -329,15 +330,10 @@ func TestThreeHours(t *testing.T) {
 	// A disk that takes a tenth of a second holds up the recorder for 40 s of what is sent.
 	h := newHouse(t, node.Options{Args: []string{"--ingest.max-bit-rate", "100000000", "--live.window", "10m"}})
 	v, in := h.makes("A long night", nil)
-	path := filepath.Join(t.TempDir(), "minute.flv")
-	p, err := start(t, nil, "ffmpeg", strings.Fields("-v error -f lavfi -i testsrc2=size=64x36:rate=5 -f lavfi -i sine=sample_rate=16000 -t 60"+
-		" -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 20k -g 10 -keyint_min 10 -sc_threshold 0 -c:a aac -aac_coder fast -b:a 12k -ac 1 "+path)...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	h.over(p)
+	path := clips.File(t, "-f lavfi -i testsrc2=size=64x36:rate=5 -f lavfi -i sine=sample_rate=16000 -t 60"+
+		" -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 20k -g 10 -keyint_min 10 -sc_threshold 0 -c:a aac -aac_coder fast -b:a 12k -ac 1 minute.flv")
 	began := time.Now()
-	p, err = start(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-readrate", "400", "-stream_loop", "-1", "-i", path, "-t", fmt.Sprint(want.Seconds()), "-c", "copy", "-f", "flv", in.address())
+	p, err := start(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-readrate", "400", "-stream_loop", "-1", "-i", path, "-t", fmt.Sprint(want.Seconds()), "-c", "copy", "-f", "flv", in.address())
 	if err != nil {
 		t.Fatal(err)
 	}

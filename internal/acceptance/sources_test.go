@@ -5,7 +5,6 @@ import (
 	"math"
 	"net/http"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -159,17 +159,13 @@ func (c sourceCase) run(t *testing.T) {
 // pulseClip writes a minute of black video and silence, with a flash and a beep in every second.
 func pulseClip(t *testing.T, name, encode string, audioOnly bool) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), cmp.Or(name, "clip.flv"))
-	const pulse = "between(mod(t,1),0.519,0.719)"
-	args := []string{"-v", "error", "-f", "lavfi", "-i", "sine=1000:r=48000:samples_per_frame=240,volume=4*'" + pulse + "':eval=frame"}
+	const pulse = "'between(mod(t,1),0.519,0.719)'"
+	args := "-f lavfi -i sine=1000:r=48000:samples_per_frame=240,volume=4*" + pulse + ":eval=frame "
 	if !audioOnly {
-		args = append(args, "-f", "lavfi", "-i", "color=black:160x90:r=25,negate=enable='"+pulse+"'", "-g", "25", "-pix_fmt", "yuv420p")
+		args += "-f lavfi -i color=black:160x90:r=25,negate=enable=" + pulse + " -g 25 -pix_fmt yuv420p "
 	}
-	args = append(args, strings.Fields(cmp.Or(encode, "-c:v libx264 -preset ultrafast -c:a aac -aac_coder fast -b:a 48k"))...)
-	if out, err := exec.CommandContext(soon(t), "ffmpeg", append(args, "-t", "60", path)...).CombinedOutput(); err != nil {
-		t.Fatalf("make the clip: %v\n%s", err, out)
-	}
-	return path
+	args += cmp.Or(encode, "-c:v libx264 -preset ultrafast -c:a aac -aac_coder fast -b:a 48k")
+	return clips.File(t, args+" -t 60 "+cmp.Or(name, "clip.flv"))
 }
 
 var (

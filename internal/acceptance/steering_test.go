@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -145,12 +146,8 @@ const mostStill = 4 * time.Second
 func TestANodeDiesUnderAReplay(t *testing.T) {
 	parallelHeavy(t, 35*time.Second)
 	c := addressed(t, "stage", "hall")
-	path := filepath.Join(t.TempDir(), "minute.flv")
-	made, err := start(t, nil, "ffmpeg", strings.Fields("-v error -f lavfi -i testsrc2=size=160x90:rate=10 -f lavfi -i sine=sample_rate=48000 -t 80"+
-		" -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 60k -g 20 -keyint_min 20 -sc_threshold 0 -c:a aac -aac_coder fast -b:a 48k "+path)...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	path := clips.File(t, "-f lavfi -i testsrc2=size=160x90:rate=10 -f lavfi -i sine=sample_rate=48000 -t 80"+
+		" -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 60k -g 20 -keyint_min 20 -sc_threshold 0 -c:a aac -aac_coder fast -b:a 48k minute.flv")
 	over := func(p *program) {
 		t.Helper()
 		select {
@@ -162,7 +159,6 @@ func TestANodeDiesUnderAReplay(t *testing.T) {
 			t.Fatalf("ffmpeg does not end: %s", p.output())
 		}
 	}
-	over(made)
 	sends := func(i int, live string) *program {
 		p, err := start(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-readrate", "20", "-i", path, "-c", "copy", "-f", "flv", c.nodes[i].Server()+"/"+c.keys[live])
 		if err != nil {

@@ -10,12 +10,12 @@ import (
 	"mime/multipart"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/judges"
 	"shoal/internal/testkit/node"
 )
@@ -32,23 +32,8 @@ func film(t *testing.T, name, args string) []byte {
 // makes has ffmpeg make a file, out of another one if there is one.
 func makes(t *testing.T, name string, from []byte, args string) []byte {
 	t.Helper()
-	dir := t.TempDir()
-	path, source := filepath.Join(dir, name), filepath.Join(dir, "from")
-	if from != nil {
-		if err := os.WriteFile(source, from, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	args = strings.ReplaceAll(args, "-c:a aac", "-c:a aac -aac_coder fast")
-	cmd := exec.CommandContext(t.Context(), "ffmpeg", append(strings.Fields("-v error "+strings.ReplaceAll(args, "FROM", source)), path)...)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("make %s: %v: %s", name, err, out)
-	}
-	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return data
+	args = strings.NewReplacer("-c:a aac", "-c:a aac -aac_coder fast", "FROM", "input").Replace(args)
+	return clips.Convert(t, from, args+" "+name)
 }
 
 // sendsFile makes a request with a file in it, and reads the answer.

@@ -13,6 +13,7 @@ import (
 	"github.com/Eyevinn/mp4ff/mp4"
 
 	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/moqclient"
 	"shoal/internal/testkit/testenv"
 )
@@ -156,8 +157,8 @@ func TestMoQPlayback(t *testing.T) {
 func TestMoQSlowViewer(t *testing.T) {
 	t.Parallel()
 	n := startMoQ(t)
-	clip, err := encoder.LoadFLV(bytes.NewReader(n.ffmpeg(nil, "-f lavfi -i color=gray:s=160x96:r=25,noise=alls=100:allf=t "+
-		"-t 1 -c:v libx264 -preset ultrafast -qp 15 -f flv")))
+	clip, err := encoder.LoadFLV(bytes.NewReader(clips.Encode(t, "-f lavfi -i color=gray:s=160x96:r=25,noise=alls=100:allf=t "+
+		"-t 1 -c:v libx264 -preset ultrafast -qp 15 -f flv -")))
 	n.ok(err)
 	n.publish(clip)
 	fast := n.subscribe(n.connect(n.url("websocket")), "video")

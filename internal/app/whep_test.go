@@ -22,6 +22,7 @@ import (
 
 	"shoal/internal/app/apptest"
 	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 	"shoal/internal/testkit/whepclient"
 )
@@ -136,8 +137,8 @@ func (n *whepNode) ffmpeg(input []byte, args string) []byte {
 
 // beepClip has a keyframe and a beep at the start of every second.
 func (n *whepNode) beepClip(options string) *encoder.Clip {
-	clip, err := encoder.LoadFLV(bytes.NewReader(n.ffmpeg(nil, `-f lavfi -i testsrc2=s=160x96:r=25 `+
-		`-f lavfi -i aevalsrc=sin(6000*t)*lt(mod(t\,1)\,0.1)/2 -t 12 -c:v libx264 -preset ultrafast -g 25 -c:a aac -f flv `+options)))
+	clip, err := encoder.LoadFLV(bytes.NewReader(clips.Encode(n, `-f lavfi -i testsrc2=s=160x96:r=25 `+
+		`-f lavfi -i aevalsrc=sin(6000*t)*lt(mod(t\,1)\,0.1)/2 -t 12 -c:v libx264 -preset ultrafast -g 25 -c:a aac -f flv `+options+" -")))
 	n.ok(err)
 	return clip
 }

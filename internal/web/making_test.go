@@ -5,12 +5,12 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/clips"
 )
 
 // writeProgress responds with the processing status of an upload.
@@ -63,7 +63,7 @@ func TestMaking(t *testing.T) {
 	simulate(ready, object{"stage": "made", "percent": 100})
 	p.Wait(soon, `document.querySelector('#making-said').textContent === 'The video is ready.' && !document.querySelector('#watch').hidden`)
 	s.restore()
-	movie := readFile(t, filepath.Join(encode(t, "-t 1 -s 160x90 movie.mp4"), "movie.mp4"))
+	movie := clips.Encode(t, clipSource+"-t 1 -s 160x90 movie.mp4")
 
 	const resumable = "/api/v1/videos/upload-resumable"
 	// refusePieces responds to the file's pieces with a status. If lost is set, the node receives them.

@@ -8,13 +8,13 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -32,7 +32,7 @@ var (
 
 func clipFixture(options string) *fixture[*encoder.Clip] {
 	return &fixture[*encoder.Clip]{build: func(t testing.TB) *encoder.Clip {
-		c, err := encoder.LoadFLV(bytes.NewReader(readFile(t, filepath.Join(encode(t, options+" clip.flv"), "clip.flv"))))
+		c, err := encoder.LoadFLV(bytes.NewReader(clips.Encode(t, clipSource+options+" clip.flv")))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -2,11 +2,11 @@ package web_test
 
 import (
 	"net/http"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/clips"
 )
 
 // TestStationPanels sets a station up on a phone: its music, name, schedule and presenters.
@@ -20,7 +20,7 @@ func TestStationPanels(t *testing.T) {
 	p := s.openAs(me, browser.Emulation{Width: 360, Height: 800, Phone: true})
 
 	// Processing can take minutes on a busy machine, so it is not awaited.
-	movie := readFile(t, filepath.Join(encode(t, "-t 1 -s 160x90 movie.mp4"), "movie.mp4"))
+	movie := clips.Encode(t, clipSource+"-t 1 -s 160x90 movie.mp4")
 	p.Goto(s.URL + "/my/upload?station")
 	p.Wait(soon, `document.querySelector('#upload-privacy')?.value === '3'`)
 	p.Do(`{

@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -20,6 +18,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -35,18 +34,9 @@ type footage struct {
 
 func newFootage(t *testing.T) footage {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "footage.mp4")
-	cmd := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), "-v", "error", "-nostdin", "-f", "lavfi", "-i", "testsrc2=size=160x90:rate=25", "-t", "40",
-		"-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-g", "25", "-bf", "0", "-b:v", "100k", "-pix_fmt", "yuv420p",
-		"-video_track_timescale", "90000", "-movflags", "frag_every_frame+empty_moov+default_base_moof", path)
-	cmd.Stderr = t.Output()
-	if err := cmd.Run(); err != nil {
-		t.Fatalf("ffmpeg: %v", err)
-	}
-	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := clips.Encode(t, "-f lavfi -i testsrc2=size=160x90:rate=25 -t 40 "+
+		"-c:v libx264 -preset ultrafast -tune zerolatency -g 25 -bf 0 -b:v 100k -pix_fmt yuv420p "+
+		"-video_track_timescale 90000 -movflags frag_every_frame+empty_moov+default_base_moof footage.mp4")
 	var f footage
 	for len(data) >= 8 {
 		size := int(binary.BigEndian.Uint32(data))

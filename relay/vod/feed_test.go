@@ -7,8 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -23,6 +21,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/clips"
 	"shoal/relay/hls"
 )
 
@@ -52,19 +51,9 @@ var theClip = sync.OnceValues(makeClip)
 
 // makeClip has ffmpeg write a movie of one sample a fragment, and takes it apart.
 func makeClip() (*clip, error) {
-	dir, err := os.MkdirTemp("", "vod")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	path := filepath.Join(dir, "clip.mp4")
-	cmd := exec.Command("ffmpeg", "-v", "error", "-f", "lavfi", "-i", "testsrc2=size=320x180:rate=25", "-f", "lavfi", "-i", "sine=r=48000",
-		"-t", "8.1", "-c:v", "libx264", "-preset", "ultrafast", "-pix_fmt", "yuv420p", "-g", "50", "-sc_threshold", "0", "-bf", "0", "-threads", "1",
-		"-c:a", "aac", "-ac", "2", "-video_track_timescale", "90000", "-movflags", "empty_moov+default_base_moof+frag_every_frame", "-f", "mp4", path)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, errors.Join(err, errors.New(string(out)))
-	}
-	b, err := os.ReadFile(path)
+	b, err := clips.Load("-f lavfi -i testsrc2=size=320x180:rate=25 -f lavfi -i sine=r=48000 " +
+		"-t 8.1 -c:v libx264 -preset ultrafast -pix_fmt yuv420p -g 50 -sc_threshold 0 -bf 0 -threads 1 " +
+		"-c:a aac -ac 2 -video_track_timescale 90000 -movflags empty_moov+default_base_moof+frag_every_frame clip.mp4")
 	if err != nil {
 		return nil, err
 	}

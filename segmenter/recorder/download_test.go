@@ -17,6 +17,7 @@ import (
 	"shoal/internal/live/encoder"
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/judges"
 )
 
@@ -78,19 +79,9 @@ func probed(t *testing.T, path string) time.Duration {
 // madeClip has ffmpeg make a clip. B-frames give it composition offsets.
 func madeClip(t *testing.T, size string, rate int, sampleRate, bframes int) *clip {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "clip.flv")
-	cmd := exec.CommandContext(t.Context(), "ffmpeg", "-v", "error", "-f", "lavfi", "-i", fmt.Sprintf("testsrc2=size=%s:rate=%d", size, rate),
-		"-f", "lavfi", "-i", fmt.Sprintf("sine=r=%d", sampleRate), "-t", "4", "-c:v", "libx264", "-preset", "ultrafast", "-pix_fmt", "yuv420p",
-		"-g", strconv.Itoa(2*rate), "-bf", strconv.Itoa(bframes), "-c:a", "aac", "-ar", strconv.Itoa(sampleRate), "-f", "flv", path)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("ffmpeg: %v\n%s", err, out)
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	flv, err := encoder.LoadFLV(f)
+	data := clips.Encode(t, fmt.Sprintf("-f lavfi -i testsrc2=size=%s:rate=%d -f lavfi -i sine=r=%d -t 4 "+
+		"-c:v libx264 -preset ultrafast -pix_fmt yuv420p -g %d -bf %d -c:a aac clip.flv", size, rate, sampleRate, 2*rate, bframes))
+	flv, err := encoder.LoadFLV(bytes.NewReader(data))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -18,7 +17,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/sys/sandbox"
-	"shoal/internal/testkit/testenv"
+	"shoal/internal/testkit/clips"
 )
 
 // TestMonitor plays a script with one character per two-second segment: # is audio, . is silence, and
@@ -92,11 +91,7 @@ func TestLoudMP3(t *testing.T) {
 		"anullsrc":                      false,
 		"aevalsrc=0.02+0.004*sin(314*t)+0.002*random(0)": false, // an idle mixer's offset, hum and hiss
 	} {
-		file, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), "-v", "error", "-f", "lavfi", "-i", source, "-t", "1", "-ar", "44100", "-ac", "2",
-			"-c:a", "libmp3lame", "-f", "mp4", "-movflags", "empty_moov+default_base_moof", "-").Output()
-		if err != nil {
-			t.Fatal(err)
-		}
+		file := clips.Encode(t, "-f lavfi -i "+source+" -t 1 -ar 44100 -ac 2 -c:a libmp3lame -f mp4 -movflags empty_moov+default_base_moof -")
 		mp3, err := codec.NewMP3([]byte{0xff, 0xfb, 0x90, 0})
 		if err != nil {
 			t.Fatal(err)
@@ -120,7 +115,6 @@ func TestLoudMP3(t *testing.T) {
 }
 
 func TestMeter(t *testing.T) {
-	ffmpeg := testenv.Program(t, "ffmpeg")
 	ffmpegLimits.Nice = 0 // at low priority, ffmpeg would starve and time out on a busy machine
 	meter := Meter{sandbox.New(slog.New(slog.DiscardHandler))}
 	for name, tt := range map[string]struct {
@@ -132,11 +126,8 @@ func TestMeter(t *testing.T) {
 		"quiet and out of phase":     {"0.01*sin(2000*t)|-0.01*sin(2000*t)", "aac", true, 0},
 		"digital silence":            {"0", "aac", false, 2 * time.Second},
 	} {
-		file, err := exec.CommandContext(t.Context(), ffmpeg, "-v", "error", "-f", "lavfi", "-i", "aevalsrc="+tt.signal+":d=2",
-			"-c:a", tt.codec, "-f", "mp4", "-movflags", "empty_moov+default_base_moof", "-frag_duration", "500000", "-").Output()
-		if err != nil {
-			t.Fatal(err)
-		}
+		file := clips.Encode(t, "-f lavfi -i aevalsrc="+tt.signal+":d=2 -c:a "+tt.codec+
+			" -f mp4 -movflags empty_moov+default_base_moof -frag_duration 500000 -")
 		at := bytes.Index(file, []byte("moof")) - 4
 		got, err := meter.Measure(t.Context(), media.Main, []*media.Segment{{
 			Init:  &media.Init{Data: map[media.RenditionID][]byte{media.Main: file[:at]}},

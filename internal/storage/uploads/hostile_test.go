@@ -6,30 +6,19 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"shoal/internal/catalog"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/clips"
 )
 
 // swollen is an MP4 of one picture that says to have it n times: each time costs it four bytes.
 func swollen(t *testing.T, n uint32) []byte {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "one.mp4")
-	cmd := exec.CommandContext(t.Context(), "ffmpeg", append(strings.Fields("-v error -f lavfi -i nullsrc=s=640x360:r=25,geq=random(1)*255:128:128 "+
-		"-frames:v 1 -c:v libx264 -qp 4 -pix_fmt yuv420p"), path)...)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := clips.Encode(t, "-f lavfi -i nullsrc=s=640x360:r=25,geq=random(1)*255:128:128 -frames:v 1 -c:v libx264 -qp 4 -pix_fmt yuv420p one.mp4")
 	b = bytes.Replace(b, []byte("edts"), []byte("free"), 1)
 	put := func(box string, at int) { binary.BigEndian.PutUint32(b[bytes.Index(b, []byte(box))+4+at:], n) }
 	put("stts", 8) // samples of one length

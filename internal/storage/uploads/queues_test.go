@@ -5,15 +5,14 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os/exec"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"shoal/internal/catalog"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/clips"
 )
 
 // hand is a worker that notes whether it works.
@@ -234,11 +233,7 @@ func song(t *testing.T) []byte { t.Helper(); return sings(t, "-c:a libmp3lame -f
 // sings has ffmpeg make a song in a form.
 func sings(t *testing.T, form string) []byte {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), "ffmpeg", strings.Fields("-v error -f lavfi -i sine=d=2 "+form+" pipe:1")...).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return out
+	return clips.Encode(t, "-f lavfi -i sine=d=2 "+form+" -")
 }
 
 // TestKept removes files that nobody tries again, when a day is over or others need the room.
@@ -312,10 +307,7 @@ func TestPassing(t *testing.T) {
 	}
 	stop := runs(t, u)
 	defer stop()
-	long, err := exec.CommandContext(t.Context(), "ffmpeg", "-v", "error", "-f", "lavfi", "-i", "testsrc2=size=64x64:rate=5:duration=2", "-c:v", "mpeg4", "-f", "matroska", "pipe:1").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	long := clips.Encode(t, "-f lavfi -i testsrc2=size=64x64:rate=5:duration=2 -c:v mpeg4 -f matroska -")
 	film := w.sends(t, u, long)
 	<-begun
 	song := w.sends(t, u, song(t))

@@ -6,14 +6,13 @@ import (
 	"encoding/json"
 	"io"
 	"math"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"shoal/internal/catalog"
 	"shoal/internal/storage/recording"
-	"shoal/internal/testkit/testenv"
+	"shoal/internal/testkit/clips"
 )
 
 func TestTracks(t *testing.T) {
@@ -29,11 +28,7 @@ func TestTracks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			// 1 kHz at -18 dBFS in both channels is -18 LUFS.
-			source := "-v error -f lavfi -i sine=1000:r=48000:d=1 -af pan=stereo|c0=c0|c1=c0 " + tt.encoding + " -"
-			file, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields(source)...).Output()
-			if err != nil {
-				t.Fatal(err)
-			}
+			file := clips.Encode(t, "-f lavfi -i sine=1000:r=48000:d=1 -af pan=stereo|c0=c0|c1=c0 "+tt.encoding+" -")
 			w := newWorld(t)
 			u := w.open(t)
 			var flv []byte
