@@ -226,7 +226,7 @@ qemu)
 	;;
 bench)
 	need_go
-	packages ffmpeg nginx-light icecast2
+	packages ffmpeg nginx-light icecast2 liquidsoap mpv
 	link_cache
 	mediamtx_server
 	;;
