@@ -2,12 +2,15 @@ package acceptance
 
 import (
 	"fmt"
+	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"shoal/internal/bench/proc"
 	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
@@ -16,17 +19,24 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// lightRate is the frame rate for tests whose browsers and servers would saturate two cores at 25 fps.
-// The load on the network is the same.
-const lightRate = 10
-
 // meshClip is 360p, with enough noise to fill 1 Mbit/s. It is long, because players seek over the gap
 // that each loop leaves in the video.
-func meshClip(t *testing.T, fps int) *encoder.Clip {
+func meshClip(t *testing.T) *encoder.Clip {
+	// At 25 fps, five browsers can saturate two cores. The load on the network is the same.
+	const fps = 10
 	if !testenv.Bench() && !testenv.Soak() {
 		t.Skip("runs in make bench and make soak; TestMeshTwoTabs is the short form")
 	}
 	return paint.Clip(t, 160*time.Second, fps, 2*fps, strings.Fields("-vf noise=c0s=6:c0f=t -b:v 900k -maxrate 900k -bufsize 900k -aac_coder fast")...)
+}
+
+// joinMesh opens a watch page and waits until it shares. It then scales the video down: Chromium
+// composites in software here, which costs more than decoding.
+func joinMesh(p *browser.Page, url string) *browser.Page {
+	p.Goto(url)
+	awaitSharing(p, true)
+	p.Do(`document.querySelector('video').style.scale = 0.05`)
+	return p
 }
 
 // measureMesh watches pages for half a minute. nodeBytes returns all that the node has sent them.
@@ -50,7 +60,10 @@ func measureMesh(t *testing.T, pages []*browser.Page, sent *sendTimes, minOffloa
 		return seconds, nodeBytes()
 	}
 	playedBefore, bytesBefore := totals()
+	sampler := proc.Start(os.Getpid())
 	time.Sleep(30 * time.Second)
+	usage := sampler.Stop()
+	t.Logf("%.2f of %d cores were busy", usage.Cores()+usage.OtherCPU, runtime.NumCPU())
 	played, bytes := totals()
 	played, bytes = played-playedBefore, bytes-bytesBefore
 	var delays []time.Duration
@@ -71,17 +84,12 @@ func measureMesh(t *testing.T, pages []*browser.Page, sent *sendTimes, minOffloa
 	return offload
 }
 
-// TestMeshBrowsers measures eight watch pages over loopback. At 25 fps they need two fast cores, so
-// only the benchmark uses that rate.
+// TestMeshBrowsers measures eight watch pages over loopback.
 func TestMeshBrowsers(t *testing.T) {
-	fps := lightRate
-	if testenv.Bench() {
-		fps = rate
-	}
-	m := newMeshSite(t, meshClip(t, fps))
+	m := newMeshSite(t, meshClip(t))
 	var pages []*browser.Page
 	for range 8 {
-		pages = append(pages, m.watch(smallWindow))
+		pages = append(pages, joinMesh(m.browser.Open(t, smallWindow), m.url))
 	}
 	measureMesh(t, pages, m.sent, 75, m.nodeBytes.Load)
 }
@@ -90,7 +98,7 @@ func TestMeshBrowsers(t *testing.T) {
 // NAT, with a 40 ms round trip, 1% loss and a limited uplink. Then one of them loses UDP.
 // Eight separate browsers would saturate two cores.
 func TestMeshBrowsersBehindNAT(t *testing.T) {
-	clip, network := meshClip(t, rate), testnet.New(t, testenv.Seed(t, 1))
+	clip, network := meshClip(t), testnet.New(t, testenv.Seed(t, 1))
 	server, hosts := network.Host(t, "node"), make([]*testnet.Host, 5)
 	for i := range hosts {
 		hosts[i] = network.NAT(t, fmt.Sprint("viewer", i))
@@ -103,8 +111,7 @@ func TestMeshBrowsersBehindNAT(t *testing.T) {
 		pages = append(pages, sharingPage(t, browser.StartInNamespace(t, h.Namespace(), "no-proxy-server"), n))
 	}
 	for _, p := range pages {
-		p.Goto(n.URL("/w/stage"))
-		awaitSharing(p, true)
+		joinMesh(p, n.URL("/w/stage"))
 	}
 	measureMesh(t, pages, sent, 60, func() int64 { return bytesSent(network, []*testnet.Host{server}, hosts) })
 
@@ -123,7 +130,7 @@ func TestMeshBrowsersBehindNAT(t *testing.T) {
 // TestMeshBrowsersOnThreeNodes measures six viewers behind three routers, first with one node and
 // then with three. Each viewer opens the page of a different node than the one before.
 func TestMeshBrowsersOnThreeNodes(t *testing.T) {
-	clip, offload := meshClip(t, lightRate), map[int]float64{}
+	clip, offload := meshClip(t), map[int]float64{}
 	for _, count := range []int{1, 3} {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {
 			network := testnet.New(t, testenv.Seed(t, 1))
@@ -151,10 +158,7 @@ func TestMeshBrowsersOnThreeNodes(t *testing.T) {
 				b := browser.StartInNamespace(t, h.Namespace(), "no-proxy-server", browser.WithoutMDNS)
 				for range 2 {
 					n := a.nodes[len(pages)%count]
-					p := sharingPage(t, b, n)
-					p.Goto(n.URL("/w/" + a.id("stage")))
-					awaitSharing(p, true)
-					pages = append(pages, p)
+					pages = append(pages, joinMesh(sharingPage(t, b, n), n.URL("/w/"+a.id("stage"))))
 				}
 			}
 			offload[count] = measureMesh(t, pages, sent, 60, func() int64 { return bytesSent(network, servers, homes) })
