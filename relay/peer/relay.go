@@ -27,6 +27,9 @@ const (
 	retryDelay = 150 * time.Millisecond
 	// sourceCheckInterval is the interval at which a stream's source is rechecked.
 	sourceCheckInterval = 250 * time.Millisecond
+	// localCheckInterval is the interval at which Follow checks whether the encoder has moved to
+	// this node, in which case no part arrives from another node.
+	localCheckInterval = 100 * time.Millisecond
 	// lingerTimeout is how long a stream is kept after it ends or loses its source. The ingest node
 	// keeps a stream for the same time.
 	lingerTimeout = 2 * time.Minute
@@ -150,13 +153,19 @@ func (r *Relay) Follow(ctx context.Context, id media.LiveID) (*live.Stream, erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
-	select {
-	case <-f.ready:
-	case <-f.done:
-	case <-ctx.Done():
-	}
-	if s, ok := r.Hub.Stream(id); ok && s.Window(media.Main) != nil {
-		return s, nil
+	for waiting := true; waiting; {
+		select {
+		case <-time.After(localCheckInterval):
+		case <-f.ready:
+			waiting = false
+		case <-f.done:
+			waiting = false
+		case <-ctx.Done():
+			waiting = false
+		}
+		if s, ok := r.Hub.Stream(id); ok && s.Window(media.Main) != nil {
+			return s, nil
+		}
 	}
 	return nil, ErrNowhere
 }

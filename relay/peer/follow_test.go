@@ -1,0 +1,39 @@
+package peer
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// After the ingest node fails, a viewer can reach another node just before the encoder does.
+func TestFollowReturnsWhenEncoderArrives(t *testing.T) {
+	for name, fail := range map[string]func(*world, string){"killed": (*world).kill, "silent": (*world).silence} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t)
+				defer w.close()
+				a, b := w.node("a", ""), w.node("b", "")
+				w.own("a")
+				a.begin(t, one).frames(10)
+				fail(w, "a")
+
+				result := make(chan error, 1)
+				go func() {
+					_, err := b.Follow(t.Context(), id)
+					result <- err
+				}()
+				time.Sleep(100 * time.Millisecond)
+				w.own("b")
+				feed := b.begin(t, two)
+				time.Sleep(200 * time.Millisecond)
+				feed.frames(5)
+
+				start := time.Now()
+				if err := <-result; err != nil || time.Since(start) > localCheckInterval {
+					t.Errorf("Follow returned %v, %v after the first part; want nil within %v", err, time.Since(start), localCheckInterval)
+				}
+			})
+		})
+	}
+}
