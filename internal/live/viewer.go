@@ -44,6 +44,7 @@ type Viewer struct {
 	stream *Stream
 	opts   ViewerOptions
 	wake   chan struct{}
+	epoch  media.Epoch // of the last item queued; guarded by the stream's lock
 
 	mu          sync.Mutex // taken under the stream's lock
 	queue       []queuedItem
@@ -69,12 +70,36 @@ func (s *Stream) Watch(o ViewerOptions) *Viewer {
 	s = s.streamOf(o.Rendition)
 	v := &Viewer{stream: s, opts: o, wake: make(chan struct{}, 1)}
 	v.ended = s.ended || s.alt != nil && s.alt.dropped
-	now := time.Now()
-	for _, c := range s.sinceKeyframe(o.Rendition) {
-		v.push(s.init, Event{Chunk: c}, now)
-	}
+	s.startViewer(v)
 	s.viewers = append(s.viewers, v)
 	return v
+}
+
+// ResumeViewers starts the viewers that have received nothing of the current epoch at its latest
+// keyframe. They miss that keyframe if it arrives through Seed or Fill. ResumeViewers returns false
+// if a viewer still waits because some of the media is not in memory.
+func (s *Stream) ResumeViewers() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.init == nil {
+		return true
+	}
+	resumed := true
+	for _, v := range s.viewers {
+		if v.epoch != s.init.Epoch {
+			s.startViewer(v)
+			resumed = resumed && v.epoch == s.init.Epoch
+		}
+	}
+	return resumed
+}
+
+// startViewer queues the chunks from the latest keyframe on. The caller must hold s.mu.
+func (s *Stream) startViewer(v *Viewer) {
+	now := time.Now()
+	for _, c := range s.sinceKeyframe(v.opts.Rendition) {
+		v.push(s.init, Event{Chunk: c}, now)
+	}
 }
 
 // sinceKeyframe returns the chunks from a rendition's latest keyframe on, or nil if any of them is
@@ -203,6 +228,7 @@ func (v *Viewer) enqueue(item Item, now time.Time) {
 		return
 	}
 	item.Restart, v.synced = !v.synced, true
+	v.epoch = item.Init.Epoch
 	v.queue = append(v.queue, queuedItem{item, now})
 	v.queuedBytes += size
 }

@@ -28,6 +28,18 @@ func (r *Relay) Preload(ctx context.Context, s *live.Stream) {
 	}
 }
 
+// resumeViewers lets a stream's viewers continue after a failover. The new epoch's first keyframe
+// has usually passed by the time this node finds the new ingest node.
+func (r *Relay) resumeViewers(s *live.Stream) {
+	if s.ResumeViewers() {
+		return
+	}
+	r.tasks.Go(func() {
+		r.Preload(r.stopping, s)
+		s.ResumeViewers()
+	})
+}
+
 // missingSinceKeyframe returns one request for each segment that has absent parts at or after the
 // latest keyframe. It returns nil if the window has no keyframe of the current run.
 func missingSinceKeyframe(id media.LiveID, w *live.Window) (requests []*partsRequest) {

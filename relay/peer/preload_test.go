@@ -75,3 +75,48 @@ func TestPreloadDoesNotWaitForSilentSource(t *testing.T) {
 		}
 	})
 }
+
+func TestViewerResumesAtNewEpochsKeyframe(t *testing.T) {
+	for name, missed := range map[string]int{"in the open part": 3, "in an earlier part": 12} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t)
+				defer w.close()
+				a, b, c := w.node("a", ""), w.node("b", ""), w.node("c", "")
+				w.own("a")
+				a.begin(t, one).frames(10)
+				b.Hold(id)
+				source := relay.Source{Lives: c.Relay, Gate: openGate{}}
+				s, err := source.Admit(t.Context(), relay.Request{Stream: id}, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				viewer := s.Watch(live.ViewerOptions{MaxLag: time.Minute})
+				defer viewer.Close()
+				time.Sleep(time.Second)
+
+				w.kill("a")
+				f := b.begin(t, two)
+				f.frames(missed)
+				w.own("b")
+				time.Sleep(time.Second)
+				f.frames(5)
+				time.Sleep(time.Second)
+
+				frames := 0
+				for item, ok, _ := viewer.Next(); ok; item, ok, _ = viewer.Next() {
+					if item.Chunk.Track == 1 && item.Chunk.Epoch == two {
+						frames++
+					}
+				}
+				if want := missed + 5; frames != want {
+					t.Errorf("the viewer got %d frames of the new epoch, want %d", frames, want)
+				}
+				s.ResumeViewers()
+				if item, ok, _ := viewer.Next(); ok {
+					t.Errorf("chunk %d was repeated", item.Chunk.Seq)
+				}
+			})
+		})
+	}
+}

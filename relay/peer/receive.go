@@ -196,6 +196,9 @@ func (f *followedStream) receiveFrames(conn *upstreamConn, source string, from *
 			}
 			received = true
 			f.signalReady()
+			if kind == snapshotFrame {
+				f.relay.resumeViewers(f.stream)
+			}
 		}
 		if err := conn.acknowledge(); err != nil {
 			return received, fmt.Errorf("write to node %s: %w", source, err)
