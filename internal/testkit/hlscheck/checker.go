@@ -115,7 +115,9 @@ func (c *checker) checkSegment(p *playlist, s *segment) {
 		if q.duration > p.partTarget || q.duration == 0 {
 			c.recordViolation(ruleLongPart, partLabel(s, n), "it lasts %v of %v", q.duration, p.partTarget)
 		}
-		if n < len(s.parts)-1 && q.duration < p.partTarget*85/100 {
+		// Independent parts and a segment's last part may be short (draft-pantos-hls-rfc8216bis,
+		// section 4.4.4.9).
+		if !q.independent && n < len(s.parts)-1 && q.duration < p.partTarget*85/100 {
 			c.recordViolation(ruleShortPart, partLabel(s, n), "it lasts %v of %v and is not the last of its segment", q.duration, p.partTarget)
 		}
 	}
