@@ -74,7 +74,8 @@ var ffmpegArgs = []string{
 	// Accept only MP4 from the pipe, so that the input cannot reference other files or URLs.
 	"-protocol_whitelist", "pipe", "-f", "mp4", "-threads", "1", "-i", "pipe:0",
 	"-an", "-sn", "-dn", "-frames:v", "1", "-filter_threads", "1", "-vf", scaleFilter,
-	"-f", "image2pipe", "-c:v", "ppm", "-threads", "1", "pipe:1",
+	// For 10-bit video, ffmpeg would choose 16 bits per channel.
+	"-pix_fmt", "rgb24", "-f", "image2pipe", "-c:v", "ppm", "-threads", "1", "pipe:1",
 }
 
 // decodeFrame runs ffmpeg to convert the first frame to a PPM image.

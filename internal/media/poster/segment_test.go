@@ -4,16 +4,14 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
-	"os/exec"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -22,42 +20,37 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// movie is a second of pictures in four colours, as an encoder's would be: its init, and a segment.
-var movie = sync.OnceValues(func() ([2][]byte, error) {
-	cmd := exec.Command("ffmpeg", "-v", "error", "-f", "lavfi",
-		"-i", "color=0xe01010:s=160x90:r=5[a];color=0x10e010:s=160x90[b];color=0x1010e0:s=160x90[c];color=0xf0f0f0:s=160x90[d];[a][b]hstack[e];[c][d]hstack[f];[e][f]vstack",
-		"-t", "1", "-c:v", "libx264", "-preset", "ultrafast", "-pix_fmt", "yuv420p", "-threads", "1",
-		"-movflags", "empty_moov+default_base_moof+frag_keyframe", "-f", "mp4", "pipe:1")
-	out, err := cmd.Output()
+// movie returns the init segment and a media segment of a video in four colors.
+func movie(t *testing.T, pixelFormat string) [2][]byte {
+	t.Helper()
+	out := clips.Encode(t, "-f lavfi -i color=0xe01010:s=160x90:r=5[a];color=0x10e010:s=160x90[b];"+
+		"color=0x1010e0:s=160x90[c];color=0xf0f0f0:s=160x90[d];[a][b]hstack[e];[c][d]hstack[f];[e][f]vstack "+
+		"-t 1 -c:v libx264 -preset ultrafast -threads 1 -pix_fmt "+pixelFormat+
+		" -movflags empty_moov+default_base_moof+frag_keyframe -f mp4 -")
 	at := bytes.Index(out, []byte("moof")) - 4
-	if err != nil || at < 0 {
-		return [2][]byte{}, fmt.Errorf("make a movie: %d bytes: %w", len(out), err)
-	}
-	return [2][]byte{out[:at], out[at:]}, nil
-})
+	return [2][]byte{out[:at], out[at:]}
+}
 
 var box = sandbox.New(slog.New(slog.DiscardHandler))
 
 func TestFromSegment(t *testing.T) {
-	m, err := movie()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s, err := FromSegment(t.Context(), box, m[0], m[1])
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := checked(t, s)
-	if got := corners(p, p.Bounds()); !alike(got, red, green, blue, white) {
-		t.Errorf("it shows %v", got)
+	for _, pixelFormat := range []string{"yuv420p", "yuv420p10le"} {
+		t.Run(pixelFormat, func(t *testing.T) {
+			m := movie(t, pixelFormat)
+			s, err := FromSegment(t.Context(), box, m[0], m[1])
+			if err != nil {
+				t.Fatal(err)
+			}
+			p := checked(t, s)
+			if got := corners(p, p.Bounds()); !alike(got, red, green, blue, white) {
+				t.Errorf("corners = %v, want red, green, blue and white", got)
+			}
+		})
 	}
 }
 
 func TestFromSegmentRefuses(t *testing.T) {
-	m, err := movie()
-	if err != nil {
-		t.Fatal(err)
-	}
+	m := movie(t, "yuv420p")
 	over, cancel := context.WithCancel(t.Context())
 	cancel()
 	secret := t.TempDir() + "/secret"
