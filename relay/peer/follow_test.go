@@ -37,3 +37,29 @@ func TestFollowReturnsWhenEncoderArrives(t *testing.T) {
 		})
 	}
 }
+
+// The same can happen to a node that requests the stream for its viewers.
+func TestFollowerIsServedWhenEncoderArrives(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		defer w.close()
+		a, b, c := w.node("a", ""), w.node("b", ""), w.node("c", "b")
+		w.own("a")
+		a.begin(t, one).frames(10)
+		w.silence("a")
+
+		result := make(chan error, 1)
+		go func() {
+			_, err := c.Follow(t.Context(), id)
+			result <- err
+		}()
+		time.Sleep(100 * time.Millisecond)
+		w.own("b")
+		b.begin(t, two).frames(5)
+
+		start := time.Now()
+		if err := <-result; err != nil || time.Since(start) > heartbeatInterval {
+			t.Errorf("Follow returned %v, %v after the first part; want nil within %v", err, time.Since(start), heartbeatInterval)
+		}
+	})
+}

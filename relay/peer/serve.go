@@ -165,6 +165,12 @@ func (r *Relay) awaitStream(c net.Conn, w *writer, req *streamRequest) (*live.St
 		case <-r.stopping.Done():
 			return nil, false
 		case <-tick.C:
+			// If the encoder has moved to this node, no part will arrive from another node.
+			if _, isIngest := r.sources(req.live); isIngest {
+				if s, ok := r.Hub.Stream(req.live); ok {
+					return s, true
+				}
+			}
 			_ = c.SetWriteDeadline(time.Now().Add(setupTimeout))
 			_ = w.frame(heartbeatFrame, nil, nil)
 			if w.Flush() != nil {
