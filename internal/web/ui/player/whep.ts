@@ -3,7 +3,7 @@ import { type Counters, interval, Reception } from "./reception.ts";
 import type { Position, Source, SourceListener } from "./source.ts";
 
 /** Time to connect and decode a frame. It leaves the next transport over a second of 3 s. In ms. */
-const startTimeout = 1900;
+const startTimeout = 1800;
 
 /** A player that stays paused gives up its connection after this long. In s. */
 const pauseTimeout = 10;
