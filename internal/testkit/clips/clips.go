@@ -8,6 +8,7 @@ package clips
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"os"
@@ -15,10 +16,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/internal/sys/atomicfile"
 	"shoal/internal/testkit/testenv"
 )
+
+// timeout stops an ffmpeg whose input never ends.
+const timeout = 5 * time.Minute
 
 // Encode returns the output of ffmpeg with the given arguments.
 func Encode(tb testing.TB, args string) []byte {
@@ -66,10 +71,11 @@ func load(input []byte, args []string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(filepath.Dir(cached), 0o755); err != nil {
-		return nil, err
+	// A cache that cannot be written only costs time.
+	if os.MkdirAll(filepath.Dir(cached), 0o755) == nil {
+		_ = atomicfile.Write(cached, data, 0o644)
 	}
-	return data, atomicfile.Write(cached, data, 0o644)
+	return data, nil
 }
 
 // synthetic reports whether all inputs are lavfi sources.
@@ -105,8 +111,10 @@ func runFFmpeg(input []byte, args []string) ([]byte, error) {
 	if err := os.WriteFile(filepath.Join(dir, "input"), input, 0o600); err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
 	var stderr bytes.Buffer
-	cmd := exec.Command("ffmpeg", append([]string{"-v", "error", "-nostdin"}, args...)...)
+	cmd := exec.CommandContext(ctx, "ffmpeg", append([]string{"-v", "error", "-nostdin"}, args...)...)
 	cmd.Dir, cmd.Stderr = dir, &stderr
 	stdout, err := cmd.Output()
 	if err != nil {
