@@ -38,6 +38,9 @@ func openTUN(a netip.Addr) (_ *os.File, err error) {
 	if err := unix.IoctlIfreq(fd, unix.TUNSETIFF, req); err != nil {
 		return nil, fmt.Errorf("create %s: %w", device, err)
 	}
+	// Linux would announce a link-local address up to a second later, and Chromium aborts its
+	// requests when an address changes. The setting is missing if the kernel has no IPv6.
+	_ = os.WriteFile("/proc/sys/net/ipv6/conf/"+device+"/disable_ipv6", []byte("1"), 0)
 	if err := configure(a); err != nil {
 		return nil, err
 	}
