@@ -249,6 +249,12 @@ func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
 			firstUnused = lastListed.Number + 1
 		}
 	}
+	// A segment that the new epoch has ended during its first part is in no window yet, but a merge
+	// would list it.
+	if n := len(s.main.retained); n > 0 && s.main.retained[n-1].Number >= firstUnused {
+		lastListed = s.main.retained[n-1]
+		firstUnused = lastListed.Number + 1
+	}
 	if !isNewerEpoch || firstUnused == 0 {
 		return plan
 	}
@@ -468,6 +474,11 @@ func completedCopy(s *media.Segment) *media.Segment {
 // replace replaces the rendition's segments and open part.
 func (r *rendition) replace(all []*media.Segment, pending []*media.Chunk) {
 	r.retained, r.retainedBytes, r.segment, r.chunks, r.dirty = nil, 0, nil, nil, true
+	if r.window != nil && len(all) > 0 {
+		// Earlier segments must not be listed again, because a later snapshot may have other media
+		// under their numbers. The publish method ensures that only once there is a part to list.
+		r.firstListed = max(r.firstListed, all[0].Number)
+	}
 	for _, segment := range all {
 		if !segment.Complete {
 			r.segment, r.chunks = segment, slices.Clone(pending)

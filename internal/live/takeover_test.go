@@ -220,48 +220,64 @@ func takesOverKnowingNothing(t *testing.T, open func(*feed)) {
 func TestTakeovers(t *testing.T) {
 	first := testenv.Seed(t, 0)
 	for i := range testenv.Scale[uint64](100, 5000) {
-		seed := first + i
-		h := newHouse(t, seed)
-		for range 60 {
-			switch h.random.IntN(8) {
-			case 0, 1, 2, 3:
-				n := 1 + h.random.IntN(7)
-				h.note("%d parts", n)
-				for range n {
-					key := h.feed.part == 0
-					if h.feed.part >= 10 {
-						h.feed.seg, h.feed.part, key = h.feed.seg+1, 0, true
-					}
-					h.feed.parts(1, key)
+		runTakeovers(t, first+i)
+	}
+}
+
+// TestRareTakeovers repeats sequences that about one seed in 10,000 produces.
+func TestRareTakeovers(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"a snapshot has audio segments that were dropped": 12618333661824581995,
+		"the new epoch has reused an unlisted segment":    12618333661824587088,
+		"the new epoch will reuse an unlisted segment":    12618333661824590301,
+		"the only segment is unlisted":                    12618333661824616129,
+	} {
+		t.Run(name, func(t *testing.T) { runTakeovers(t, seed) })
+	}
+}
+
+func runTakeovers(t *testing.T, seed uint64) {
+	h := newHouse(t, seed)
+	h.note("seed %d", seed)
+	for range 60 {
+		switch h.random.IntN(8) {
+		case 0, 1, 2, 3:
+			n := 1 + h.random.IntN(7)
+			h.note("%d parts", n)
+			for range n {
+				key := h.feed.part == 0
+				if h.feed.part >= 10 {
+					h.feed.seg, h.feed.part, key = h.feed.seg+1, 0, true
 				}
-			case 4:
-				i := h.random.IntN(3)
-				from := h.owner
-				if h.random.IntN(4) == 0 {
-					from = h.random.IntN(3)
-				}
-				if i != h.owner && i != from {
-					h.follows(i, from)
-				}
-			case 5, 6:
-				i := h.random.IntN(3)
-				h.takes(i, []int{3, 20, 1000}[h.random.IntN(3)])
-			case 7:
-				if h.random.IntN(2) == 0 {
-					continue
-				}
-				next := h.random.IntN(3)
-				at := h.nodes[next].s.Position()
-				for _, n := range h.nodes { // whoever answers says where the live is
-					if p := n.s.Position(); h.random.IntN(3) > 0 && p.Segment > at.Segment {
-						at.Segment, at.DiscontinuitySequence = p.Segment, max(at.DiscontinuitySequence, p.DiscontinuitySequence)
-						at.Discontinuity = at.Discontinuity || p.Discontinuity
-					}
-				}
-				h.feed.epoch.N++
-				h.begins(next, at)
+				h.feed.parts(1, key)
 			}
-			h.holds()
+		case 4:
+			i := h.random.IntN(3)
+			from := h.owner
+			if h.random.IntN(4) == 0 {
+				from = h.random.IntN(3)
+			}
+			if i != h.owner && i != from {
+				h.follows(i, from)
+			}
+		case 5, 6:
+			i := h.random.IntN(3)
+			h.takes(i, []int{3, 20, 1000}[h.random.IntN(3)])
+		case 7:
+			if h.random.IntN(2) == 0 {
+				continue
+			}
+			next := h.random.IntN(3)
+			at := h.nodes[next].s.Position()
+			for _, n := range h.nodes { // whoever answers says where the live is
+				if p := n.s.Position(); h.random.IntN(3) > 0 && p.Segment > at.Segment {
+					at.Segment, at.DiscontinuitySequence = p.Segment, max(at.DiscontinuitySequence, p.DiscontinuitySequence)
+					at.Discontinuity = at.Discontinuity || p.Discontinuity
+				}
+			}
+			h.feed.epoch.N++
+			h.begins(next, at)
 		}
+		h.holds()
 	}
 }
