@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"log"
 	"net/netip"
 	"os"
 
@@ -40,7 +41,11 @@ func openTUN(a netip.Addr) (_ *os.File, err error) {
 	}
 	// Linux would announce a link-local address up to a second later, and Chromium aborts its
 	// requests when an address changes. The setting is missing if the kernel has no IPv6.
-	_ = os.WriteFile("/proc/sys/net/ipv6/conf/"+device+"/disable_ipv6", []byte("1"), 0)
+	err = os.WriteFile("/proc/sys/net/ipv6/conf/"+device+"/disable_ipv6", []byte("1"), 0)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		// Containers often have a read-only /proc/sys, and most tests work with IPv6 on.
+		log.Printf("testnet: cannot turn off IPv6: %v", err)
+	}
 	if err := configure(a); err != nil {
 		return nil, err
 	}
