@@ -92,7 +92,7 @@ func (r *rendition) addAudio(c *media.Chunk) {
 	}
 	r.appendChunk(c)
 	// End the part now if another chunk of this length would not fit, provided that the part has
-	// reached 85% of the part target, the minimum that HLS allows.
+	// reached 85% of the part target. HLS would allow less, because audio parts are independent.
 	if _, partLength := r.openPartSpan(); partLength >= r.partTarget*85/100 && partLength+c.Length() > r.partTarget {
 		r.endPart()
 	}

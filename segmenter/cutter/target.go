@@ -6,8 +6,9 @@ import "time"
 // EXT-X-TARGETDURATION (draft-pantos-hls-rfc8216bis, section 4.4.3.7).
 const maxTarget = targetDuration
 
-// isLongEnough reports whether a part is long enough to close. Every part but the last of a segment
-// must last at least 85 % of the part target (draft-pantos-hls-rfc8216bis, section 4.4.4.9).
+// isLongEnough reports whether a part is long enough to close. A part must last at least 85% of the
+// part target, unless it is independent or ends its segment (draft-pantos-hls-rfc8216bis, section
+// 4.4.4.9).
 func isLongEnough[T int64 | time.Duration](length, target T) bool { return length*100 >= target*85 }
 
 // adjustTarget adapts a part target to the stream's initial frame duration. If the target is
