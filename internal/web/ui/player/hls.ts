@@ -8,6 +8,7 @@ import { ensureEnding } from "./ending.ts";
 import { failoverLoader } from "./failover.ts";
 import { Levels } from "./levels.ts";
 import { awaitHoldBack, paddingLoader } from "./padding.ts";
+import { keepPartsLoaded } from "./parts.ts";
 import type { Trouble } from "./recovery.ts";
 import type { Servers } from "./servers.ts";
 import type { Mode, Position, QualityWish, Source, SourceListener } from "./source.ts";
@@ -159,6 +160,7 @@ export class HlsSource implements Source {
     onUnsupportedCodec(this.hls, () => listener.unsupported());
     ensureEnding(this.hls);
     keepBufferedCurrent(this.hls, video);
+    keepPartsLoaded(this.hls);
     this.hls.loadSource(url);
     this.hls.attachMedia(video);
   }
