@@ -91,8 +91,8 @@ func (r *rendition) addAudio(c *media.Chunk) {
 		r.endPart()
 	}
 	r.appendChunk(c)
-	// End the part now if another chunk of this length would not fit, provided that the part has
-	// reached 85% of the part target. HLS would allow less, because audio parts are independent.
+	// End the part now if another chunk of this length would not fit. Below 85% of the part target,
+	// wait, because the next chunk may be shorter.
 	if _, partLength := r.openPartSpan(); partLength >= r.partTarget*85/100 && partLength+c.Length() > r.partTarget {
 		r.endPart()
 	}

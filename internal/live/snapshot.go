@@ -249,8 +249,8 @@ func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
 			firstUnused = lastListed.Number + 1
 		}
 	}
-	// A segment that the new epoch has ended during its first part is in no window yet, but a merge
-	// would list it.
+	// seed may have just closed a segment before its first part was published. No window has that
+	// segment yet, but a merge would list it, so it counts as listed.
 	if n := len(s.main.retained); n > 0 && s.main.retained[n-1].Number >= firstUnused {
 		lastListed = s.main.retained[n-1]
 		firstUnused = lastListed.Number + 1
@@ -476,7 +476,7 @@ func (r *rendition) replace(all []*media.Segment, pending []*media.Chunk) {
 	r.retained, r.retainedBytes, r.segment, r.chunks, r.dirty = nil, 0, nil, nil, true
 	if r.window != nil && len(all) > 0 {
 		// Earlier segments must not be listed again, because a later snapshot may have other media
-		// under their numbers. The publish method ensures that only once there is a part to list.
+		// under their numbers. publish also advances firstListed, but not until it has a part to list.
 		r.firstListed = max(r.firstListed, all[0].Number)
 	}
 	for _, segment := range all {
