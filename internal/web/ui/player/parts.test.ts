@@ -14,8 +14,10 @@ ${'#EXT-X-PART:DURATION=0.5,URI="part.mp4"\n'.repeat(4)}#EXTINF:2,
 1.mp4
 `;
 
-/** Has hls.js append three parts of four, from 10 to 11.5 s, and flush the ranges. Returns which parts are loaded. */
-function loadedAfter(setUp: (hls: Hls) => void, ...flushes: [start: number, end: number][]): boolean[] {
+type Flush = [start: number, end: number, type?: string];
+
+/** Appends three of four parts, from 10 to 11.5 s, and flushes the ranges. Returns which parts are loaded. */
+function loadedAfter(setUp: (hls: Hls) => void, ...flushes: Flush[]): boolean[] {
   const hls = new Hls();
   setUp(hls);
   const { partList } = M3U8Parser.parseLevelPlaylist(playlist, "http://node/", 0, PlaylistLevelType.MAIN, 0, null);
@@ -29,7 +31,7 @@ function loadedAfter(setUp: (hls: Hls) => void, ...flushes: [start: number, end:
     part.elementaryStreams.audiovideo = { startPTS: start, endPTS: end, startDTS: start, endDTS: end };
     emit(Events.BUFFER_APPENDED, { frag, part, type: "audiovideo", timeRanges: { audiovideo: buffered } });
   }
-  for (const [start, end] of flushes) emit(Events.BUFFER_FLUSHED, { type: "audiovideo", start, end });
+  for (const [start, end, type = "audiovideo"] of flushes) emit(Events.BUFFER_FLUSHED, { type, start, end });
   const loaded = partList.map((part) => part.loaded);
   hls.destroy();
   return loaded;
@@ -46,4 +48,8 @@ test("trimming the back buffer leaves the current segment's parts loaded", () =>
 
 test("restored parts can be flushed, and are not restored again", () => {
   assert.deepEqual(loadedAfter(keepPartsLoaded, [0, 2], [10.5, Infinity], [0, 4]), [true, false, false, false]);
+});
+
+test("flushing another buffer leaves the parts loaded", () => {
+  assert.deepEqual(loadedAfter(keepPartsLoaded, [0, Infinity, "audio"]), [true, true, true, false]);
 });
