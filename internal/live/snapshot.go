@@ -474,8 +474,8 @@ func completedCopy(s *media.Segment) *media.Segment {
 // replace replaces the rendition's segments and open part.
 func (r *rendition) replace(all []*media.Segment, pending []*media.Chunk) {
 	r.retained, r.retainedBytes, r.segment, r.chunks, r.dirty = nil, 0, nil, nil, true
-	if r.window != nil && len(all) > 0 {
-		// Earlier segments must not be listed again, because a later snapshot may have other media
+	if len(all) > 0 {
+		// Earlier segments must not be listed later, because another snapshot may have other media
 		// under their numbers. publish also advances firstListed, but not until it has a part to list.
 		r.firstListed = max(r.firstListed, all[0].Number)
 	}

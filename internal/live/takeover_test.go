@@ -228,6 +228,7 @@ func TestTakeovers(t *testing.T) {
 func TestRareTakeovers(t *testing.T) {
 	for name, seed := range map[string]uint64{
 		"a snapshot has audio segments that were dropped": 12618333661824581995,
+		"audio was dropped before it was ever listed":     1005035,
 		"the new epoch has reused an unlisted segment":    12618333661824587088,
 		"the new epoch will reuse an unlisted segment":    12618333661824590301,
 		"the only segment is unlisted":                    12618333661824616129,
