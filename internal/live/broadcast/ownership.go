@@ -110,6 +110,13 @@ func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
 	if uncommitted && reason == reasonEndedByUser && errors.Is(err, state.ErrNoQuorum) {
 		return nil // the broadcast began here before a restart, and no other node knows of it
 	}
+	refused := errors.Is(err, errOwnerAlive) || errors.Is(err, ErrSuperseded)
+	if refused && a.isClaimOutdated(ctx, c) {
+		// Retries with an outdated claim could fail forever. If this node is still responsible, the
+		// watcher takes over again with the current claim and a new grace period.
+		a.relinquish("claim changed while waiting for the encoder")
+		return ErrNotRunning
+	}
 	if err != nil {
 		a.mu.Lock()
 		if !a.stopped {
@@ -117,7 +124,7 @@ func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
 			a.scheduleEnd(minTakeoverWait, reasonLost)
 		}
 		a.mu.Unlock()
-		if errors.Is(err, errOwnerAlive) || errors.Is(err, ErrSuperseded) {
+		if refused {
 			return ErrNotRunning
 		}
 		return fmt.Errorf("claim stream %s from unreachable node: %w", name, err)
@@ -129,6 +136,18 @@ func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
 	}
 	a.mu.Unlock()
 	return nil
+}
+
+// isClaimOutdated reports whether the stream has been claimed again or released since this node
+// began to hold its broadcast open for another node.
+func (a *actor) isClaimOutdated(ctx context.Context, c Cluster) bool {
+	current, err := c.Owner(ctx, a.id)
+	if err != nil {
+		return false // checked again at the next attempt
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return current.Epoch.N > a.epoch.N || a.owner != "" && current.Node == ""
 }
 
 // errOwnerAlive means that the stream's owner or an encoder is still active, so this node must not

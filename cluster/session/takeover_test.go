@@ -1,0 +1,53 @@
+package session
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// TestTakeoverWithOutdatedClaim changes a stream's claim while node b holds the broadcast open for
+// the unreachable node a. Node b remains responsible for the broadcast, and must end it.
+func TestTakeoverWithOutdatedClaim(t *testing.T) {
+	const grace = 20 * time.Second
+	restartOwner := func(w *world) {
+		w.node("a").quit() // releases the claim
+		w.node("a").start(grace)
+	}
+	claim := func(w *world, id string) {
+		if _, _, err := w.node(id).store.Claim(w.t.Context(), w.live.LiveID()); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	for name, change := range map[string]func(*world){
+		"released": restartOwner,
+		"claimed again and released": func(w *world) {
+			claim(w, "a")
+			restartOwner(w)
+		},
+		// For example, node b's own claim was committed after it had stopped waiting.
+		"claimed by the same node": func(w *world) { claim(w, "b") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, grace, "a", "b", "c")
+				w.split([]string{"a", "b"}) // so that node b is the shadow
+				cam := w.must("a")
+				time.Sleep(10 * time.Second)
+				w.split([]string{"a", "c"})
+				time.Sleep(2500 * time.Millisecond) // between two of node b's checks
+				w.split()
+				change(w)
+				<-cam.gone
+				if o := w.owner("c"); o.Node != "b" && (o.Node != "" || o.Shadow != "b") {
+					t.Fatalf("owner: %+v; want node b to be responsible", o)
+				}
+				time.Sleep(2*grace + 5*time.Second)
+				if open, over, replays := w.ends("c"); open != 0 || over != 1 || replays != 1 {
+					t.Errorf("%d open, %d over, %d replays; want 0, 1 and 1", open, over, replays)
+				}
+				w.kept()
+			})
+		})
+	}
+}
