@@ -186,7 +186,8 @@ func (c *Cutter) emitAudioParts(final bool) error {
 			c.closeSegment()
 		}
 		isLast := final && n == len(c.audioQueue.samples)
-		err := c.emitAudio(n, c.framesPerAudioOnlyChunk, endFlags{part: true, segment: isLast || c.segmentEnds(c.audioLength(length, start+length))})
+		_, listed := c.audioSpan(length, start+length)
+		err := c.emitAudio(n, c.framesPerAudioOnlyChunk, endFlags{part: true, segment: isLast || c.segmentEnds(listed)})
 		if err != nil {
 			return err
 		}
@@ -194,18 +195,19 @@ func (c *Cutter) emitAudioParts(final bool) error {
 	return nil
 }
 
-// audioLength returns the duration of a part without video, given the length and end time of its
-// audio in ticks. If the run has video, the part is measured from the end of the previous part,
-// regardless of where its own first frame starts.
-func (c *Cutter) audioLength(audioTicks, end int64) time.Duration {
-	length := c.audio.duration(audioTicks)
+// audioSpan returns the start and duration of a part without video, given the length and end time
+// of its audio in ticks. If the run has video, the part is measured from the end of the previous
+// part, regardless of where its own first frame starts. The result must match openPartSpan in
+// package live, or a playlist can list a segment that exceeds segmentLimit.
+func (c *Cutter) audioSpan(audioTicks, end int64) (start, length time.Duration) {
+	start, length = c.audio.duration(end-audioTicks), c.audio.duration(audioTicks)
 	if c.video == nil {
-		return length
+		return start, length
 	}
-	if n := c.audio.duration(end) - c.lastPartEnd; n > 0 && n <= c.partTarget {
-		return n
+	if n := start + length - c.lastPartEnd; n > 0 && n <= c.partTarget {
+		return c.lastPartEnd, n
 	}
-	return min(length, c.partTarget)
+	return max(start, c.lastPartEnd), min(length, c.partTarget)
 }
 
 // emitAudio emits the first n queued frames, in chunks of at most framesPerChunk frames. The end

@@ -94,19 +94,28 @@ func holds(t *testing.T, data []byte) {
 	}
 }
 
+func randomBytes(seed uint64) []byte {
+	rng := rand.New(rand.NewPCG(seed, 3))
+	data := make([]byte, rng.IntN(2000))
+	mask := byte(rng.IntN(256)) // some kinds of trouble at a time
+	for i := 0; i+8 <= len(data); i += 8 {
+		binary.LittleEndian.PutUint64(data[i:], rng.Uint64())
+	}
+	for i := 1; i < len(data); i += 2 {
+		data[i] &= mask | 3
+	}
+	return data
+}
+
+// With this seed, video pauses while the audio is more than a part behind it.
+func TestLateAudioKeepsSegmentLimit(t *testing.T) {
+	holds(t, randomBytes(2950797010879074118))
+}
+
 func TestRandom(t *testing.T) {
 	first := testenv.Seed(t, 0)
 	for seed := first; seed < first+testenv.Scale[uint64](20, 600); seed++ {
-		rng := rand.New(rand.NewPCG(seed, 3))
-		data := make([]byte, rng.IntN(2000))
-		mask := byte(rng.IntN(256)) // some kinds of trouble at a time
-		for i := 0; i+8 <= len(data); i += 8 {
-			binary.LittleEndian.PutUint64(data[i:], rng.Uint64())
-		}
-		for i := 1; i < len(data); i += 2 {
-			data[i] &= mask | 3
-		}
-		holds(t, data)
+		holds(t, randomBytes(seed))
 		if t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}

@@ -38,7 +38,8 @@ func (c *Cutter) partLength() time.Duration {
 	case c.part.videoTicks > 0:
 		return c.video.duration(c.part.videoTicks)
 	case c.part.audioTicks > 0:
-		return c.audioLength(c.part.audioTicks, c.part.audioEnd)
+		_, length := c.audioSpan(c.part.audioTicks, c.part.audioEnd)
+		return length
 	}
 	return 0
 }
@@ -60,7 +61,8 @@ func (c *Cutter) closePart() {
 	if c.part.videoTicks > 0 {
 		c.lastPartEnd = max(c.lastPartEnd, c.video.duration(c.video.written))
 	} else {
-		c.lastPartEnd = max(c.lastPartEnd, c.audio.duration(c.part.audioEnd))
+		start, _ := c.audioSpan(c.part.audioTicks, c.part.audioEnd)
+		c.lastPartEnd = max(c.lastPartEnd, start+length)
 	}
 	c.part = part{}
 	c.segment.partNumber++
