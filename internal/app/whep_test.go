@@ -123,6 +123,21 @@ func (n *whepNode) receives(t *whepclient.Track, packets int) {
 	n.await("packets", func() bool { return len(t.Packets()) >= want })
 }
 
+// awaitVideo waits for the first video packet. On failure, it logs how far the connection got.
+func (n *whepNode) awaitVideo(c *whepclient.Client) {
+	n.Helper()
+	var states []string
+	defer func() {
+		if n.Failed() {
+			n.Logf("connection states: %q", slices.Compact(states))
+		}
+	}()
+	n.await("video", func() bool {
+		states = append(states, c.State())
+		return c.Video.Bytes.Load() > 0
+	})
+}
+
 func (n *whepNode) ffmpeg(input []byte, args string) []byte {
 	n.Helper()
 	cmd := exec.CommandContext(n.Context(), testenv.Program(n, "ffmpeg"), strings.Fields("-v error "+args+" -")...)
@@ -298,7 +313,7 @@ func TestWHEPChurn(t *testing.T) {
 				}
 			}
 			for i, c := range clients {
-				n.await("video", func() bool { return c.Video.Bytes.Load() > 0 })
+				n.awaitVideo(c)
 				if i%2 == 0 {
 					n.request(http.MethodDelete, c.Location, "", "")
 				}

@@ -125,6 +125,11 @@ func (c *Client) NACK(p *rtp.Packet) error {
 // Closed reports whether the connection has ended.
 func (c *Client) Closed() bool { return c.pc.ConnectionState() >= webrtc.PeerConnectionStateFailed }
 
+// State describes the connection's ICE and DTLS states, for failure messages.
+func (c *Client) State() string {
+	return fmt.Sprintf("ICE %v, DTLS %v", c.pc.ICEConnectionState(), c.pc.SCTP().Transport().State())
+}
+
 // Close ends the connection without sending DELETE.
 func (c *Client) Close() { _ = c.pc.GracefulClose() }
 
