@@ -84,11 +84,16 @@ func measureMesh(t *testing.T, pages []*browser.Page, sent *sendTimes, minOffloa
 	return offload
 }
 
-// TestMeshBrowsers measures eight watch pages over loopback.
+// TestMeshBrowsers measures watch pages over loopback. Eight pages take nearly two cores, so only
+// make bench, which requires an idle machine, opens that many.
 func TestMeshBrowsers(t *testing.T) {
+	count := 4
+	if testenv.Bench() {
+		count = 8
+	}
 	m := newMeshSite(t, meshClip(t))
 	var pages []*browser.Page
-	for range 8 {
+	for range count {
 		pages = append(pages, joinMesh(m.browser.Open(t, smallWindow), m.url))
 	}
 	measureMesh(t, pages, m.sent, 75, m.nodeBytes.Load)
