@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -128,7 +129,25 @@ func TestMastodon(t *testing.T) {
 	a.reads(v.UUID, "the reply is taken back", "nobody:  [root@"+a.host+": Welcome]", a)
 
 	a.over(p)
+	awaitListed := func(what string, want bool) {
+		t.Helper()
+		fails(node.Await(long(t), what, func() error {
+			var posts []post
+			if err := fan.Call(http.MethodGet, who+"/statuses", nil, &posts); err != nil {
+				return err
+			}
+			if slices.ContainsFunc(posts, func(p post) bool { return p.ID == live.ID }) != want {
+				return fmt.Errorf("the channel's posts are %+v", posts)
+			}
+			return nil
+		}))
+	}
+	awaitListed("the channel's profile lists the post", true)
 	a.does(http.MethodDelete, "/api/v1/videos/"+v.UUID, nil, nil)
+	// GoToSocial 0.18 removes a post from its timeline cache before it deletes the database row
+	// (wipeStatus). A timeline request between the two steps caches the post again, and it stays
+	// there. The profile is listed from the database, so wait for it before reading the timeline.
+	awaitListed("the post is deleted from the channel's profile", false)
 	sees("a deleted live leaves the timeline", func() bool { return len(news) == 0 })
 	fan.MustCall(http.MethodPost, who+"/unfollow", nil, nil)
 	fails(node.Await(long(t), "nobody follows any more", func() error {
