@@ -238,10 +238,15 @@ func (r *rendition) endAlignedSegment(main *media.Segment) {
 	if len(r.retained) == 0 && r.window == nil {
 		return // the rendition has not started yet
 	}
+	// Audio and video segments rarely end at the same time, and dates within a run must be contiguous.
+	start := main.Start
+	if n := len(r.retained); n > 0 && !r.awaitingSegment {
+		start = r.retained[n-1].Start + r.retained[n-1].Duration
+	}
 	r.retain(&media.Segment{
 		Number: main.Number, Init: main.Init,
 		Discontinuity: r.awaitingSegment && main.Init.Discontinuity, DiscontinuitySequence: r.discontinuitySeq,
-		Date: main.Date, Start: main.Start, Duration: main.Duration, Complete: true,
+		Date: main.Date.Add(start - main.Start), Start: start, Duration: main.Duration, Complete: true,
 	})
 	r.awaitingSegment, r.dirty = false, true
 }

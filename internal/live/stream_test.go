@@ -244,6 +244,22 @@ func TestSegmentWithoutAudioIsAGapInTheAudioRendition(t *testing.T) {
 	}
 }
 
+// The source is lost after a keyframe, before the new segment has any audio.
+func TestGapStartsWhereAudioEnded(t *testing.T) {
+	f := newFeed(t, DefaultConfig(), media.Video, media.Audio)
+	f.parts(9, true) // 1.8 s of video and 1.76 s of audio
+	f.seg, f.part = f.seg+1, 0
+	f.append(f.chunk(media.Video, true))
+	f.s.Interrupt(first)
+	s := f.s.Window(media.AudioOnly).Segments
+	if len(s) != 2 || len(s[1].Parts) != 0 {
+		t.Fatalf("got %+v, want a segment and a gap", s)
+	}
+	if end := s[0].Duration; s[1].Start != end || !s[1].Date.Equal(date.Add(end)) {
+		t.Errorf("gap starts at %v with date %v, want %v after %v", s[1].Start, s[1].Date, end, date)
+	}
+}
+
 func TestHintAfterAFullSegmentIsTheNextSegment(t *testing.T) {
 	f := newFeed(t, DefaultConfig(), media.Video)
 	f.segments(1)
