@@ -185,10 +185,6 @@ func (r *rendition) sortRank(c *media.Chunk) int {
 
 // openPartSpan returns the start and duration of the open part, measured by its video or, if it has
 // none, its audio. It sums ticks, because durations such as 1/30 s are not whole nanoseconds.
-//
-// In a rendition with video, an audio-only part starts where the previous part ended, so that no
-// time is lost or counted twice, although its first frame rarely starts exactly there. If that
-// gives a duration that is not positive or exceeds the target, the audio's own duration is used.
 func (r *rendition) openPartSpan() (start, length time.Duration) {
 	var first *media.Chunk
 	var totalTicks int64
@@ -209,10 +205,7 @@ func (r *rendition) openPartSpan() (start, length time.Duration) {
 	if hasVideo || r.video() == nil {
 		return start, length
 	}
-	if n := start + length - r.lastPartEnd; n > 0 && n <= r.partTarget {
-		return r.lastPartEnd, n
-	}
-	return max(start, r.lastPartEnd), min(length, r.partTarget)
+	return media.AudioPartSpan(start, length, r.lastPartEnd, r.partTarget)
 }
 
 // endSegment closes the open part and segment. It returns the segment, or nil if none was open.

@@ -138,3 +138,16 @@ func Merge(segments []*Segment) *Segment {
 	}
 	return &merged
 }
+
+// AudioPartSpan returns the start and duration of a part that has only audio, in a rendition with
+// video. The first two arguments describe the audio.
+//
+// The part starts where the previous part ended, so that no time is lost or counted twice, although
+// its first frame rarely starts exactly there. If that gives a duration that is not positive or
+// exceeds the part target, the audio's own duration is used.
+func AudioPartSpan(start, length, previousEnd, target time.Duration) (time.Duration, time.Duration) {
+	if n := start + length - previousEnd; n > 0 && n <= target {
+		return previousEnd, n
+	}
+	return max(start, previousEnd), min(length, target)
+}

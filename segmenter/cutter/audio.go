@@ -196,18 +196,13 @@ func (c *Cutter) emitAudioParts(final bool) error {
 }
 
 // audioSpan returns the start and duration of a part without video, given the length and end time
-// of its audio in ticks. If the run has video, the part is measured from the end of the previous
-// part, regardless of where its own first frame starts. The result must match openPartSpan in
-// package live, or a playlist can list a segment that exceeds segmentLimit.
+// of its audio in ticks.
 func (c *Cutter) audioSpan(audioTicks, end int64) (start, length time.Duration) {
 	start, length = c.audio.duration(end-audioTicks), c.audio.duration(audioTicks)
 	if c.video == nil {
 		return start, length
 	}
-	if n := start + length - c.lastPartEnd; n > 0 && n <= c.partTarget {
-		return c.lastPartEnd, n
-	}
-	return max(start, c.lastPartEnd), min(length, c.partTarget)
+	return media.AudioPartSpan(start, length, c.lastPartEnd, c.partTarget)
 }
 
 // emitAudio emits the first n queued frames, in chunks of at most framesPerChunk frames. The end

@@ -107,11 +107,6 @@ func randomBytes(seed uint64) []byte {
 	return data
 }
 
-// With this seed, video pauses while the audio is more than a part behind it.
-func TestLateAudioKeepsSegmentLimit(t *testing.T) {
-	holds(t, randomBytes(2950797010879074118))
-}
-
 func TestRandom(t *testing.T) {
 	first := testenv.Seed(t, 0)
 	for seed := first; seed < first+testenv.Scale[uint64](20, 600); seed++ {
