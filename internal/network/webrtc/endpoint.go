@@ -16,6 +16,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/pion/ice/v4"
@@ -63,7 +64,11 @@ func New(udp *net.UDPConn, tcp net.Listener, cfg Config, reg prometheus.Register
 	logs := &logging.DefaultLoggerFactory{Writer: io.Discard, DefaultLogLevel: logging.LogLevelDisabled}
 	local := udp.LocalAddr().(*net.UDPAddr)
 	e := &Endpoint{cfg: cfg, port: uint16(local.Port)}
-	e.udp = udpMux{ice.NewUDPMuxDefault(ice.UDPMuxParams{Logger: logs.NewLogger("udp"), UDPConn: newSTUNConn(listen.NewReplyConn(udp), reg)}), local}
+	e.udp = &udpMux{
+		UDPMuxDefault: ice.NewUDPMuxDefault(ice.UDPMuxParams{Logger: logs.NewLogger("udp"), UDPConn: newSTUNConn(listen.NewReplyConn(udp), reg)}),
+		local:         local,
+		held:          map[string][]net.PacketConn{},
+	}
 	e.tcp = ice.NewTCPMuxDefault(ice.TCPMuxParams{
 		Listener: tcp, Logger: logs.NewLogger("tcp"), ReadBufferSize: 8, WriteBufferSize: tcpWriteBuffer,
 		FirstStunBindTimeout: tcpBindTimeout, AliveDurationForConnFromStun: tcpBindTimeout,
@@ -184,9 +189,40 @@ func (e *Endpoint) Close() error { return errors.Join(e.udp.Close(), e.tcp.Close
 type udpMux struct {
 	*ice.UDPMuxDefault
 	local *net.UDPAddr
+
+	mu   sync.Mutex
+	held map[string][]net.PacketConn // extra references by ufrag; see GetConn
 }
 
-func (m udpMux) GetListenAddresses() (all []net.Addr) {
+// GetConn returns a session's connection, and holds a second reference to it until
+// RemoveConnByUfrag, which the ICE agent calls after it has stopped answering connectivity checks.
+//
+// pion (ice v4.4.10) adds a route on the first write to an address, and removes the routes when the
+// last reference is closed. A write that overlaps the removal leaves a permanent route to the closed
+// connection, so that no later session from that address and port can connect.
+func (m *udpMux) GetConn(ufrag string, addr net.Addr) (net.PacketConn, error) {
+	extra, err := m.UDPMuxDefault.GetConn(ufrag, addr)
+	if err != nil {
+		return nil, err
+	}
+	m.mu.Lock()
+	m.held[ufrag] = append(m.held[ufrag], extra)
+	m.mu.Unlock()
+	return m.UDPMuxDefault.GetConn(ufrag, addr)
+}
+
+func (m *udpMux) RemoveConnByUfrag(ufrag string) {
+	m.UDPMuxDefault.RemoveConnByUfrag(ufrag)
+	m.mu.Lock()
+	held := m.held[ufrag]
+	delete(m.held, ufrag)
+	m.mu.Unlock()
+	for _, conn := range held {
+		_ = conn.Close()
+	}
+}
+
+func (m *udpMux) GetListenAddresses() (all []net.Addr) {
 	if !m.local.IP.IsUnspecified() {
 		return []net.Addr{m.local}
 	}
