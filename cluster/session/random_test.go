@@ -167,7 +167,7 @@ func (w *world) kept() {
 		if !replays[at] {
 			w.t.Errorf("what was recorded of %s is in no replay (%s of %d broadcasts)", session, at, len(all))
 		}
-		if at != session && replays[session] {
+		if w.parts[session] != "" && replays[session] {
 			w.t.Errorf("%s has a replay, and is a part of %s", session, at)
 		}
 	}

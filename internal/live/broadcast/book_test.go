@@ -100,7 +100,9 @@ func (b *book) ListOpen(context.Context) ([]OpenBroadcast, error) {
 	return all, nil
 }
 
-// Around gives what was set.
+func (b *book) KeepsRecording(context.Context, string) (bool, error) { return false, nil }
+
+// FindOverlapping returns b.around.
 func (b *book) FindOverlapping(context.Context, *Live, time.Time, time.Time) (string, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -58,6 +58,8 @@ type Register interface {
 	End(ctx context.Context, session string, o Outcome) error
 	// ListOpen lists all open broadcasts, including those of other nodes and of a previous process.
 	ListOpen(ctx context.Context) ([]OpenBroadcast, error)
+	// KeepsRecording reports whether a broadcast is open or has a replay.
+	KeepsRecording(ctx context.Context, session string) (bool, error)
 	// FindOverlapping returns the UUID of an ended broadcast of l that has a replay and overlaps
 	// the given period, or "" if there is none. For a stream that is not permanent, its only
 	// broadcast matches at any time.

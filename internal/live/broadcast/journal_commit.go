@@ -193,7 +193,13 @@ func (l *Lives) pendingEnd(id media.LiveID) (last journalEntry, ok bool) {
 // mergeRecording merges a journaled broadcast's recording into the recording that the entry's Into
 // field names. It then removes the entry from the journal.
 func (l *Lives) mergeRecording(ctx context.Context, entry *journalEntry) error {
-	if joiner, ok := l.Recorder.(Joiner); ok {
+	// The broadcast may have been committed by an attempt that seemed to fail. A merge would then
+	// take the recording away from its own replay.
+	kept, err := l.Register.KeepsRecording(ctx, entry.Session)
+	if err != nil {
+		return err
+	}
+	if joiner, ok := l.Recorder.(Joiner); ok && !kept {
 		if err := joiner.Join(ctx, entry.Session, entry.Into); err != nil {
 			return err
 		}

@@ -28,6 +28,7 @@ type Catalog interface {
 	Settings(ctx context.Context) (catalog.Settings, error)
 	BeginSession(ctx context.Context, s catalog.NewSession) (catalog.Session, error)
 	EndSession(ctx context.Context, s catalog.EndSession) (*catalog.Video, error)
+	Session(ctx context.Context, uuid string) (catalog.Session, error)
 	OpenSessions(ctx context.Context) ([]catalog.Session, error)
 	Sessions(ctx context.Context, videoUUID string, p catalog.Page) ([]catalog.Session, int, error)
 	Continuation(ctx context.Context, session string) (catalog.Continuation, error)
@@ -209,6 +210,18 @@ func (r *Register) replayName(ctx context.Context, session string) string {
 		return ""
 	}
 	return r.Shows.ReplayName(ctx, session)
+}
+
+// KeepsRecording implements broadcast.Register.
+func (r *Register) KeepsRecording(ctx context.Context, session string) (bool, error) {
+	s, err := r.catalog.Session(ctx, session)
+	switch {
+	case errors.Is(err, catalog.ErrNotFound):
+		return false, nil
+	case err != nil:
+		return false, fmt.Errorf("look up broadcast: %w", err)
+	}
+	return s.End.IsZero() || s.Replay != "", nil
 }
 
 // overlapSearchLimit is the number of a stream's recent broadcasts that FindOverlapping searches.
