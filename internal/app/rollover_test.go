@@ -252,7 +252,9 @@ func TestRolloverAtSizeLimit(t *testing.T) {
 	const limit = 3 << 20
 	s := startStation(t, 0, limit)
 	for range 15 {
+		session := s.status().Session
 		s.send(20 * time.Second)
+		s.slowDownFor(session, time.Minute) // a quarter of the limit holds less than that
 	}
 	s.session.Close(broadcast.CleanStop)
 	s.await("recent replays within the limit", func() bool {
