@@ -43,7 +43,6 @@ type world struct {
 	// in processes before if no other node has cut since: what a node that nobody heard has cut on its own nobody knows when it is
 	// killed.
 	top, made map[string]uint64
-	unheard   map[string]bool        // no other node received the last chunk that this node has cut
 	epochs    map[media.Epoch]string // who has cut in each
 	last      string                 // who has cut last
 	taped     map[string]bool        // broadcasts of which something was recorded
@@ -58,6 +57,10 @@ type node struct {
 	state *replica
 	done  int // commands of the log that it has applied
 	apply sync.Mutex
+
+	// world.mu guards these.
+	receivers    []string // the nodes that received the last chunk that this node cut
+	shadowBehind bool     // a previous process cut that chunk, and the shadow missed it
 
 	store *Store
 	lives *broadcast.Lives
@@ -121,7 +124,7 @@ func (r *replica) Propose(_ context.Context, c state.Command) (any, error) {
 func newWorld(t *testing.T, grace time.Duration, ids ...string) *world {
 	w := &world{
 		t: t, group: map[string]int{}, down: map[string]bool{}, top: map[string]uint64{}, made: map[string]uint64{}, epochs: map[media.Epoch]string{},
-		unheard: map[string]bool{}, taped: map[string]bool{}, parts: map[string]string{},
+		taped: map[string]bool{}, parts: map[string]string{},
 	}
 	for _, id := range ids {
 		w.nodes = append(w.nodes, &node{id: id, world: w, dir: t.TempDir(), state: newReplica(t)})
@@ -176,9 +179,14 @@ func (n *node) start(grace time.Duration) {
 	if err := n.lives.Recover(w.t.Context()); err != nil {
 		w.t.Fatal(err)
 	}
+	owner, err := n.store.Owner(w.t.Context(), w.live.LiveID())
+	if err != nil {
+		w.t.Fatal(err)
+	}
 	w.mu.Lock()
 	w.down[n.id], w.top[n.id] = false, 0
-	if w.last != n.id || w.unheard[n.id] {
+	n.shadowBehind = owner.Shadow != "" && !slices.Contains(n.receivers, owner.Shadow)
+	if w.last != n.id || len(n.receivers) == 0 {
 		w.made[n.id] = 0
 	}
 	w.mu.Unlock()
@@ -469,13 +477,15 @@ func (s *scissors) relay(c *media.Chunk) {
 		}
 	}
 	w.mu.Unlock()
-	heard := false
+	var receivers []string
 	for _, o := range to {
-		heard = s.feed(o, *c) || heard
+		if s.feed(o, *c) {
+			receivers = append(receivers, o.id)
+		}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.unheard[s.n.id] = !heard
+	s.n.receivers, s.n.shadowBehind = receivers, false
 }
 
 // feed reports whether o received c. A node that has just reconnected waits for the next segment.
@@ -546,12 +556,14 @@ func (n *node) holding(id media.LiveID) bool {
 	return n.holds[id]
 }
 
-// cut holds that a node uses no number twice, nor a lower one, whatever it has been through.
+// cut checks that a node's segment numbers never decrease, even after a restart.
 func (n *node) cut(number uint64) {
 	w := n.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if number < w.made[n.id] {
+	// A claim continues from the shadow's position unless a reachable node knows a later one.
+	unknown := n.shadowBehind && !slices.ContainsFunc(n.receivers, func(id string) bool { return w.hears(id, n.id) })
+	if number < w.made[n.id] && !unknown {
 		w.t.Errorf("node %s cuts %d after %d", n.id, number, w.made[n.id])
 	}
 	w.made[n.id] = number
