@@ -18,6 +18,9 @@ var errInProgress = errors.New("recording is in progress")
 // therefore recorded under a separate session. It does nothing if the source is empty. After an
 // error, neither recording has lost any segments.
 func (m *Manager) Join(ctx context.Context, src, dst string) error {
+	if src == dst {
+		return fmt.Errorf("cannot append recording %s to itself", src)
+	}
 	if m.isGrowing(src) || m.isGrowing(dst) {
 		return fmt.Errorf("append recording %s to %s: %w", src, dst, errInProgress)
 	}

@@ -23,6 +23,9 @@ func TestJoin(t *testing.T) {
 	if left, err := n.store.StagedSessions(); err != nil || len(left) != 0 {
 		t.Errorf("%v is left beside, %v", left, err)
 	}
+	if err := n.Join(t.Context(), settled.session, settled.session); err == nil || len(c.has(n, settled.session)) == 0 {
+		t.Errorf("Join into itself = %v; want an error and the recording kept", err)
+	}
 	// There is nothing to add any more.
 	if err := n.Join(t.Context(), lone.session, settled.session); err != nil {
 		t.Error(err)
