@@ -556,7 +556,8 @@ func (n *node) holding(id media.LiveID) bool {
 	return n.holds[id]
 }
 
-// cut checks that a node's segment numbers never decrease, even after a restart.
+// cut checks that a node's segment numbers never decrease. After a restart, the node may repeat
+// numbers that only unreachable nodes received.
 func (n *node) cut(number uint64) {
 	w := n.world
 	w.mu.Lock()

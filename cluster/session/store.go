@@ -237,7 +237,7 @@ func (s *Store) release(ctx context.Context) error {
 		_, err = s.proposer.Propose(ctx, releaseCommand{marks})
 	}
 	if err != nil && !s.Alone() {
-		// The other nodes may be stopping too. The next claim then starts after the reservation.
+		// The other nodes may be stopping too. The next claim then proceeds as after a crash.
 		s.log.Warn("failed to release stream claims: no quorum", "error", err)
 		return nil
 	}

@@ -191,7 +191,8 @@ func (l *Lives) pendingEnd(id media.LiveID) (last journalEntry, ok bool) {
 }
 
 // mergeRecording merges a journaled broadcast's recording into the recording that the entry's Into
-// field names. It then removes the entry from the journal.
+// field names, unless the broadcast is open or has its own replay. It then removes the entry from
+// the journal.
 func (l *Lives) mergeRecording(ctx context.Context, entry *journalEntry) error {
 	// The broadcast may have been committed by an attempt that seemed to fail. A merge would then
 	// take the recording away from its own replay.
