@@ -70,7 +70,6 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		converter: convert.New(s.sandbox), encoders: ffmpeg.NewEncoders(s.sandbox, s.log),
 		recorder: replay.Recorder{
 			Store: s.store, Replicas: s.replicas, Catalog: s.catalog, Metrics: recorderMetrics, Log: s.log,
-			NodeOffline: func() bool { _, offline := s.agent.MediaNodes(); return len(offline) > 0 },
 		},
 	}
 	n.statusBoard = n.newStatusBoard()

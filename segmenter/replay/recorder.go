@@ -30,10 +30,8 @@ type Recorder struct {
 	Store    *blob.Store
 	Replicas *replica.Manager
 	Catalog  *catalog.Catalog
-	// NodeOffline reports whether a node that stores recordings is unreachable.
-	NodeOffline func() bool
-	Metrics     *recorder.Metrics
-	Log         *slog.Logger
+	Metrics  *recorder.Metrics
+	Log      *slog.Logger
 }
 
 var (
@@ -139,12 +137,13 @@ func (r Recorder) Recover(ctx context.Context, session string) (*broadcast.Recor
 // longestReplica describes the longest replica, which may be on another node.
 func (r Recorder) longestReplica(ctx context.Context, session string) (*broadcast.Recorded, error) {
 	local, err := r.localReplica(session)
-	if _, best, ok := r.Replicas.Best(ctx, session); ok && (local == nil || best.Duration > local.Duration) {
+	_, best, lookupErr := r.Replicas.Best(ctx, session)
+	if lookupErr == nil && (local == nil || best.Duration > local.Duration) {
 		return toRecorded(best), nil
 	}
-	if local == nil && err == nil && r.NodeOffline() {
-		// Fail, because ending the broadcast without a recording would be permanent.
-		return nil, errors.New("no reachable node has the recording, but an offline node may")
+	if local == nil && err == nil && !errors.Is(lookupErr, blob.ErrNotFound) {
+		// Fail, because a broadcast that ends without media or an error is deleted from every node.
+		return nil, lookupErr
 	}
 	return local, err
 }

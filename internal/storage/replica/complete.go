@@ -48,7 +48,7 @@ func (m *Manager) IsLost(ctx context.Context, session string) (bool, error) {
 	return true, nil
 }
 
-// allPeers is like reachablePeers, but fails unless this node stores recordings and can reach every
+// allPeers is like mediaPeers, but fails unless this node stores recordings and can reach every
 // other node that stores recordings.
 func (m *Manager) allPeers(ctx context.Context) (ids []string, err error) {
 	members, err := m.members(ctx)

@@ -60,8 +60,8 @@ func downloadSize(rec *recording.Recording) (int64, error) {
 // segment is nil if the recording has no video. Clip returns blob.ErrNotFound if no reachable node
 // has the recording. Requests to other nodes have timeouts.
 func (m *MediaInfo) Clip(ctx context.Context, session string) (init, segment []byte, err error) {
-	node, _, ok := m.manager.Best(ctx, session)
-	if !ok {
+	node, _, err := m.manager.Best(ctx, session)
+	if err != nil {
 		return nil, nil, fmt.Errorf("read clip of recording %s: no reachable replica: %w", session, blob.ErrNotFound)
 	}
 	section, err := m.manager.section(session)

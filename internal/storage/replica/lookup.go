@@ -1,8 +1,10 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"sync"
@@ -10,6 +12,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/network/rendezvous"
+	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
 )
 
@@ -135,44 +138,47 @@ func (m *Manager) Pass(w http.ResponseWriter, r *http.Request, sessions []string
 	return false
 }
 
-// Best finds the longest replica of a recording, and returns its node and summary. ok is false if
-// no node has the recording. Best queries all reachable nodes, including this node, and waits up to
-// 3 s for their responses. It is used to end a broadcast whose ingest node has failed.
-func (m *Manager) Best(ctx context.Context, session string) (node string, best recording.Summary, ok bool) {
+// Best finds the longest reachable replica of a recording, and returns its node and summary. It
+// waits up to 3 s for the other nodes. It returns blob.ErrNotFound only if they all report that they
+// have no media; after any other error, the recording may still exist.
+func (m *Manager) Best(ctx context.Context, session string) (node string, best recording.Summary, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	consider := func(id string, s recording.Summary) {
-		if s.Duration > best.Duration || s.Duration == best.Duration && s.Duration > 0 && id == m.self {
-			node, best, ok = id, s, true
-		}
-	}
 	if rec, err := m.store.Open(session); err == nil {
-		consider(m.self, rec.Summary())
+		node, best = m.self, rec.Summary()
 	}
-	peers, err := m.reachablePeers(ctx)
-	if err != nil {
-		m.log.Warn("failed to query nodes for recording", "session", session, "error", err)
+	peers, offline, err := m.mediaPeers(ctx)
+	if len(offline) > 0 {
+		err = fmt.Errorf("node %s is offline and may have the recording", offline[0])
 	}
 	for _, result := range m.summaries(ctx, session, peers) {
 		switch {
-		case result.err == nil:
-			consider(result.node, result.Summary)
-		case !errors.Is(result.err, errNotFound):
-			m.log.Warn("failed to query node for recording", "session", session, "error", result.err)
+		case errors.Is(result.err, errNotFound):
+		case result.err != nil:
+			err = fmt.Errorf("query node %s for the recording: %w", result.node, result.err)
+		case result.Duration > best.Duration:
+			node, best = result.node, result.Summary
 		}
 	}
-	return node, best, ok
+	if best.Duration <= 0 {
+		return "", recording.Summary{}, cmp.Or(err, blob.ErrNotFound)
+	}
+	return node, best, nil
 }
 
-// reachablePeers lists the other reachable nodes that store recordings.
-func (m *Manager) reachablePeers(ctx context.Context) (ids []string, err error) {
+// mediaPeers lists the other nodes that store recordings.
+func (m *Manager) mediaPeers(ctx context.Context) (online, offline []string, err error) {
 	members, err := m.nodes(ctx)
 	for _, member := range members {
-		if member.ID != m.self && member.Media && m.network.Alive(member.ID) {
-			ids = append(ids, member.ID)
+		switch {
+		case member.ID == m.self || !member.Media:
+		case m.network.Alive(member.ID):
+			online = append(online, member.ID)
+		default:
+			offline = append(offline, member.ID)
 		}
 	}
-	return ids, err
+	return online, offline, err
 }
 
 // peerSummary describes another node's replica.

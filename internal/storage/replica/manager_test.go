@@ -132,8 +132,8 @@ func TestPieces(t *testing.T) {
 	c.record(c.nodes["b"], b.session, 7, 2, 5)
 	c.record(c.nodes["b"], b.session, 8, 0, length)
 	c.record(c.nodes["c"], b.session, 8, 4, length)
-	if node, best, ok := c.nodes["c"].Best(t.Context(), b.session); !ok || node != "b" || best.Duration != 22*time.Second || !best.HasVideo {
-		t.Errorf("the best is %q: %+v, %v", node, best, ok)
+	if node, best, err := c.nodes["c"].Best(t.Context(), b.session); err != nil || node != "b" || best.Duration != 22*time.Second || !best.HasVideo {
+		t.Errorf("the best is %q: %+v, %v", node, best, err)
 	}
 	c.end(b, 22*time.Second)
 	c.rounds(3)

@@ -80,7 +80,7 @@ func (m *MediaInfo) remoteSizes(session string, section recording.Section) FileS
 	holders := m.manager.Holders([]string{session})
 	if len(holders) == 0 && len(m.manager.cachedReplicas(session)) == 0 {
 		// A new replay has no registered replicas yet.
-		if node, _, ok := m.manager.Best(ctx, session); ok {
+		if node, _, err := m.manager.Best(ctx, session); err == nil {
 			holders = []string{node}
 		}
 	}

@@ -58,7 +58,7 @@ func (m *Manager) Truncated(session string) bool {
 // state as text, which changes when a node registers more segments. A negative result is cached
 // until that text or the set of reachable nodes changes.
 func (m *Manager) lacksSegments(ctx context.Context, session string, localSummary recording.Summary, stateText string) (bool, error) {
-	peers, err := m.reachablePeers(ctx)
+	peers, _, err := m.mediaPeers(ctx)
 	if err != nil {
 		return false, err
 	}
