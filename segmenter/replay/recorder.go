@@ -142,7 +142,7 @@ func (r Recorder) longestReplica(ctx context.Context, session string) (*broadcas
 		return toRecorded(best), nil
 	}
 	if local == nil && err == nil && !errors.Is(lookupErr, blob.ErrNotFound) {
-		// Fail, because a broadcast that ends without media or an error is deleted from every node.
+		// Reporting no media and no error would delete the recording from every node.
 		return nil, lookupErr
 	}
 	return local, err
