@@ -155,6 +155,8 @@ func (m *Manager) Best(ctx context.Context, session string) (node string, best r
 		switch {
 		case errors.Is(result.err, errNotFound):
 		case result.err != nil:
+			// Log it too, because the error is dropped if another node has a replica.
+			m.log.Warn("failed to query node for recording", "session", session, "node", result.node, "error", result.err)
 			err = fmt.Errorf("query node %s for the recording: %w", result.node, result.err)
 		case result.Duration > best.Duration:
 			node, best = result.node, result.Summary
