@@ -67,7 +67,8 @@ func cutOff(name string, after, pause time.Duration) publish {
 				URL: n.PublishURL(live), Abort: true,
 				Source: encoder.Apply(clip(t, name).Loop(), encoder.Until(after)),
 			}
-			if err := p.Run(ctx); err != nil {
+			// The test may end while the encoder is reconnecting.
+			if err := p.Run(ctx); err != nil && !errors.Is(err, context.Canceled) {
 				return err
 			}
 			select {
