@@ -38,6 +38,11 @@ var (
 	heavyTests = &testPool{free: 2, floor: 1, gate: make(chan struct{}, 1)}
 )
 
+var (
+	pooledTests sync.WaitGroup // the tests that are queued or running in any pool
+	aloneTest   sync.Mutex
+)
+
 // parallel replaces t.Parallel in a top-level test that mostly waits. The estimate of its duration
 // only decides the order. In the bench suite every test runs alone.
 func parallel(t *testing.T, estimate time.Duration) {
@@ -56,12 +61,24 @@ func parallelHeavy(t *testing.T, estimate time.Duration) {
 	}
 }
 
+// runAlone is for a top-level test that needs more than one core to keep up with real time. The
+// test starts after the pooled tests have ended, which also keeps it apart from the builds that make
+// test starts with this package.
+func runAlone(t *testing.T) {
+	t.Parallel() // returns once every top-level test is queued
+	pooledTests.Wait()
+	aloneTest.Lock()
+	t.Cleanup(aloneTest.Unlock)
+}
+
 func (p *testPool) acquire(t *testing.T, estimate time.Duration) {
 	t.Helper()
 	if strings.Contains(t.Name(), "/") {
 		// The slots would go to top-level tests, which cannot start until this test's parent ends.
 		t.Fatal("only top-level tests can join a pool")
 	}
+	pooledTests.Add(1)
+	t.Cleanup(pooledTests.Done)
 	start := make(chan struct{})
 	p.mu.Lock()
 	p.queue = append(p.queue, queuedTest{estimate, start})
