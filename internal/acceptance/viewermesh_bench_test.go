@@ -19,15 +19,17 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// meshClip is 360p, with enough noise to fill 1 Mbit/s. It is long, because players seek over the gap
-// that each loop leaves in the video.
-func meshClip(t *testing.T) *encoder.Clip {
+// meshClip is 360p, with enough noise to fill the bit rate, in kbit/s. It is long, because players
+// seek over the gap that each loop leaves in the video.
+func meshClip(t *testing.T, bitrate int) *encoder.Clip {
 	// At 25 fps, five browsers can saturate two cores. The load on the network is the same.
 	const fps = 10
 	if !testenv.Bench() && !testenv.Soak() {
 		t.Skip("runs in make bench and make soak; TestMeshTwoTabs is the short form")
 	}
-	return paint.Clip(t, 160*time.Second, fps, 2*fps, strings.Fields("-vf noise=c0s=6:c0f=t -b:v 900k -maxrate 900k -bufsize 900k -aac_coder fast")...)
+	const audioBitrate = 100
+	options := fmt.Sprintf("-vf noise=c0s=6:c0f=t -b:v %[1]dk -maxrate %[1]dk -bufsize %[1]dk -aac_coder fast", bitrate-audioBitrate)
+	return paint.Clip(t, 160*time.Second, fps, 2*fps, strings.Fields(options)...)
 }
 
 // joinMesh opens a watch page and waits until it shares. It then scales the video down: Chromium
@@ -91,7 +93,7 @@ func TestMeshBrowsers(t *testing.T) {
 	if testenv.Bench() {
 		count = 8
 	}
-	m := newMeshSite(t, meshClip(t))
+	m := newMeshSite(t, meshClip(t, 1000))
 	var pages []*browser.Page
 	for range count {
 		pages = append(pages, joinMesh(m.browser.Open(t, smallWindow), m.url))
@@ -103,7 +105,7 @@ func TestMeshBrowsers(t *testing.T) {
 // NAT, with a 40 ms round trip, 1% loss and a limited uplink. Then one of them loses UDP.
 // Eight separate browsers would saturate two cores.
 func TestMeshBrowsersBehindNAT(t *testing.T) {
-	clip, network := meshClip(t), testnet.New(t, testenv.Seed(t, 1))
+	clip, network := meshClip(t, 1000), testnet.New(t, testenv.Seed(t, 1))
 	server, hosts := network.Host(t, "node"), make([]*testnet.Host, 5)
 	for i := range hosts {
 		hosts[i] = network.NAT(t, fmt.Sprint("viewer", i))
@@ -135,7 +137,9 @@ func TestMeshBrowsersBehindNAT(t *testing.T) {
 // TestMeshBrowsersOnThreeNodes measures six viewers behind three routers, first with one node and
 // then with three. Each viewer opens the page of a different node than the one before.
 func TestMeshBrowsersOnThreeNodes(t *testing.T) {
-	clip, offload := meshClip(t), map[int]float64{}
+	// At 1 Mbit/s, handling the packets saturates two cores, and peers fall back to the node. The bit
+	// rate and the uplinks are therefore half those of TestMeshBrowsersBehindNAT.
+	clip, offload := meshClip(t, 500), map[int]float64{}
 	for _, count := range []int{1, 3} {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {
 			network := testnet.New(t, testenv.Seed(t, 1))
@@ -149,7 +153,7 @@ func TestMeshBrowsersOnThreeNodes(t *testing.T) {
 			homes := make([]*testnet.Host, 3)
 			for i := range homes {
 				homes[i] = network.NAT(t, fmt.Sprint("home", i))
-				network.LimitUplink(homes[i], []int64{10e6, 5e6, 2e6}[i])
+				network.LimitUplink(homes[i], []int64{5e6, 2.5e6, 1e6}[i])
 			}
 			a := spreadWith(t, network, options, servers)
 			network.All(testnet.Rule{Delay: 20 * time.Millisecond, Loss: 0.01})

@@ -88,7 +88,7 @@ func (s *relaySite) watch() {
 
 // TestMeshRelayBehindNAT measures what six viewers cost the node, and what they cost the relay.
 func TestMeshRelayBehindNAT(t *testing.T) {
-	s := newRelaySite(t, meshClip(t), 6, (*testnet.Network).NAT)
+	s := newRelaySite(t, meshClip(t, 1000), 6, (*testnet.Network).NAT)
 	relay := s.startRelay()
 	s.watch()
 	type sample struct {
@@ -119,14 +119,14 @@ func TestMeshRelayBehindNAT(t *testing.T) {
 }
 
 func TestMeshRelayKilled(t *testing.T) {
-	s := newRelaySite(t, meshClip(t), 3, (*testnet.Network).NAT)
+	s := newRelaySite(t, meshClip(t, 1000), 3, (*testnet.Network).NAT)
 	relay := s.startRelay()
 	s.watch()
 	s.survive(relay.Kill)
 }
 
 func TestMeshRelayLies(t *testing.T) {
-	s := newRelaySite(t, meshClip(t), 3, (*testnet.Network).Host)
+	s := newRelaySite(t, meshClip(t, 1000), 3, (*testnet.Network).Host)
 	var lying atomic.Bool
 	s.startLiar(&lying)
 	s.watch()
