@@ -7,6 +7,6 @@
 //
 // make test installs their prerequisites and runs a short, fixed-seed form of each scenario, which
 // must pass on a busy machine. make soak runs the long forms, and make bench enforces the limits on
-// speed (see package testenv). Top-level tests call parallel, parallelHeavy or runAlone, not
+// speed (see package testenv). Top-level tests call parallel, parallelHeavy or runLast, not
 // t.Parallel.
 package acceptance

@@ -18,7 +18,7 @@ import (
 // TestLives publishes every kind of input to one node at once, follows all of them, and has what comes out judged by
 // other people's programs while it runs.
 func TestLives(t *testing.T) {
-	runAlone(t)
+	runLast(t)
 	length := *following
 	var all []input
 	var names []string

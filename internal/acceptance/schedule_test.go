@@ -38,10 +38,8 @@ var (
 	heavyTests = &testPool{free: 2, floor: 1, gate: make(chan struct{}, 1)}
 )
 
-var (
-	pooledTests sync.WaitGroup // the tests that are queued or running in any pool
-	aloneTest   sync.Mutex
-)
+// pooledTests counts the tests that are queued or running in any pool.
+var pooledTests sync.WaitGroup
 
 // parallel replaces t.Parallel in a top-level test that mostly waits. The estimate of its duration
 // only decides the order. In the bench suite every test runs alone.
@@ -61,14 +59,11 @@ func parallelHeavy(t *testing.T, estimate time.Duration) {
 	}
 }
 
-// runAlone is for a top-level test that needs more than one core to keep up with real time. The
-// test starts after the pooled tests have ended, which also keeps it apart from the builds that make
-// test starts with this package.
-func runAlone(t *testing.T) {
+// runLast delays a top-level test until the pooled tests have ended. It is for a test that needs
+// more than one core to keep up with real time.
+func runLast(t *testing.T) {
 	t.Parallel() // returns once every top-level test is queued
 	pooledTests.Wait()
-	aloneTest.Lock()
-	t.Cleanup(aloneTest.Unlock)
 }
 
 func (p *testPool) acquire(t *testing.T, estimate time.Duration) {

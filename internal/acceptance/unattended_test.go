@@ -87,7 +87,7 @@ func (h *house) setFallback(stream string) {
 
 // TestUnattendedRadio follows a station through silence, a clean stop, a power cut and its podcast.
 func TestUnattendedRadio(t *testing.T) {
-	t.Parallel()
+	parallel(t, time.Minute)
 	h := newHouse(t, node.Options{})
 	v, in := h.makes("Radio", map[string]any{"permanentLive": true})
 	h.setFallback(v.UUID)
