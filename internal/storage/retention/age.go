@@ -3,6 +3,7 @@ package retention
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"shoal/internal/sys/clock"
@@ -21,26 +22,30 @@ type Clock struct {
 	Ages *clock.Ages
 }
 
-// replayAges returns the ages of all replays by UUID.
-func (e *Enforcer) replayAges(ctx context.Context) (map[string]time.Duration, error) {
+// updateAges measures the ages of all replays, and returns the UUIDs of those older than maxAge. A
+// maxAge of 0 means no limit.
+func (e *Enforcer) updateAges(ctx context.Context, maxAge time.Duration) (map[string]bool, error) {
 	replays, err := e.catalog.ReplayDates(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list replays: %w", err)
 	}
-	keys, dates := make([]string, len(replays)), make(map[string]time.Time, len(replays))
-	for i, r := range replays {
+	dates := make(map[string]time.Time, len(replays))
+	for _, r := range replays {
 		// Publishing a private replay restarts its age. Correcting the clock moves both dates
 		// equally, so the key and the age stay the same.
-		keys[i] = fmt.Sprintf("%s+%d", r.Video, r.Published.Sub(r.Recorded).Milliseconds())
-		dates[keys[i]] = r.Published
+		key := fmt.Sprintf("%s+%d", r.Video, r.Published.Sub(r.Recorded).Milliseconds())
+		dates[key] = r.Published
 	}
 	e.warnUnsaved(e.clock.Ages.Update(dates))
 	e.agesMeasuredAt = time.Now()
-	ages := make(map[string]time.Duration, len(replays))
-	for i, r := range replays {
-		ages[r.Video] = e.clock.Ages.Age(keys[i])
+	expired := map[string]bool{}
+	for key := range dates {
+		if maxAge > 0 && e.clock.Ages.Age(key) > maxAge {
+			video, _, _ := strings.Cut(key, "+")
+			expired[video] = true
+		}
 	}
-	return ages, nil
+	return expired, nil
 }
 
 // warnUnsaved logs a failure to save the ages. The error is not passed on, because a full disk must

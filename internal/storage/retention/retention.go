@@ -79,7 +79,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	if err := e.Sweep(ctx); err != nil && ctx.Err() == nil {
 		e.log.Error("failed to reconcile recordings on disk with the catalog", "error", err)
 	}
-	if _, err := e.replayAges(ctx); err != nil && ctx.Err() == nil {
+	if _, err := e.updateAges(ctx, 0); err != nil && ctx.Err() == nil {
 		e.log.Error("failed to measure the age of replays", "error", err)
 	}
 	defer func() { e.warnUnsaved(e.clock.Ages.Save()) }()
@@ -165,9 +165,9 @@ func (e *Enforcer) EnforceLimits(ctx context.Context) error {
 		return fmt.Errorf("read the settings: %w", err)
 	}
 	maxBytes, maxAge := settings.Replays.MaxBytes, settings.Replays.MaxAge
-	var ages map[string]time.Duration
+	var expired map[string]bool
 	if maxAge > 0 || time.Since(e.agesMeasuredAt) >= idleMeasureInterval {
-		if ages, err = e.replayAges(ctx); err != nil {
+		if expired, err = e.updateAges(ctx, maxAge); err != nil {
 			return err
 		}
 	}
@@ -191,7 +191,7 @@ func (e *Enforcer) EnforceLimits(ctx context.Context) error {
 			v := &oldest[i]
 			reason := ""
 			switch {
-			case maxAge > 0 && ages[v.UUID] > maxAge:
+			case expired[v.UUID]:
 				reason = fmt.Sprintf("the replay was older than %v", maxAge)
 			case maxBytes != catalog.Unlimited && usedBytes > maxBytes:
 				reason = "replays exceeded this instance's storage limit"

@@ -1,9 +1,11 @@
 package clock
 
 import (
+	"bufio"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"time"
@@ -69,16 +71,25 @@ func (a *Ages) IsNew() bool { return a.isNew }
 func (a *Ages) Update(dates map[string]time.Time) error {
 	a.advance()
 	isFirstUpdate := a.isNew && a.entries == nil
-	entries := make(map[string]age, len(dates))
-	for key, date := range dates {
-		entry, known := a.entries[key]
-		entries[key], a.dirty = entry, a.dirty || !known
-		if isFirstUpdate && Plausible(date) && date.Before(a.trustedUntil) {
-			entries[key] = age{a.trustedUntil.Sub(date), date.Unix() + 1}
+	if a.entries == nil {
+		a.entries = make(map[string]age, len(dates))
+	}
+	for key := range a.entries {
+		if _, exists := dates[key]; !exists {
+			delete(a.entries, key)
+			a.dirty = true
 		}
 	}
-	a.dirty = a.dirty || len(entries) != len(a.entries)
-	a.entries = entries
+	for key, date := range dates {
+		if _, known := a.entries[key]; known {
+			continue
+		}
+		var entry age
+		if isFirstUpdate && Plausible(date) && date.Before(a.trustedUntil) {
+			entry = age{a.trustedUntil.Sub(date), date.Unix() + 1}
+		}
+		a.entries[key], a.dirty = entry, true
+	}
 	if isFirstUpdate {
 		// Write even an empty file, so that the next process does not trust the dates.
 		return a.write()
@@ -122,13 +133,28 @@ func (a *Ages) advance() {
 }
 
 func (a *Ages) write() error {
-	data, err := json.Marshal(a.entries)
-	if err == nil {
-		err = atomicfile.Write(a.path, data, 0o600)
-	}
-	if err != nil {
+	if err := atomicfile.WriteFunc(a.path, 0o600, a.encode); err != nil {
 		return fmt.Errorf("save ages: %w", err)
 	}
 	a.isNew, a.dirty, a.storedCount = false, false, len(a.entries)
 	return nil
+}
+
+// encode writes the entries as one JSON object, an entry at a time. Marshaling the whole map would
+// take several times as much memory as the map itself.
+func (a *Ages) encode(w io.Writer) error {
+	buf := bufio.NewWriter(w) // Flush reports write errors
+	_ = buf.WriteByte('{')
+	separator := ""
+	for key, entry := range a.entries {
+		name, nameErr := json.Marshal(key)
+		value, valueErr := json.Marshal(entry)
+		if err := errors.Join(nameErr, valueErr); err != nil {
+			return err
+		}
+		_, _ = fmt.Fprintf(buf, "%s%s:%s", separator, name, value)
+		separator = ","
+	}
+	_ = buf.WriteByte('}')
+	return buf.Flush()
 }

@@ -3,6 +3,7 @@ package clock
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -126,5 +127,39 @@ func TestAges(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestAgesOfManyItems(t *testing.T) {
+	path, now := filepath.Join(t.TempDir(), "ages"), time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	dates := map[string]time.Time{"quote \" and \x01": now.Add(-day), "removed": now.Add(-day)}
+	for i := range 1000 {
+		dates[strconv.Itoa(i)] = now.Add(-time.Duration(i) * time.Hour)
+	}
+	clock := &Clock{Synchronized: func() *bool { return nil }}
+	ages := OpenAges(path, clock, now)
+	update := func() {
+		if err := ages.Update(dates); err != nil {
+			t.Fatal(err)
+		}
+	}
+	update()
+	if allocs := testing.AllocsPerRun(10, update); allocs > 0 {
+		t.Errorf("updating the same items made %v allocations, want 0", allocs)
+	}
+	delete(dates, "removed")
+	update()
+	if err := ages.Save(); err != nil {
+		t.Fatal(err)
+	}
+
+	ages = OpenAges(path, clock, now)
+	for key, date := range dates {
+		if got, want := ages.Age(key).Truncate(time.Hour), now.Sub(date); got != want {
+			t.Fatalf("age of %q is %v after reopening, want %v", key, got, want)
+		}
+	}
+	if got := ages.Age("removed"); got != 0 {
+		t.Errorf("age of the removed item is %v, want 0", got)
 	}
 }
