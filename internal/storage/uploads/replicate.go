@@ -218,8 +218,9 @@ func (u *Uploads) takeOver(ctx context.Context, f *file) error {
 	}
 	switch {
 	// The replica is obsolete if its video was deleted or published, a third node has taken over,
-	// or processing failed on an owner that is not lost.
-	case errors.Is(err, catalog.ErrNotFound) || err == nil && (v.State == catalog.Published || upload.Node != meta.Of && upload.Node != u.Self || v.State == catalog.ProcessingFailed && !isOwnerLost):
+	// or processing failed on a reachable owner. If the owner is unreachable, the failure may only
+	// mean that another node's nodeLostAfter ran out first.
+	case errors.Is(err, catalog.ErrNotFound) || err == nil && (v.State == catalog.Published || upload.Node != meta.Of && upload.Node != u.Self || v.State == catalog.ProcessingFailed && u.Alive(meta.Of)):
 		u.mu.Lock()
 		delete(u.replicas, meta.Video.UUID)
 		u.mu.Unlock()

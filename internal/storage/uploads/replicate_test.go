@@ -88,15 +88,7 @@ func TestDoublesGo(t *testing.T) {
 	t.Parallel()
 	w, ctx := newWorld(t), t.Context()
 	u := w.openAs(t, "n2", "others")
-	add := func() (id string) {
-		id = w.sends(t, u, film(100))
-		u.replicas[id] = u.files[id]
-		delete(u.files, id)
-		u.replicas[id].Of = "n1"
-		w.uploads[id] = catalog.Upload{Video: id, Node: "n1"}
-		return id
-	}
-	made, gone, kept := add(), add(), add()
+	made, gone, kept := w.addReplica(t, u), w.addReplica(t, u), w.addReplica(t, u)
 	_, _ = w.FinishUpload(ctx, made, catalog.Recording{})
 	w.mu.Lock()
 	delete(w.videos, gone)
@@ -167,4 +159,49 @@ func TestReplicaWireFormat(t *testing.T) {
 	}
 	rpctest.CheckHandler(t, second.Handle, request, reply)
 	rpctest.CheckHandler(t, second.Handle, request, "has it\n")
+}
+
+// Each node times the owner's absence separately, so another node can mark an upload as failed
+// before the node with the replica is due to take it over.
+func TestReplicaOfFailedUpload(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		ownerAlive bool
+		wantNode   string
+		wantFile   bool
+	}{
+		"deleted if the owner is reachable":      {ownerAlive: true, wantNode: "n1"},
+		"taken over if the owner is unreachable": {wantNode: "n2", wantFile: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			u := w.openAs(t, "n2", "others")
+			u.Alive = func(string) bool { return tt.ownerAlive }
+			id := w.addReplica(t, u)
+			w.set(id, catalog.ProcessingFailed, "failed")
+			for _, wait := range []time.Duration{0, nodeLostAfter - time.Millisecond, checkInterval} {
+				w.now = w.now.Add(wait)
+				if err := u.takeOverLost(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if got := w.uploads[id].Node; got != tt.wantNode {
+				t.Errorf("the upload belongs to %q, want %q", got, tt.wantNode)
+			}
+			if _, err := os.Stat(filepath.Join(u.Folder, id+fileExt)); (err == nil) != tt.wantFile {
+				t.Errorf("file exists: %t, want %t", err == nil, tt.wantFile)
+			}
+		})
+	}
+}
+
+// addReplica gives u a replica of a new upload that belongs to node n1, and returns its UUID.
+func (w *world) addReplica(t *testing.T, u *Uploads) string {
+	t.Helper()
+	id := w.sends(t, u, film(100))
+	u.replicas[id] = u.files[id]
+	delete(u.files, id)
+	u.replicas[id].Of = "n1"
+	w.uploads[id] = catalog.Upload{Video: id, Node: "n1"}
+	return id
 }
