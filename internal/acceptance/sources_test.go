@@ -192,13 +192,7 @@ func checkPulses(t *testing.T, url string, audioOnly bool, want, cuts int) {
 			all = append(all, at)
 		}
 		all = all[:max(0, len(all)-1)] // the filters also report the end of the file
-		irregular := 0
-		for i := 1; i < len(all); i++ {
-			if math.Abs(all[i]-all[i-1]-1) > 0.05 {
-				irregular++
-			}
-		}
-		if len(all) < want || irregular > cuts {
+		if len(all) < want || countCuts(all) > cuts {
 			t.Fatalf("pulses at %v: want at least %d, a second apart except at %d cuts\n%s", all, want, cuts, out)
 		}
 		return all
@@ -219,4 +213,36 @@ func checkPulses(t *testing.T, url string, audioOnly bool, want, cuts int) {
 		t.Errorf("audio and video differ by more than 50 ms: flashes at %v, beeps at %v", flashes, beeps)
 	}
 	t.Logf("audio follows video by %v ms", offsets)
+}
+
+// countCuts counts the places where pulses are not a second apart. A cut can remove the B-frames
+// that start a flash. That flash then appears up to 0.2 s late, which is part of the same cut.
+func countCuts(pulses []float64) (cuts int) {
+	afterLatePulse := false
+	for i := 1; i < len(pulses); i++ {
+		delay := pulses[i] - pulses[i-1] - 1
+		isCut := math.Abs(delay) > 0.05 && !afterLatePulse
+		if isCut {
+			cuts++
+		}
+		afterLatePulse = isCut && delay > 0 && delay <= 0.2
+	}
+	return cuts
+}
+
+func TestCountCuts(t *testing.T) {
+	for _, tt := range []struct {
+		pulses []float64
+		want   int
+	}{
+		{[]float64{0.6, 1.6, 2.6}, 0},
+		{[]float64{0.6, 1.72, 2.72}, 1},
+		{[]float64{3.6, 4.72, 5.366, 6.366}, 1}, // three B-frames lost at the cut
+		{[]float64{3.6, 5, 5.6, 6.6}, 2},
+		{[]float64{0.6, 1.72, 2.72, 3.3}, 2},
+	} {
+		if got := countCuts(tt.pulses); got != tt.want {
+			t.Errorf("countCuts(%v) = %d, want %d", tt.pulses, got, tt.want)
+		}
+	}
 }
