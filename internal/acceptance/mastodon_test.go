@@ -27,7 +27,7 @@ type post struct {
 // TestMastodon has somebody on a server that is not ours follow a channel, hear that it is live, like that, say something and take it back.
 func TestMastodon(t *testing.T) {
 	testenv.SoakOnly(t)
-	parallel(t, time.Minute)
+	parallelHeavy(t, time.Minute) // GoToSocial compiles WebAssembly when it starts
 	clip(t, "25")
 	cert, key, client := certificate(t)
 	a := newInstance(t, cert, key, client)
