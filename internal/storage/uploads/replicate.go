@@ -216,11 +216,12 @@ func (u *Uploads) takeOver(ctx context.Context, f *file) error {
 	if err == nil && upload.Node == meta.Of && isOwnerLost && v.State != catalog.Published {
 		upload, err = u.Catalog.TakeOverUpload(ctx, meta.Video.UUID, meta.Of, u.Self)
 	}
+	// If the owner is unreachable, a failure may only mean that another node declared it lost first.
+	failedOnOwner := err == nil && v.State == catalog.ProcessingFailed && upload.Node == meta.Of && u.Alive(meta.Of)
 	switch {
-	// The replica is obsolete if its video was deleted or published, a third node has taken over,
-	// or processing failed on a reachable owner. If the owner is unreachable, the failure may only
-	// mean that another node's nodeLostAfter ran out first.
-	case errors.Is(err, catalog.ErrNotFound) || err == nil && (v.State == catalog.Published || upload.Node != meta.Of && upload.Node != u.Self || v.State == catalog.ProcessingFailed && u.Alive(meta.Of)):
+	// The replica is obsolete if processing failed, its video was deleted or published, or a third
+	// node has taken over.
+	case failedOnOwner || errors.Is(err, catalog.ErrNotFound) || err == nil && (v.State == catalog.Published || upload.Node != meta.Of && upload.Node != u.Self):
 		u.mu.Lock()
 		delete(u.replicas, meta.Video.UUID)
 		u.mu.Unlock()

@@ -166,18 +166,20 @@ func TestReplicaWireFormat(t *testing.T) {
 func TestReplicaOfFailedUpload(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
-		ownerAlive bool
-		wantNode   string
-		wantFile   bool
+		ownerAlive   bool
+		ownerReturns bool // during the takeover
+		wantNode     string
+		wantFile     bool
 	}{
 		"deleted if the owner is reachable":      {ownerAlive: true, wantNode: "n1"},
 		"taken over if the owner is unreachable": {wantNode: "n2", wantFile: true},
+		"kept if the owner returns too late":     {ownerReturns: true, wantNode: "n2", wantFile: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			u := w.openAs(t, "n2", "others")
-			u.Alive = func(string) bool { return tt.ownerAlive }
 			id := w.addReplica(t, u)
+			u.Alive = func(string) bool { return tt.ownerAlive || tt.ownerReturns && w.uploads[id].Node == "n2" }
 			w.set(id, catalog.ProcessingFailed, "failed")
 			for _, wait := range []time.Duration{0, nodeLostAfter - time.Millisecond, checkInterval} {
 				w.now = w.now.Add(wait)
