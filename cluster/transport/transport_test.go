@@ -242,24 +242,33 @@ func TestGeneration(t *testing.T) {
 	}
 }
 
+// awaitLoss calls stop, and waits until n announces through Changed that the peer is not alive.
+// The first announcement may still be that of the peer's arrival, which Alive reports earlier.
+func awaitLoss(t *testing.T, n *node, peer string, stop func()) {
+	t.Helper()
+	changed := n.Changed()
+	stop()
+	timeout := time.After(10 * time.Second)
+	for {
+		select {
+		case <-changed:
+		case <-timeout:
+			t.Fatalf("%s did not announce the loss of %s", n.id, peer)
+		}
+		if changed = n.Changed(); !n.Alive(peer) {
+			return
+		}
+	}
+}
+
 // TestDead closes a node's socket under it: nothing says goodbye, and its peer knows within two seconds.
 func TestDead(t *testing.T) {
 	t.Parallel()
 	nodes := mesh(t, nil, "a", "b")
 	a, b := nodes[0], nodes[1]
-	changed := a.Changed()
 	start := time.Now()
-	b.silence()
-	select {
-	case <-changed:
-	case <-time.After(10 * time.Second):
-		t.Fatal("nothing changed")
-	}
-	took := time.Since(start)
-	if a.Alive("b") {
-		t.Fatal("the dead node is alive")
-	}
-	testenv.Within(t, "detecting a dead node", took, 2*time.Second)
+	awaitLoss(t, a, "b", b.silence)
+	testenv.Within(t, "detecting a dead node", time.Since(start), 2*time.Second)
 	if _, err := a.Open(t.Context(), "b", "echo"); !errors.Is(err, ErrUnreachable) {
 		t.Errorf("opened: %v", err)
 	}
@@ -281,12 +290,7 @@ func TestGoodbye(t *testing.T) {
 	a.run(t)
 	b.run(t)
 	until(t, "alive", func() bool { return a.Alive("b") && b.Alive("a") })
-	changed := a.Changed()
-	b.stop()
-	<-changed
-	if a.Alive("b") {
-		t.Error("who said goodbye is alive")
-	}
+	awaitLoss(t, a, "b", b.stop)
 	again := prepareAt(t, ca, "b", b.addr, nil)
 	echo(again)
 	again.SetPeers([]Peer{{ID: "a"}})
