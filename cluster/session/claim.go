@@ -86,11 +86,12 @@ func (s *Store) prepareClaim(ctx context.Context, live media.LiveID, terms broad
 		}
 	}
 	c := claimCommand{Live: live, Node: s.self, Last: &row.Epoch, Spare: reservationSize, Shadow: s.chooseShadow(live, &row)}
-	return c, peers.position.Omitted, s.setCursor(&c, &row, &peers)
+	err = s.setCursor(ctx, &c, &row, &peers)
+	return c, peers.position.Omitted, err
 }
 
 // setCursor sets the claim's Cursor to the furthest known position of the stream.
-func (s *Store) setCursor(c *claimCommand, row *claimRow, peers *peerResponses) error {
+func (s *Store) setCursor(ctx context.Context, c *claimCommand, row *claimRow, peers *peerResponses) error {
 	_, pos, hasPosition := s.localPosition(c.Live)
 	if peers.hasPosition {
 		pos, hasPosition = maxPosition(pos, peers.position), true
@@ -112,8 +113,27 @@ func (s *Store) setCursor(c *claimCommand, row *claimRow, peers *peerResponses) 
 	// The position is exact if it comes from the last epoch's owner or from its standby node (the
 	// shadow). The owner has seen the whole epoch, and the standby has seen every chunk that was
 	// sent to it. Other nodes may have stopped relaying long ago.
-	c.Exact = peers.sawEpoch(row.owner, row.Epoch) || peers.sawEpoch(row.shadow, row.Epoch) || s.sawLastEpoch(c.Live, row)
-	return nil
+	sawLocally := s.sawLastEpoch(c.Live, row)
+	switch {
+	case peers.sawEpoch(row.owner, row.Epoch), sawLocally && row.owner == s.self:
+		c.Exact = true
+	case peers.sawEpoch(row.shadow, row.Epoch), sawLocally:
+		c.Exact, err = s.isCurrentShadow(ctx, c.Live, row.shadow)
+	}
+	return err
+}
+
+// isCurrentShadow reports, with a linearizable read, whether node is still the stream's shadow. The
+// local state may predate its replacement, and the claim would not fail because of that: replacing
+// a shadow does not change the epoch.
+func (s *Store) isCurrentShadow(ctx context.Context, live media.LiveID, node string) (bool, error) {
+	barrierCtx, cancel := context.WithTimeout(ctx, claimTimeout)
+	defer cancel()
+	if err := s.readBarrier(barrierCtx); err != nil {
+		return false, fmt.Errorf("confirm the stream's shadow: %w", err)
+	}
+	row, err := s.cachedClaim(ctx, live)
+	return row.shadow == node, err
 }
 
 // sawLastEpoch reports whether this node has seen the whole last epoch, as its owner or its standby

@@ -146,7 +146,7 @@ func (s *Store) settle(ctx context.Context, live media.LiveID, veto func([]broad
 		}
 	}
 	c := claimCommand{Live: live, Node: s.self, Nonce: held.nonce, Last: &held.epoch.N, Spare: reservationSize, Shadow: s.chooseShadow(live, &row)}
-	if err := s.setCursor(&c, &row, &peers); err != nil {
+	if err := s.setCursor(ctx, &c, &row, &peers); err != nil {
 		return media.Epoch{}, media.Position{}, err
 	}
 	if superseded {

@@ -51,3 +51,34 @@ func TestTakeoverWithOutdatedClaim(t *testing.T) {
 		})
 	}
 }
+
+// TestClaimByReplacedShadow claims a stream on a former shadow that has just rejoined the cluster,
+// and has not yet applied its own replacement. Its position is far behind and must not be used.
+func TestClaimByReplacedShadow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, time.Minute, "a", "b", "c")
+		w.split([]string{"a", "b"}) // so that node b is the shadow
+		cam := w.must("a")
+		time.Sleep(10 * time.Second)
+		w.split([]string{"a", "c"})
+		time.Sleep(20 * time.Second)
+		if shadow := w.owner("c").Shadow; shadow != "c" {
+			t.Fatalf("shadow = %q, want c", shadow)
+		}
+		last := w.reached("a")
+		// Neither node remembers the stream's position after a restart.
+		for _, id := range []string{"a", "c"} {
+			w.node(id).kill()
+			w.node(id).start(time.Minute)
+		}
+		<-cam.gone
+		w.mu.Lock()
+		clear(w.group) // unlike split, this leaves node b's state behind
+		w.mu.Unlock()
+
+		_, start, err := w.node("b").store.Claim(t.Context(), w.live.LiveID())
+		if err != nil || start.Segment <= last {
+			t.Errorf("Claim = segment %d, %v; want a segment after %d", start.Segment, err, last)
+		}
+	})
+}
