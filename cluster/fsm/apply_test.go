@@ -4,6 +4,7 @@ import (
 	"errors"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,6 +32,8 @@ func TestKnownHash(t *testing.T) {
 func TestBatches(t *testing.T) {
 	logs, sizes := randomLog(t, testenv.Seed(t, 7), 600), []int{1, 7, 64, 600}
 	var want string
+	// A table must have rows at some comparison, but not at the last: the log may end by clearing it.
+	neverFilled := []string{"item", "pair", "child", "loose", "later", "cached"}
 	for _, size := range sizes {
 		m := openAt(t, filepath.Join(t.TempDir(), "state.db"))
 		refused := 0
@@ -45,6 +48,10 @@ func TestBatches(t *testing.T) {
 			}
 			if at%20 < size {
 				hashOf(t, m)
+				neverFilled = slices.DeleteFunc(neverFilled, func(table string) bool {
+					exists := one[int](t, m, "SELECT count(*) FROM sqlite_schema WHERE name = '"+table+"'") > 0
+					return exists && one[int](t, m, "SELECT count(*) FROM "+table) > 0
+				})
 			}
 		}
 		got := hashOf(t, m)
@@ -54,14 +61,12 @@ func TestBatches(t *testing.T) {
 		if got != want {
 			t.Errorf("in batches of %d: %s; want %s", size, got, want)
 		}
-		for _, table := range []string{"item", "pair", "child", "loose", "later", "cached"} {
-			if one[int](t, m, "SELECT count(*) FROM "+table) == 0 {
-				t.Errorf("nothing is left in %s: the log is too short or too destructive", table)
-			}
-		}
 		if refused < 50 {
 			t.Errorf("only %d refusals", refused)
 		}
+	}
+	if len(neverFilled) > 0 {
+		t.Errorf("tables %v never had rows: the log is too short or too destructive", neverFilled)
 	}
 }
 
