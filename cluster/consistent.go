@@ -12,8 +12,8 @@ import (
 // Consistent is a read barrier. It waits until this node has applied every change that any node
 // acknowledged before the call, so that a following Read is linearizable. It costs one round trip
 // to the leader and another from the leader to a majority. It returns a state.ErrUnavailable if no
-// majority responds within ten seconds or before ctx ends, or if this node is isolated or has
-// disconnected itself.
+// majority responds within ten seconds or before ctx ends, or if this node is isolated, is
+// closing or has disconnected itself.
 func (n *Node) Consistent(ctx context.Context) error {
 	return n.withStallTimeout(ctx, n.consistent)
 }
@@ -30,6 +30,8 @@ func (n *Node) consistent(ctx context.Context) error {
 		switch {
 		case err == nil:
 			return nil
+		case n.closing():
+			return unavailable(fmt.Errorf("consistent read: %w", errClosing))
 		case ctx.Err() != nil, errors.Is(err, errClosing):
 			return unavailable(fmt.Errorf("consistent read: %w", err))
 		}

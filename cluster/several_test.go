@@ -161,6 +161,25 @@ func TestAStopHandsOver(t *testing.T) {
 	})
 }
 
+// TestConsistentEndsOnClose closes a node while its read barrier waits for a leader.
+func TestConsistentEndsOnClose(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := several(t, 3, nil)
+		i := c.other(c.leader())
+		n := c.nodes[i]
+		c.cut(true, i, true, true)
+		waitFor(t, func() bool { return n.Leader() == "" })
+		result := make(chan error, 1)
+		go func() { result <- n.consistent(t.Context()) }() // Consistent would give up on an isolated node
+		synctest.Wait()
+		c.stop(i)
+		if err := <-result; !errors.Is(err, errClosing) || !errors.Is(err, state.ErrUnavailable) {
+			t.Errorf("got %v, want %v and %v", err, state.ErrUnavailable, errClosing)
+		}
+	})
+}
+
 // While leadership moves, Raft can report the old leader together with the new term. The proposal
 // is then abandoned on its way, and must be retried without waiting for yet another term.
 func TestProposalToFormerLeaderIsRetried(t *testing.T) {
