@@ -106,6 +106,7 @@ func (s *meeting) isToldLies() {
 	s.lies("a foreign id", film.ID, film.UUID)
 	film = s.far.PublishVideo("It is in somebody else's channel") // the same one would not be asked for again so soon
 	forged = *film
+	forged.Audience = strings.Replace(film.Audience, s.far.URL, other.URL, 1) // also names the channel
 	forged.AttributedTo = slices.Clone(film.AttributedTo)
 	for i := range forged.AttributedTo {
 		forged.AttributedTo[i].ID = strings.Replace(forged.AttributedTo[i].ID, s.far.URL, other.URL, 1)
