@@ -69,6 +69,11 @@ func trap(t *testing.T) (url string, caught *atomic.Int32) {
 func (s *meeting) isToldLies() {
 	inside, caught := trap(s.T)
 	other := tube.NewSender(s.far)
+	invalid := map[string]string{} // video UUIDs by description
+	announce := func(what, id, uuid string) {
+		s.announceInvalid(what, id, uuid)
+		invalid[what] = uuid
+	}
 	redirect := func(to string) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, to, http.StatusFound) }
 	}
@@ -95,7 +100,7 @@ func (s *meeting) isToldLies() {
 			w.Header().Set("Content-Type", "application/activity+json; charset=utf-8")
 			answer(w, r)
 		})
-		s.lies(what, film.ID, film.UUID)
+		announce(what, film.ID, film.UUID)
 	}
 
 	// What has the id of another host, or a channel there, is not what this one says.
@@ -103,7 +108,7 @@ func (s *meeting) isToldLies() {
 	forged := *film
 	forged.ID = strings.Replace(film.ID, s.far.URL, other.URL, 1)
 	s.far.Give(film.ID, &forged)
-	s.lies("a foreign id", film.ID, film.UUID)
+	announce("a foreign id", film.ID, film.UUID)
 	film = s.far.PublishVideo("It is in somebody else's channel") // the same one would not be asked for again so soon
 	forged = *film
 	forged.Audience = strings.Replace(film.Audience, s.far.URL, other.URL, 1) // also names the channel
@@ -112,7 +117,17 @@ func (s *meeting) isToldLies() {
 		forged.AttributedTo[i].ID = strings.Replace(forged.AttributedTo[i].ID, s.far.URL, other.URL, 1)
 	}
 	s.far.Give(film.ID, &forged)
-	s.lies("a foreign channel", film.ID, film.UUID)
+	announce("a foreign channel", film.ID, film.UUID)
+
+	// The node stores videos after it responds, so wait for a later one before checking.
+	film = s.far.PublishVideo("A valid video")
+	s.says(s.far.Channel.ID, s.far.Announce(s.far.Channel.ID, film.UUID, "1"), http.StatusNoContent)
+	s.knows(film.UUID, "the valid video is stored", func(video) bool { return true })
+	for what, uuid := range invalid {
+		if status, _ := s.gives("/api/v1/videos/"+uuid, "", nil); status != http.StatusNotFound {
+			s.Errorf("%s: GET video returned status %d, want 404", what, status)
+		}
+	}
 	if n := caught.Load(); n > 0 {
 		s.Errorf("%d connections came to an internal address", n)
 	}
@@ -128,8 +143,9 @@ func pour(to io.Writer) {
 	}
 }
 
-// lies shares a film that is not as it should be. The answer may be that it is to be sent again, but the film is not here.
-func (s *meeting) lies(what, id, uuid string) {
+// announceInvalid announces an invalid video, and checks that the node fetches it. The node may
+// ask the sender to retry.
+func (s *meeting) announceInvalid(what, id, uuid string) {
 	s.Helper()
 	before := s.far.Asked(strings.TrimPrefix(id, s.far.URL))
 	status := s.far.PostActivity(s.base+"/inbox", s.far.Channel.ID, s.far.Announce(s.far.Channel.ID, uuid, "1"))
@@ -138,9 +154,6 @@ func (s *meeting) lies(what, id, uuid string) {
 	}
 	if s.far.Asked(strings.TrimPrefix(id, s.far.URL)) == before {
 		s.Errorf("%s: nobody asked for it", what)
-	}
-	if status, _ := s.gives("/api/v1/videos/"+uuid, "", nil); status != http.StatusNotFound {
-		s.Errorf("%s: the video is given out with status %d", what, status)
 	}
 }
 
