@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// claimTimeout is how long a claim waits for quorum. Encoders give up after a few seconds, and
-	// a provisional claim is possible without quorum.
+	// claimTimeout limits each of a claim's waits for quorum: the read barrier, if it needs one, and
+	// the proposal. Encoders give up after a few seconds, and a provisional claim needs no quorum.
 	claimTimeout = time.Second
 	// claimAttempts is how many times a claim is attempted if it keeps losing races with other
 	// claims.
@@ -86,12 +86,15 @@ func (s *Store) prepareClaim(ctx context.Context, live media.LiveID, terms broad
 		}
 	}
 	c := claimCommand{Live: live, Node: s.self, Last: &row.Epoch, Spare: reservationSize, Shadow: s.chooseShadow(live, &row)}
-	err = s.setCursor(ctx, &c, &row, &peers)
+	if err := s.setCursor(&c, &row, &peers); err != nil {
+		return claimCommand{}, media.Omitted{}, err
+	}
+	c.Exact, err = s.isCursorExact(ctx, &row, &peers)
 	return c, peers.position.Omitted, err
 }
 
 // setCursor sets the claim's Cursor to the furthest known position of the stream.
-func (s *Store) setCursor(ctx context.Context, c *claimCommand, row *claimRow, peers *peerResponses) error {
+func (s *Store) setCursor(c *claimCommand, row *claimRow, peers *peerResponses) error {
 	_, pos, hasPosition := s.localPosition(c.Live)
 	if peers.hasPosition {
 		pos, hasPosition = maxPosition(pos, peers.position), true
@@ -110,22 +113,29 @@ func (s *Store) setCursor(ctx context.Context, c *claimCommand, row *claimRow, p
 	}
 	cursor := newMark("", row.Epoch, pos)
 	c.Cursor = &cursor
-	// The position is exact if it comes from the last epoch's owner or from its standby node (the
-	// shadow). The owner has seen the whole epoch, and the standby has seen every chunk that was
-	// sent to it. Other nodes may have stopped relaying long ago.
-	sawLocally := s.sawLastEpoch(c.Live, row)
-	switch {
-	case peers.sawEpoch(row.owner, row.Epoch), sawLocally && row.owner == s.self:
-		c.Exact = true
-	case peers.sawEpoch(row.shadow, row.Epoch), sawLocally:
-		c.Exact, err = s.isCurrentShadow(ctx, c.Live, row.shadow)
-	}
-	return err
+	return nil
 }
 
-// isCurrentShadow reports, with a linearizable read, whether node is still the stream's shadow. The
-// local state may predate its replacement, and the claim would not fail because of that: replacing
-// a shadow does not change the epoch.
+// isCursorExact reports whether the cursor should override the position in the replicated state.
+// It should if it comes from the last epoch's owner, which has seen the whole epoch, or from the
+// shadow, which has seen every chunk that was sent to it. Other nodes may have stopped relaying
+// long ago.
+func (s *Store) isCursorExact(ctx context.Context, row *claimRow, peers *peerResponses) (bool, error) {
+	sawLocally := s.sawLastEpoch(row.Live, row)
+	switch {
+	case row.owner == "":
+		return false, nil // a release stored the owner's final position, and the shadow may lag
+	case peers.sawEpoch(row.owner, row.Epoch), sawLocally && row.owner == s.self:
+		return true, nil
+	case peers.sawEpoch(row.shadow, row.Epoch), sawLocally:
+		return s.isCurrentShadow(ctx, row.Live, row.shadow)
+	}
+	return false, nil
+}
+
+// isCurrentShadow reports, with a linearizable read, whether the stream still has an owner and node
+// is still its shadow. The local state may predate a release or a new shadow, and the claim would
+// not fail because of that: neither changes the epoch.
 func (s *Store) isCurrentShadow(ctx context.Context, live media.LiveID, node string) (bool, error) {
 	barrierCtx, cancel := context.WithTimeout(ctx, claimTimeout)
 	defer cancel()
@@ -133,7 +143,7 @@ func (s *Store) isCurrentShadow(ctx context.Context, live media.LiveID, node str
 		return false, fmt.Errorf("confirm the stream's shadow: %w", err)
 	}
 	row, err := s.cachedClaim(ctx, live)
-	return row.shadow == node, err
+	return row.owner != "" && row.shadow == node, err
 }
 
 // sawLastEpoch reports whether this node has seen the whole last epoch, as its owner or its standby

@@ -146,11 +146,14 @@ func (s *Store) settle(ctx context.Context, live media.LiveID, veto func([]broad
 		}
 	}
 	c := claimCommand{Live: live, Node: s.self, Nonce: held.nonce, Last: &held.epoch.N, Spare: reservationSize, Shadow: s.chooseShadow(live, &row)}
-	if err := s.setCursor(ctx, &c, &row, &peers); err != nil {
+	if err := s.setCursor(&c, &row, &peers); err != nil {
 		return media.Epoch{}, media.Position{}, err
 	}
 	if superseded {
 		c.Last = &row.Epoch
+		if c.Exact, err = s.isCursorExact(ctx, &row, &peers); err != nil {
+			return media.Epoch{}, media.Position{}, err
+		}
 	} else {
 		c.Cursor.Epoch = held.epoch.N // Cursor is set, because this node holds the stream
 		// Only the owner's position is exact here. Any other node may be behind the committed

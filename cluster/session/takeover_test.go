@@ -82,3 +82,39 @@ func TestClaimByReplacedShadow(t *testing.T) {
 		}
 	})
 }
+
+// TestClaimAfterRelease claims a stream on a shadow that missed the last segments before the owner
+// stopped cleanly. The stream must continue from the position that the owner committed.
+func TestClaimAfterRelease(t *testing.T) {
+	for name, caughtUp := range map[string]bool{"release applied": true, "release not applied": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, time.Minute, "a", "b", "c")
+				w.split([]string{"a", "b"}) // so that node b is the shadow
+				cam := w.must("a")
+				time.Sleep(10 * time.Second)
+				w.split([]string{"a", "c"})
+				time.Sleep(shadowGrace - 500*time.Millisecond)
+				w.node("a").quit()
+				<-cam.gone
+				last := w.reached("a")
+				if shadow := w.owner("c").Shadow; shadow != "b" || w.reached("b") >= last {
+					t.Fatalf("shadow = %q and node b is at %d; want b, before %d", shadow, w.reached("b"), last)
+				}
+				w.node("c").kill() // so that it forgets the stream's position
+				w.node("c").start(time.Minute)
+				w.mu.Lock()
+				clear(w.group)
+				w.mu.Unlock()
+				if caughtUp {
+					w.split()
+				}
+
+				_, start, err := w.node("b").store.Claim(t.Context(), w.live.LiveID())
+				if err != nil || start.Segment != last+1 {
+					t.Errorf("Claim = segment %d, %v; want segment %d", start.Segment, err, last+1)
+				}
+			})
+		})
+	}
+}
