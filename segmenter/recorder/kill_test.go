@@ -160,6 +160,18 @@ func whole(t *testing.T, rec *recording.Recording, run recording.Run, v *servedA
 	if err != nil {
 		t.Fatal(err)
 	}
+	// Audio has no keyframes to mark its boundaries. If the process died just before it indexed a
+	// segment, Repair may split that segment in two.
+	if n := len(segments) - 1; v.id != media.Main && n > 0 && segments[n].Start < v.segments[n].Start {
+		head, tail := &segments[n-1], segments[n]
+		if tail.Number != head.Number+1 || tail.Offset != head.Offset+head.Size ||
+			(tail.Start-head.Start-head.Duration).Abs() > time.Microsecond {
+			t.Errorf("%s: segment %+v does not continue %+v", run.Name, tail, *head)
+		}
+		head.Size += tail.Size
+		head.Duration += tail.Duration
+		segments = segments[:n]
+	}
 	end := run.InitSize
 	for n, s := range segments {
 		w := v.segments[n]
