@@ -32,7 +32,7 @@ type trial struct {
 
 // usage is what a node has of its machine.
 type usage struct {
-	goroutines int
+	goroutines int   // excluding those that Raft runs only on the leader
 	memory     int64 // RssAnon, bytes
 }
 
@@ -83,6 +83,11 @@ func (r *trial) usage(i int) (u usage) {
 	var err error
 	if u.goroutines, err = r.nodes[i].Goroutines(r.within(10 * time.Second)); err != nil {
 		r.t.Fatal(err)
+	}
+	// Leadership can move during a trial. The leader runs one more goroutine, and five for each
+	// follower to which it replicates.
+	if s := r.status(i); s.Node == s.Leader {
+		u.goroutines -= 1 + 5*(len(s.Nodes)-1)
 	}
 	u.memory = memory(r.t, r.nodes[i])
 	return u
