@@ -20,7 +20,7 @@ func TestEveryNodeAcceptsWrites(t *testing.T) {
 		for i, n := range c.nodes {
 			for j := range 3 {
 				if times := set(t, n, "a", fmt.Sprint(i, j)); times != int64(3*i+j+1) {
-					t.Errorf("node %d: it was set %d times", i, times)
+					t.Errorf("node %d: the key was set %d times", i, times)
 				}
 				if v := get(t, n, "a"); v != fmt.Sprint(i, j) { // a node reads its own writes
 					t.Errorf("node %d reads %q", i, v)

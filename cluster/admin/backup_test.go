@@ -72,7 +72,7 @@ func TestBackupListsEachThumbnailOnce(t *testing.T) {
 		}
 	}
 	if len(seen) != 2*249 || !seen["v249/249-thumbnail.jpg"] || seen["v0/0-preview.jpg"] {
-		t.Errorf("%d pictures", len(seen))
+		t.Errorf("got %d thumbnails and previews", len(seen))
 	}
 	if f := a.asked[0]; len(f.Privacies) != 5 || len(f.States) != 3 || f.Viewer.Role != catalog.Admin {
 		t.Errorf("asked for %+v", f)

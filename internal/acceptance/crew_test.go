@@ -118,7 +118,7 @@ func (p adminTab) joinCrew(name string) {
 }
 
 // watchAllRooms opens the monitor from the list of streams, and waits until the given number of rooms
-// have a picture and a level, and all fit on a laptop's screen.
+// have video and an audio level, and all fit on a laptop's screen.
 func (p adminTab) watchAllRooms(playing int) {
 	p.t.Helper()
 	p.Emulate(browser.Emulation{Width: 1366, Height: 768})

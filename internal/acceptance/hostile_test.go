@@ -81,22 +81,21 @@ func (s *peerTubePair) checkInvalidDocuments() {
 	redirect := func(to string) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, to, http.StatusFound) }
 	}
-	// The last four cases are a redirect loop, an oversized body, a gzip bomb and deeply nested JSON.
 	for what, answer := range map[string]http.HandlerFunc{
 		"an internal address":      redirect(forbiddenURL + "/videos/watch/1"),
 		"an internal HTTP address": redirect(strings.Replace(forbiddenURL, "https:", "http:", 1) + "/"),
 		"an IPv4-mapped address":   redirect(strings.Replace(forbiddenURL, "127.0.0.2", "[::ffff:127.0.0.2]", 1) + "/"),
 		"the instance itself":      redirect(s.base + "/accounts/peertube"),
 		"another host's object":    redirect(other.Account.ID),
-		"a circle":                 func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, r.URL.Path, http.StatusFound) },
-		"an answer without an end": func(w http.ResponseWriter, _ *http.Request) { writeHugeBody(w) },
-		"an answer that unfolds": func(w http.ResponseWriter, _ *http.Request) {
+		"a redirect loop":          func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, r.URL.Path, http.StatusFound) },
+		"an oversized body":        func(w http.ResponseWriter, _ *http.Request) { writeHugeBody(w) },
+		"a gzip bomb": func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Encoding", "gzip")
 			z := gzip.NewWriter(w)
 			writeHugeBody(z)
 			_ = z.Close()
 		},
-		"an answer that is deep": func(w http.ResponseWriter, _ *http.Request) {
+		"deeply nested JSON": func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = io.WriteString(w, `{"type":"Video","x":`+strings.Repeat(`{"x":`, 150_000)+"1"+strings.Repeat("}", 150_001))
 		},
 	} {

@@ -59,7 +59,7 @@ func startInterpreted(t *testing.T) (h *site, uuid, key string) {
 // a listener's page.
 func TestLanguageLatency(t *testing.T) {
 	h, uuid, key := startInterpreted(t)
-	// The period is no multiple of a packet's duration. The noise keeps the jitter buffer from
+	// The period is not a multiple of a packet's duration. The noise keeps the jitter buffer from
 	// taking the time between clicks for a pause in speech.
 	const period = 1007 * time.Millisecond
 	b := browser.Start(t, microphoneFlags(t, "0.7*lt(t,0.03)*sin(2*PI*1000*t)+0.04*(random(0)-0.5)", period.Seconds())...)

@@ -49,7 +49,7 @@ func rolloverScript(t *testing.T, s *fsmtest.State) {
 	}
 	after := video(t, c, v.UUID)
 	if got, _ := c.LastNews(ctx); got != changes || after.State != Published || !after.Published.Equal(live.Published) {
-		t.Errorf("the stream was announced again: news %d -> %d, %+v", changes, got, after)
+		t.Errorf("the stream was announced again: last change %d -> %d, %+v", changes, got, after)
 	}
 	for elapsed, want := range map[time.Duration]int{0: 0, time.Hour: 22} {
 		if got, err := c.RolledSessions(ctx, v.UUID, 24*time.Hour, s.Now().Add(elapsed)); err != nil || len(got) != want {

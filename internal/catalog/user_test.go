@@ -244,7 +244,7 @@ func TestDeleteUser(t *testing.T) {
 		"user": 1, "account": 1, "channel": 1, "video": 1, "live": 1, "session": 0, "recording": 0, "token": 0, "video_tag": 1, "video_password": 0, "tally": 3,
 	} {
 		if n := count(t, c, table); n != want {
-			t.Errorf("%d rows are in %s; want %d", n, table, want)
+			t.Errorf("got %d rows in %s; want %d", n, table, want)
 		}
 	}
 	if _, total, err := c.Videos(ctx, VideoFilter{States: []VideoState{WaitingForLive}}); total != 1 || err != nil {
@@ -254,6 +254,6 @@ func TestDeleteUser(t *testing.T) {
 		t.Errorf("%+v", v)
 	}
 	if _, total, err := c.Videos(ctx, VideoFilter{Search: "live", Viewer: moderator}); total != 0 || err != nil {
-		t.Errorf("%d videos are found, %v", total, err)
+		t.Errorf("search found %d videos, %v", total, err)
 	}
 }

@@ -227,7 +227,7 @@ func TestInstalledProtocols(t *testing.T) {
 
 	store := edited().store
 	if !store.Recover("webrtc", errors.New("busy")) || store.Config().WebRTC != "" {
-		t.Error("a port of the installer that is taken keeps the node from starting")
+		t.Error("the node does not start when a port that the installer enabled is in use")
 	}
 }
 

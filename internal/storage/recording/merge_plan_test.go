@@ -236,7 +236,7 @@ func TestMergeEnds(t *testing.T) {
 			t.Errorf("duration = %v", s.Duration)
 		}
 		if sum := SummaryOf(listings(t, dir)); sum != r.Summary() {
-			t.Errorf("%+v is the sum of the listings, %+v that of the recording", sum, r.Summary())
+			t.Errorf("summary of the listings = %+v, want the recording's %+v", sum, r.Summary())
 		}
 		if m, err := r.MP4(media.Main); err != nil || m.Size() < wholeSize || m.Size() > wholeSize+4096 {
 			t.Errorf("the merged download has %d bytes, want about %d: %v", m.Size(), wholeSize, err)

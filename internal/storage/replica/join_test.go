@@ -28,7 +28,7 @@ func TestJoin(t *testing.T) {
 	if err := n.Join(t.Context(), settled.session, settled.session); err == nil || len(c.segmentsOn(n, settled.session)) == 0 {
 		t.Errorf("Join into itself = %v; want an error and the recording kept", err)
 	}
-	// There is nothing to add any more.
+	// There is nothing left to add.
 	if err := n.Join(t.Context(), lone.session, settled.session); err != nil {
 		t.Error(err)
 	}

@@ -297,7 +297,7 @@ func TestBounds(t *testing.T) {
 	}
 }
 
-// TestLostFiles checks that owners are told when their files are lost.
+// TestLostFiles checks that owners are notified when their files are lost.
 func TestLostFiles(t *testing.T) {
 	t.Parallel()
 	w := newFixture(t)
