@@ -213,7 +213,7 @@ federation:
 # The appliance image sets this through the environment. Leave it empty on other installations.
 appliance:
   helper: "" # socket of shoal-helper, which performs root operations for the admin pages
-  update_url: "" # bundle that Admin > Updates downloads on request, if not the build's own; {board} is the board's name
+  update_url: "" # bundle that Admin > Machines > Updates downloads on request, if not the build's own; {board} is the board's name
 
 # Predefined live streams. You can also create streams in the web UI.
 #
