@@ -18,7 +18,7 @@ const memoryPerCaptionReader = 128 << 10
 func (n *streams) attachCaptions() {
 	n.captions = livecaptions.New(livecaptions.Options{
 		Dir: filepath.Join(n.cfg.Data, "captions"), MaxReaders: int(min(n.cfg.Limits.MemoryBytes()/memoryPerCaptionReader, 1<<20)),
-		Hub: n.hub, Lives: n.lives, Catalog: n.catalog, Library: n.library, Settings: n.settings,
+		Hub: n.hub, Lives: n.lives, Catalog: n.catalog, Library: n.library, Settings: n.settings, Talks: n.register.Talks,
 		Timeline: n.captionTimeline, Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log,
 		Delayed: func(id media.LiveID) bool {
 			return n.relay != nil && (n.delays.Setting(id) > 0 || n.delays.InEffect(id) > 0)
@@ -57,9 +57,6 @@ func (n *streams) captionTimeline(ctx context.Context, session string) (*livecap
 		end = min(end, trim.Section.Limit)
 	}
 	t := &livecaptions.Timeline{Starts: map[livecaptions.SegmentID]time.Duration{}, Duration: duration, Partial: partial}
-	if t.SinceUnrecorded, err = n.register.Talks.SinceUnrecorded(ctx, session); err != nil {
-		return nil, err
-	}
 	for _, p := range points {
 		if p.Number >= end {
 			t.Duration = p.Time

@@ -1,10 +1,8 @@
 package app_test
 
 import (
-	"context"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,7 +11,6 @@ import (
 	"time"
 
 	"shoal/internal/live/broadcast"
-	"shoal/internal/media"
 	"shoal/internal/media/captions"
 	"shoal/internal/media/poster"
 )
@@ -300,53 +297,5 @@ func TestUnrecordedTalkPostponed(t *testing.T) {
 		r.expectRewind("three")
 		r.end()
 		r.expect("private[doors] private[doors one secret] private[secret] Talk three[three]")
-	})
-}
-
-// TestLateCaptionsOfUnrecordedTalk posts the last words of an unrecorded talk during the next one.
-func TestLateCaptionsOfUnrecordedTalk(t *testing.T) {
-	runRadio(t, func(t *testing.T, node *radio) {
-		r := newTalkRoom(node)
-		key := r.uuid + "_key"
-		r.must(r.node.RecordingParts().Settings.Set(t.Context(), media.LiveID(r.uuid), "captions", map[string]string{"language": "en", "key": key}, true))
-		post := func(text string) { r.call("POST", "/closedcaption?cid="+key, text, nil) }
-		transcript := func() string {
-			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-			defer cancel()
-			w := httptest.NewRecorder()
-			r.node.Handler().ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", "/captions/"+r.uuid+"/events", nil))
-			return w.Body.String()
-		}
-		r.say("doors", 3)
-		for _, tt := range []struct {
-			talk  string
-			pause time.Duration // seconds between the talks
-			kept  bool
-		}{{"one", 0, false}, {"two", 7, false}, {"three", 45, true}} {
-			r.press("secret")
-			r.say("secret", 6)
-			if tt.pause > 0 {
-				r.press("")
-				r.say("pause", tt.pause)
-			}
-			r.press(tt.talk)
-			r.say(tt.talk, 9)
-			post("Early words.")
-			if got := transcript(); !strings.Contains(got, "Early") {
-				t.Errorf("%s: shown live: %s", tt.talk, got)
-			}
-			r.say(tt.talk, 17)
-			post("Later words.")
-			history := transcript()
-			r.press("")
-			r.say("pause", 22)
-			replays := r.replays()
-			saved := r.call("GET", "/lazy-static/video-captions/"+replays[len(replays)-1].UUID+"-en.vtt", "", nil)
-			for _, got := range []string{history, saved} {
-				if strings.Contains(got, "Early") != tt.kept || !strings.Contains(got, "Later") {
-					t.Errorf("%+v: got %s", tt, got)
-				}
-			}
-		}
 	})
 }

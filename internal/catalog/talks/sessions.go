@@ -55,16 +55,6 @@ func (s *Store) Withheld(ctx context.Context, session *Session, length time.Dura
 	return false, err
 }
 
-// SinceUnrecorded returns the time from the end of the stream's last unrecorded talk before a session
-// to the start of that session, or nil if there was no such talk.
-func (s *Store) SinceUnrecorded(ctx context.Context, session string) (*time.Duration, error) {
-	return state.Get(ctx, s.reader, func(q state.Querier) (*time.Duration, error) {
-		return state.Value[*time.Duration](ctx, q, "previous unrecorded talk", `SELECT (
-			SELECT 1000000 * max(later.start_at - s.end_at, 0)`+sessionTables+` JOIN session later ON later.video_id = s.video_id
-			WHERE later.uuid = ? AND s.id < later.id AND (m.unrecorded OR t.hidden_from IS NOT NULL) ORDER BY s.id DESC LIMIT 1)`, session)
-	})
-}
-
 // Cut is a place at which a recording must roll over.
 type Cut struct {
 	Segment uint64 // the next recording starts here or as soon after as possible

@@ -48,10 +48,11 @@ type post struct {
 }
 
 type fragment struct {
-	Text   string             `json:"text"`
-	Age    time.Duration      `json:"age"` // relative to the post
-	frame  *live.CaptionFrame // that carried embedded text
-	offset time.Duration      // of the frame in its segment
+	Text    string             `json:"text"`
+	Age     time.Duration      `json:"age"`               // relative to the post
+	Written int64              `json:"written,omitempty"` // Unix milliseconds on the sender's clock, or 0
+	frame   *live.CaptionFrame // that carried embedded text
+	offset  time.Duration      // of the frame in its segment
 }
 
 // receipt is the ingest node's answer to a post.
@@ -69,7 +70,8 @@ type input struct {
 
 type acceptedPost struct {
 	post
-	at time.Time
+	at    time.Time
+	delay time.Duration // see delayOf
 }
 
 func newInput() input { return input{limiter: rate.NewLimiter(textRate, textBurst)} }
@@ -86,8 +88,35 @@ func (in *input) isRedundant(p post) bool {
 		if p.embedded {
 			return time.Since(old.at) < postedPriority
 		}
-		return p.Seq != nil && old.Seq != nil && *p.Seq == *old.Seq && slices.Equal(p.Fragments, old.Fragments) && time.Since(old.at) < retryWindow
+		return p.Seq != nil && old.Seq != nil && *p.Seq == *old.Seq && slices.EqualFunc(p.Fragments, old.Fragments, sameText) && time.Since(old.at) < retryWindow
 	})
+}
+
+func sameText(a, b fragment) bool { return a.Text == b.Text }
+
+// written returns the sender's time for the post's last text, or 0.
+func (p *post) written() int64 { return p.Fragments[len(p.Fragments)-1].Written }
+
+// delayOf returns how long a post was held up, for example while its sender had no network. It
+// compares the post with the one numbered before it, because other senders have other clocks.
+func (in *input) delayOf(p post) time.Duration {
+	if p.Seq == nil || p.written() == 0 {
+		return 0
+	}
+	for _, old := range slices.Backward(in.recent) {
+		if old.Language != p.Language || old.Seq == nil || *old.Seq != *p.Seq-1 || old.written() == 0 {
+			continue
+		}
+		switch elapsed := time.UnixMilli(p.written()).Sub(time.UnixMilli(old.written())); {
+		case elapsed < 0: // the clock was set back
+			return 0
+		case elapsed == 0: // the clock is coarse or stopped
+			return old.delay
+		default:
+			return max(old.delay+time.Since(old.at)-elapsed, 0)
+		}
+	}
+	return 0
 }
 
 // submit passes a post to the ingest node of its stream or, before Go live and during a break, of
@@ -133,18 +162,20 @@ func (s *Service) accept(p post) receipt {
 	case !in.limiter.AllowN(time.Now(), cost):
 		return receipt{Result: tooFast}
 	}
+	delay := in.delayOf(p)
 	if !p.embedded {
-		in.recent = append(in.recent[max(0, len(in.recent)+1-maxRecent):], acceptedPost{p, time.Now()})
+		in.recent = append(in.recent[max(0, len(in.recent)+1-maxRecent):], acceptedPost{p, time.Now(), delay})
 	}
 	if p.Seq != nil {
 		in.lastSeq = *p.Seq
 	}
 	for _, f := range p.Fragments {
-		if f.Age > time.Since(status.Since) {
+		age := f.Age + delay
+		if age > time.Since(status.Since) {
 			continue // it was said before Go live, or during a break
 		}
 		e := entry{
-			Cue:    cue{newID(), edge.Init.Epoch, edge.Number, edge.Duration - f.Age, p.Language, f.Text, p.embedded},
+			Cue:    cue{newID(), edge.Init.Epoch, edge.Number, edge.Duration - age, p.Language, f.Text, p.embedded},
 			Stream: p.Stream, Session: status.Session, Privacy: video.Privacy, Save: status.Record,
 		}
 		if f.frame != nil {

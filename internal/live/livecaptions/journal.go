@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 
@@ -18,26 +19,42 @@ import (
 
 const (
 	journalExt = ".jsonl"
-	// savedExt marks a session whose replay has had its captions. If they are missing later, the
+	// savedExt marks a journal whose replay has had its captions. If they are missing later, the
 	// owner has deleted them.
 	savedExt = ".saved"
-	// maxJournalBytes holds two days of speech that is sent word by word.
+	// maxJournalBytes holds the longest replay, two days of speech, even if it is sent word by word.
 	maxJournalBytes = 64 << 20
-	// maxUnwrittenBytes bounds a session's text in memory while the disk fails.
+	// maxUnwrittenBytes bounds a journal's text in memory while the disk fails.
 	maxUnwrittenBytes = 2 << 20
 )
 
-var errJournalFull = errors.New("the session's captions exceed 64 MiB")
+var (
+	errJournalFull = errors.New("the session's captions in one language exceed 64 MiB")
+	languageCode   = regexp.MustCompile(`^[a-zA-Z0-9-]{1,10}$`)
+)
 
-// journals stores the cues of each recorded session in a file, one per line.
+// journalID identifies the cues of a recorded session in one language.
+type journalID struct {
+	Session  string `json:"session"`
+	Language string `json:"language"`
+}
+
+// isValid reports whether the ID is safe to use as a file name.
+func (id journalID) isValid() bool {
+	return uuid.Validate(id.Session) == nil && languageCode.MatchString(id.Language)
+}
+
+// journals stores each journal in a file, with one cue per line.
 type journals struct {
 	dir string
 
 	mu        sync.Mutex
-	unwritten map[string][]byte
+	unwritten map[journalID][]byte
 }
 
-func (j *journals) path(session, ext string) string { return filepath.Join(j.dir, session+ext) }
+func (j *journals) path(id journalID, ext string) string {
+	return filepath.Join(j.dir, id.Session+"."+id.Language+ext)
+}
 
 // appendLine puts the newline first, to end a line that a power cut has left unfinished.
 func appendLine(b []byte, c cue) []byte {
@@ -50,10 +67,11 @@ func (j *journals) add(session string, c cue) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.unwritten == nil {
-		j.unwritten = map[string][]byte{}
+		j.unwritten = map[journalID][]byte{}
 	}
-	if b := j.unwritten[session]; uuid.Validate(session) == nil && len(b) < maxUnwrittenBytes {
-		j.unwritten[session] = appendLine(b, c)
+	id := journalID{session, c.Language}
+	if b := j.unwritten[id]; id.isValid() && len(b) < maxUnwrittenBytes {
+		j.unwritten[id] = appendLine(b, c)
 	}
 }
 
@@ -61,28 +79,28 @@ func (j *journals) add(session string, c cue) {
 func (j *journals) flush() (failure error) {
 	j.mu.Lock()
 	queued := j.unwritten
-	j.unwritten = map[string][]byte{}
+	j.unwritten = map[journalID][]byte{}
 	j.mu.Unlock()
-	for session, data := range queued {
-		err := j.write(session, data)
+	for id, data := range queued {
+		err := j.write(id, data)
 		if failure = errors.Join(failure, err); err != nil && !errors.Is(err, errJournalFull) {
 			j.mu.Lock()
-			data = append(data, j.unwritten[session]...)
-			j.unwritten[session] = data[:min(len(data), maxUnwrittenBytes)]
+			data = append(data, j.unwritten[id]...)
+			j.unwritten[id] = data[:min(len(data), maxUnwrittenBytes)]
 			j.mu.Unlock()
 		}
 	}
 	return failure
 }
 
-func (j *journals) write(session string, data []byte) error {
-	if j.size(session) > maxJournalBytes {
+func (j *journals) write(id journalID, data []byte) error {
+	if j.size(id) > maxJournalBytes {
 		return errJournalFull
 	}
 	if err := os.MkdirAll(j.dir, 0o700); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(j.path(session, journalExt), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	f, err := os.OpenFile(j.path(id, journalExt), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
 	}
@@ -90,28 +108,30 @@ func (j *journals) write(session string, data []byte) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-func (j *journals) size(session string) int64 {
-	info, err := os.Stat(j.path(session, journalExt))
+func (j *journals) size(id journalID) int64 {
+	info, err := os.Stat(j.path(id, journalExt))
 	if err != nil {
 		return 0
 	}
 	return info.Size()
 }
 
-// list returns the sessions that have a file with the extension.
-func (j *journals) list(ext string) (sessions []string) {
+// list returns the journals that have a file with the extension.
+func (j *journals) list(ext string) (ids []journalID) {
 	files, _ := os.ReadDir(j.dir) // the first write creates it
 	for _, f := range files {
-		if session, ok := strings.CutSuffix(f.Name(), ext); ok {
-			sessions = append(sessions, session)
+		name, ok := strings.CutSuffix(f.Name(), ext)
+		session, language, _ := strings.Cut(name, ".")
+		if id := (journalID{session, language}); ok && id.isValid() {
+			ids = append(ids, id)
 		}
 	}
-	return sessions
+	return ids
 }
 
-// read visits a session's cues, without damaged and repeated ones.
-func (j *journals) read(session string, visit func(cue)) error {
-	f, err := os.Open(j.path(session, journalExt))
+// read visits a journal's cues, without damaged and repeated ones.
+func (j *journals) read(id journalID, visit func(cue)) error {
+	f, err := os.Open(j.path(id, journalExt))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
@@ -129,10 +149,11 @@ func (j *journals) read(session string, visit func(cue)) error {
 	return lines.Err()
 }
 
-// carry copies a session's cues from a segment on to the start of the next session's journal.
-func (j *journals) carry(session, next string, segment uint64) error {
+// carry copies a journal's cues from a segment on to the start of the next session's journal.
+func (j *journals) carry(id journalID, nextSession string, segment uint64) error {
+	next := journalID{nextSession, id.Language}
 	var tail []byte
-	err := j.read(session, func(c cue) {
+	err := j.read(id, func(c cue) {
 		if c.Segment >= segment {
 			tail = appendLine(tail, c)
 		}
@@ -147,17 +168,17 @@ func (j *journals) carry(session, next string, segment uint64) error {
 	return atomicfile.Write(j.path(next, journalExt), append(tail, rest...), 0o600)
 }
 
-func (j *journals) wasSaved(session string) bool {
-	if uuid.Validate(session) != nil {
+func (j *journals) wasSaved(id journalID) bool {
+	if !id.isValid() {
 		return false
 	}
-	_, err := os.Stat(j.path(session, savedExt))
+	_, err := os.Stat(j.path(id, savedExt))
 	return err == nil
 }
 
-func (j *journals) markSaved(session string) error {
-	if j.wasSaved(session) {
+func (j *journals) markSaved(id journalID) error {
+	if j.wasSaved(id) {
 		return nil
 	}
-	return os.WriteFile(j.path(session, savedExt), nil, 0o600)
+	return os.WriteFile(j.path(id, savedExt), nil, 0o600)
 }

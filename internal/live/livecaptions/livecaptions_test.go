@@ -1,11 +1,14 @@
 package livecaptions
 
 import (
+	"errors"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -22,7 +25,7 @@ func TestParseBody(t *testing.T) {
 		"2012-12-24T00:00:06.873\n\n":      nil,
 		"\ufeffGood \x00 day\r\n\r\nall\r": {{Text: "Good day\nall\n"}},
 		"2012-12-24T23:59:59.500 region:reg1#cue1\r\none\r\n2012-12-25T00:00:00.500\r\ntwo<br>three\r\n": {
-			{Text: "one", Age: time.Second}, {Text: "two\nthree"},
+			{Text: "one", Age: time.Second, Written: 1356393599500}, {Text: "two\nthree", Written: 1356393600500},
 		},
 	} {
 		if got, err := parseBody([]byte(body)); err != nil || !slices.Equal(got, want) {
@@ -92,6 +95,19 @@ func TestEncodeTrack(t *testing.T) {
 	if body, _ = captions.Compress(uploaded); err != nil || improves(body, 7, time.Minute) {
 		t.Errorf("an uploaded file would be replaced: %v", err)
 	}
+	for _, tt := range []struct {
+		vtt   string
+		until time.Duration
+		want  string
+	}{
+		{got, time.Second, got},
+		{got, 3500 * time.Millisecond, "WEBVTT\n\nNOTE live captions: 6 cues, 22 s\n\n00:00:20.000 --> 00:00:22.000\nBye\n"},
+		{string(uploaded), time.Minute, string(uploaded)},
+	} {
+		if kept := string(dropBefore([]byte(tt.vtt), tt.until)); kept != tt.want {
+			t.Errorf("dropBefore(%v) = %q, want %q", tt.until, kept, tt.want)
+		}
+	}
 }
 
 // TestLongTrack has 150 words a minute, with word frequencies like those of a natural language.
@@ -111,13 +127,14 @@ func TestLongTrack(t *testing.T) {
 }
 
 func TestJournalCarriesAndSurvivesTornWrites(t *testing.T) {
-	j, first, second := &journals{dir: t.TempDir()}, uuid.NewString(), uuid.NewString()
-	j.add(first, cue{ID: "a", Segment: 1})
-	j.add(first, cue{ID: "b", Segment: 2})
-	j.add(second, cue{ID: "c", Segment: 2})
+	j, first, second := &journals{dir: t.TempDir()}, journalID{uuid.NewString(), "en"}, journalID{uuid.NewString(), "en"}
+	j.add(first.Session, cue{ID: "a", Segment: 1, Language: "en"})
+	j.add(first.Session, cue{ID: "b", Segment: 2, Language: "en"})
+	j.add(first.Session, cue{ID: "x", Segment: 2, Language: "fr"})
+	j.add(second.Session, cue{ID: "c", Segment: 2, Language: "en"})
 	var got string
 	for _, err := range []error{
-		j.write(second, []byte("\n{\"i\":")), j.flush(), j.carry(first, second, 2), j.carry(first, second, 2),
+		j.write(second, []byte("\n{\"i\":")), j.flush(), j.carry(first, second.Session, 2), j.carry(first, second.Session, 2),
 		j.read(second, func(c cue) { got += c.ID }),
 	} {
 		if err != nil {
@@ -127,6 +144,53 @@ func TestJournalCarriesAndSurvivesTornWrites(t *testing.T) {
 	if got != "bc" {
 		t.Errorf("got cues %q, want bc", got)
 	}
+}
+
+func TestJournalLimitIsPerLanguage(t *testing.T) {
+	j, session := &journals{dir: t.TempDir()}, uuid.NewString()
+	full, other := journalID{session, "en"}, journalID{session, "zh-Hant"}
+	if err := errors.Join(j.write(full, nil), os.Truncate(j.path(full, journalExt), maxJournalBytes+1)); err != nil {
+		t.Fatal(err)
+	}
+	for _, language := range []string{"en", "zh-Hant", "/../x"} {
+		j.add(session, cue{Language: language})
+	}
+	if err := j.flush(); !errors.Is(err, errJournalFull) || j.size(other) == 0 {
+		t.Errorf("flush returned %v and wrote %d bytes in the second language", err, j.size(other))
+	}
+	if got := j.list(journalExt); !slices.Equal(got, []journalID{full, other}) {
+		t.Errorf("got journals %v", got)
+	}
+}
+
+func TestDelayOfPosts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var in input
+		for _, tt := range []struct {
+			name                string
+			seq                 uint64
+			wait, written, want time.Duration // seconds
+		}{
+			{"first", 1, 0, 1000, 0},
+			{"after a pause", 2, 60, 1060, 0},
+			{"start of a backlog", 3, 100, 1062, 98},
+			{"same time", 4, 0, 1062, 98},
+			{"another sender", 70, 0, 500, 0},
+			{"rest of the backlog", 5, 1, 1150, 11},
+			{"caught up", 6, 1, 1162, 0},
+			{"clock set back", 7, 1, 100, 0},
+			{"clock set forward", 8, 1, 9000, 0},
+			{"plain text", 9, 60, 0, 0},
+		} {
+			time.Sleep(tt.wait * time.Second)
+			p := post{Seq: &tt.seq, Fragments: []fragment{{Written: int64(tt.written) * 1000}}}
+			got := in.delayOf(p)
+			if got != tt.want*time.Second {
+				t.Errorf("%s: got %v, want %d s", tt.name, got, tt.want)
+			}
+			in.recent = append(in.recent, acceptedPost{p, time.Now(), got})
+		}
+	})
 }
 
 func TestBatchesAreRepeatedButAppliedOnce(t *testing.T) {

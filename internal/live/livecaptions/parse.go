@@ -15,7 +15,7 @@ import (
 const (
 	maxBodyBytes   = 8 << 10
 	maxCueLength   = 1000 // characters
-	maxFragmentAge = 30 * time.Second
+	maxFragmentAge = time.Hour
 	// timeLayout is the format of the times in YouTube's requests, and in its and Zoom's replies.
 	timeLayout = "2006-01-02T15:04:05.000"
 )
@@ -68,6 +68,7 @@ func parseTimed(lines []string) (all []fragment, _ error) {
 		all, times = append(all, fragment{}), append(times, at)
 	}
 	for i, at := range times {
+		all[i].Written = at.UnixMilli()
 		all[i].Age = min(max(times[len(times)-1].Sub(at), 0), maxFragmentAge)
 	}
 	return all, nil

@@ -23,8 +23,8 @@ var service = rpc.Service{Name: ServiceName, Timeout: 5 * time.Second, MaxSize: 
 type request struct {
 	Post  *post  `json:"post,omitempty"`  // answered with a receipt
 	Batch *batch `json:"batch,omitempty"` // answered with true
-	// Saved asks whether the node has seen the captions of this session in its replay.
-	Saved string `json:"saved,omitempty"`
+	// Saved asks whether the node has seen the captions of this journal in its replay.
+	Saved journalID `json:"saved,omitzero"`
 }
 
 // cursor is a position in the entries that one process has accepted.

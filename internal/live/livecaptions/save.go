@@ -17,7 +17,8 @@ const (
 	flushInterval = 5 * time.Second
 	// sweepInterval is how often a node looks for replays that other nodes have created or extended.
 	sweepInterval = 15 * time.Second
-	sweepTimeout  = time.Minute
+	// saveTimeout allows for the longest journal on a slow board.
+	saveTimeout = 5 * time.Minute
 	// refusedInterval is how often captions that exceed an account's limit are offered again.
 	refusedInterval = time.Hour
 	// keepJournals is how long a journal is kept for parts of the recording that arrive late.
@@ -35,8 +36,6 @@ type Timeline struct {
 	Starts   map[SegmentID]time.Duration
 	Duration time.Duration
 	Partial  bool // another node has more of the recording
-	// SinceUnrecorded is how long before the recording a talk ended that must not be recorded, or nil.
-	SinceUnrecorded *time.Duration
 }
 
 // sources summarizes what a replay's captions were made from.
@@ -49,17 +48,18 @@ type sources struct {
 // the most complete result stays. One goroutine uses it.
 type saver struct {
 	*Service
-	settled map[string]sources   // sessions that need nothing until their sources change
-	carried map[string]int64     // each journal's size when its end was copied to the next
-	refused map[string]time.Time // when a limit last kept a session from being saved
-	failure string               // the last one that was logged
+	settled  map[journalID]sources   // journals that need nothing until their sources change
+	carried  map[journalID]int64     // each journal's size when its end was copied to the next
+	refused  map[journalID]time.Time // when a limit last kept a journal from being saved
+	redacted map[redaction]bool
+	failure  string // the last one that was logged
 }
 
 // ReplaySaved makes the service add the captions to new replays now. It does not block.
 func (s *Service) ReplaySaved() { signal(s.saveNow) }
 
 func (s *Service) runSaver(ctx context.Context) {
-	sv := &saver{Service: s, settled: map[string]sources{}, carried: map[string]int64{}, refused: map[string]time.Time{}}
+	sv := &saver{Service: s, settled: map[journalID]sources{}, carried: map[journalID]int64{}, refused: map[journalID]time.Time{}}
 	defer func() { sv.report(s.journals.flush()) }()
 	var sweptAt time.Time
 	for flush := retry.Tick(flushInterval); ; {
@@ -88,14 +88,13 @@ func (s *saver) report(err error) {
 	}
 }
 
-func (s *saver) sweep(ctx context.Context) (failure error) {
-	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
-	defer cancel()
-	for _, session := range s.journals.list(journalExt) {
-		failure = errors.Join(failure, s.process(ctx, session))
+func (s *saver) sweep(ctx context.Context) error {
+	failure := s.redactReplays(ctx)
+	for _, id := range s.journals.list(journalExt) {
+		failure = errors.Join(failure, s.process(ctx, id))
 	}
-	for _, session := range s.journals.list(savedExt) {
-		if path := s.journals.path(session, savedExt); s.journals.size(session) == 0 && isOlder(path, 10*keepJournals) {
+	for _, id := range s.journals.list(savedExt) {
+		if path := s.journals.path(id, savedExt); s.journals.size(id) == 0 && isOlder(path, 10*keepJournals) {
 			failure = errors.Join(failure, os.Remove(path))
 		}
 	}
@@ -104,32 +103,34 @@ func (s *saver) sweep(ctx context.Context) (failure error) {
 
 // process saves or deletes a journal whose session has ended. An unknown session may have been
 // broadcast without quorum, so its journal stays.
-func (s *saver) process(ctx context.Context, session string) error {
-	status, err := s.opts.Catalog.RecordingStatus(ctx, session)
+func (s *saver) process(ctx context.Context, id journalID) error {
+	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
+	defer cancel()
+	status, err := s.opts.Catalog.RecordingStatus(ctx, id.Session)
 	discarded := status.State == catalog.RecordingDiscarded
 	if err != nil || !discarded && status.State != catalog.RecordingSaved {
 		return err
 	}
-	from := sources{s.journals.size(session), status.Recording.Duration}
+	from := sources{s.journals.size(id), status.Recording.Duration}
 	// A rollover cuts in the past, so the last cues may belong to the next session.
-	if status.EndSegment != catalog.NoEndSegment && s.carried[session] != from.journalBytes {
-		if err := s.journals.carry(session, broadcast.NextSession(session), status.EndSegment); err != nil {
+	if status.EndSegment != catalog.NoEndSegment && s.carried[id] != from.journalBytes {
+		if err := s.journals.carry(id, broadcast.NextSession(id.Session), status.EndSegment); err != nil {
 			return err
 		}
-		s.carried[session] = from.journalBytes
+		s.carried[id] = from.journalBytes
 		signal(s.saveNow)
 	}
-	if !discarded && time.Since(s.refused[session]) < refusedInterval {
+	if !discarded && time.Since(s.refused[id]) < refusedInterval {
 		return nil
 	}
-	delete(s.refused, session)
-	if !discarded && s.settled[session] != from {
-		err = s.save(ctx, session, from)
+	delete(s.refused, id)
+	if !discarded && s.settled[id] != from {
+		err = s.save(ctx, id, from)
 	}
-	if path := s.journals.path(session, journalExt); err == nil && (discarded || isOlder(path, keepJournals)) {
+	if path := s.journals.path(id, journalExt); err == nil && (discarded || isOlder(path, keepJournals)) {
 		if err = os.Remove(path); err == nil {
-			delete(s.settled, session)
-			delete(s.carried, session)
+			delete(s.settled, id)
+			delete(s.carried, id)
 		}
 	}
 	return err
@@ -140,70 +141,80 @@ func isOlder(path string, age time.Duration) bool {
 	return err == nil && time.Since(info.ModTime()) > age
 }
 
-// save gives a session's replay the captions from its journal.
-func (s *saver) save(ctx context.Context, session string, from sources) error {
-	timeline, err := s.opts.Timeline(ctx, session)
+// save gives a session's replay the captions from a journal.
+func (s *saver) save(ctx context.Context, id journalID, from sources) error {
+	timeline, err := s.opts.Timeline(ctx, id.Session)
 	if timeline == nil {
 		return err
 	}
-	tracks, err := s.place(session, timeline)
+	cues, err := s.place(ctx, id, timeline)
 	if err != nil {
 		return err
 	}
-	video, err := s.opts.Catalog.VideoOfRecording(ctx, session)
-	if err != nil {
-		return err
+	written := false
+	if len(cues) > 0 {
+		if written, err = s.putTrack(ctx, id, cues, timeline.Duration); err != nil {
+			return err
+		}
+		if err := s.journals.markSaved(id); err != nil {
+			return err
+		}
 	}
 	// After a write, the next sweep checks that another node has not overwritten it with less.
-	settled, isFirst := !timeline.Partial, len(tracks) > 0 && !s.savedAnywhere(ctx, session)
-	for language, cues := range tracks {
-		old, err := s.opts.Catalog.Caption(ctx, video.UUID, language)
-		if catalog.IgnoreNotFound(err) != nil {
-			return err
-		}
-		if missing := err != nil; missing && !isFirst || !missing && !improves(old, len(cues), timeline.Duration) {
-			continue
-		}
-		body, omitted, err := encodeTrack(cues, timeline.Duration)
-		if err == nil {
-			err = s.opts.Catalog.PutCaption(ctx, video.UUID, language, body)
-		}
-		if errors.Is(err, catalog.ErrInvalid) { // the journal stays until the owner makes room
-			s.refused[session] = time.Now()
-		}
-		if err != nil {
-			return err
-		}
-		if settled = false; omitted > 0 {
-			s.opts.Log.Warn("live captions exceed the size limit; the replay lacks the last ones", "video", video.UUID, "omitted", omitted)
-		}
+	if !written && !timeline.Partial {
+		s.settled[id] = from
 	}
-	if settled {
-		s.settled[session] = from
-	}
-	if len(tracks) == 0 {
-		return nil
-	}
-	return s.journals.markSaved(session)
+	return nil
 }
 
-// place returns the cues whose media is in a recording, by language.
-func (s *saver) place(session string, t *Timeline) (map[string][]placedCue, error) {
-	tracks := map[string][]placedCue{}
-	err := s.journals.read(session, func(c cue) {
-		start, ok := t.Starts[SegmentID{c.Epoch, c.Segment}]
-		if t.SinceUnrecorded != nil && *t.SinceUnrecorded+start+c.Offset < maxLag {
-			return
+// putTrack stores a track, unless the replay has a better one or the owner has deleted it.
+func (s *saver) putTrack(ctx context.Context, id journalID, cues []placedCue, duration time.Duration) (written bool, _ error) {
+	video, err := s.opts.Catalog.VideoOfRecording(ctx, id.Session)
+	if err != nil {
+		return false, err
+	}
+	switch old, err := s.opts.Catalog.Caption(ctx, video.UUID, id.Language); {
+	case errors.Is(err, catalog.ErrNotFound):
+		if s.savedAnywhere(ctx, id) {
+			return false, nil
 		}
-		if ok && (c.Text != "" && c.Text != "\n" || tracks[c.Language] != nil) {
-			tracks[c.Language] = append(tracks[c.Language], placedCue{start, start + c.Offset, c.Text})
+	case err != nil || !improves(old, len(cues), duration):
+		return false, err
+	}
+	body, omitted, err := encodeTrack(cues, duration)
+	if err != nil {
+		return false, err
+	}
+	if err := s.opts.Catalog.PutCaption(ctx, video.UUID, id.Language, body); err != nil {
+		if errors.Is(err, catalog.ErrInvalid) { // the journal stays until the owner makes room
+			s.refused[id] = time.Now()
+		}
+		return false, err
+	}
+	if omitted > 0 {
+		s.opts.Log.Warn("live captions exceed the size limit; the replay lacks the last ones", "video", video.UUID, "omitted", omitted)
+	}
+	return true, nil
+}
+
+// place returns the cues whose media is in a recording.
+func (s *saver) place(ctx context.Context, id journalID, t *Timeline) (cues []placedCue, _ error) {
+	first, err := s.firstSafeTime(ctx, id.Session)
+	if err != nil {
+		return nil, err
+	}
+	err = s.journals.read(id, func(c cue) {
+		start, recorded := t.Starts[SegmentID{c.Epoch, c.Segment}]
+		leadingBlank := len(cues) == 0 && (c.Text == "" || c.Text == "\n")
+		if at := start + c.Offset; recorded && at >= first && !leadingBlank {
+			cues = append(cues, placedCue{start, at, c.Text})
 		}
 	})
-	return tracks, err
+	return cues, err
 }
 
-func (s *saver) savedAnywhere(ctx context.Context, session string) bool {
-	return s.journals.wasSaved(session) || slices.ContainsFunc(s.opts.Peers(), func(node string) (saved bool) {
-		return service.Call(ctx, s.opts.Open, node, request{Saved: session}, &saved) == nil && saved
+func (s *saver) savedAnywhere(ctx context.Context, id journalID) bool {
+	return s.journals.wasSaved(id) || slices.ContainsFunc(s.opts.Peers(), func(node string) (saved bool) {
+		return service.Call(ctx, s.opts.Open, node, request{Saved: id}, &saved) == nil && saved
 	})
 }

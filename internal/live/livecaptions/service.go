@@ -22,6 +22,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/library"
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/catalog/talks"
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
@@ -37,11 +38,6 @@ const (
 	// drainTime is how long text stays available whatever its session, for viewers who are still
 	// playing the last seconds.
 	drainTime = 15 * time.Second
-	// maxLag is how far text may trail the speech. For that long after a talk that must not be
-	// recorded, text may still belong to it, and is only shown live.
-	maxLag = 20 * time.Second
-	// maxLagSegments covers maxLag even if segments have half their target duration.
-	maxLagSegments = uint64(2 * maxLag / live.TargetDuration)
 	// forgetAfter is how long a stream's state outlives its broadcast.
 	forgetAfter = 3 * time.Minute
 )
@@ -83,6 +79,7 @@ type Options struct {
 	Catalog    *catalog.Catalog
 	Library    *library.Library
 	Settings   *streamconfig.Store
+	Talks      *talks.Store
 	// Delayed reports whether a stream may have a safety delay on this node.
 	Delayed func(media.LiveID) bool
 	// Follow keeps a stream's media coming to this node for a few seconds.
@@ -281,7 +278,7 @@ func (s *Service) isVisible(l *line) bool {
 		e.Cue.Segment < buffered || !s.opts.Library.AdmitEpoch(e.Stream, e.Cue.Epoch, session == "") {
 		return false
 	}
-	if kept := s.opts.Library.FirstKept(e.Stream); kept > 0 && (e.Cue.Segment < kept || e.Cue.Segment-kept < maxLagSegments) {
+	if kept := s.opts.Library.FirstKept(e.Stream); kept > 0 && e.Cue.mayPrecede(kept) {
 		return recent
 	}
 	return recent || e.Cue.Segment >= recorded

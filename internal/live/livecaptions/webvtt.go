@@ -107,3 +107,15 @@ func group(cues []placedCue, duration, shortest time.Duration) (blocks []block) 
 	}
 	return blocks
 }
+
+// dropBefore removes the blocks of live captions that start before a time. It does not change an
+// uploaded file, which the owner has reviewed.
+func dropBefore(vtt []byte, until time.Duration) []byte {
+	rest, isLive := bytes.CutPrefix(vtt, []byte(captions.LiveHeader))
+	if !isLive {
+		return vtt
+	}
+	counts, _, _ := bytes.Cut(rest, []byte("\n"))
+	kept := captions.Remap(captions.DropLiveAcross(vtt, until), func(t time.Duration) time.Duration { return max(t, until) })
+	return slices.Concat([]byte(captions.LiveHeader), counts, bytes.TrimPrefix(kept, []byte("WEBVTT")))
+}

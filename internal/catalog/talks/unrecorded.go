@@ -1,0 +1,58 @@
+package talks
+
+import (
+	"context"
+	"time"
+
+	"shoal/cluster/state"
+)
+
+// Successor is a session that came after a talk that must not be recorded, in the same stream.
+type Successor struct {
+	Session string
+	Replay  string        // video UUID, or ""
+	Since   time.Duration // from the end of that talk to the start of the replay
+}
+
+// sessionSpan is a session with its times.
+type sessionSpan struct {
+	Successor
+	stream     int64
+	start, end int64         // Unix milliseconds
+	length     time.Duration // differs from end - start once a cut has moved
+	unrecorded bool          // it ended with an unrecorded talk
+}
+
+// AfterUnrecorded lists the sessions of all streams that came after an unrecorded talk.
+func (s *Store) AfterUnrecorded(ctx context.Context) ([]Successor, error) {
+	const isUnrecorded = `(coalesce(m.unrecorded, 0) OR t.hidden_from IS NOT NULL)`
+	spans, err := state.Get(ctx, s.reader, func(q state.Querier) ([]sessionSpan, error) {
+		return state.List(ctx, q, "sessions after unrecorded talks", func(row state.Row) (s sessionSpan, err error) {
+			err = row.Scan(&s.Session, &s.Replay, &s.stream, &s.start, &s.end, &s.unrecorded, &s.length)
+			return s, err
+		}, `SELECT s.uuid, s.replay, s.video_id, s.start_at, s.end_at, `+isUnrecorded+`, coalesce(
+				(SELECT r.duration FROM video v CROSS JOIN recording r ON r.video_id = v.id WHERE v.uuid = s.replay AND r.session <> s.uuid),
+				1000000 * max(s.end_at - s.start_at, 0))
+			FROM session s LEFT JOIN talk_session t ON t.session = s.uuid LEFT JOIN talk_mark m ON m.video_id = s.video_id AND m.number = t.mark
+			WHERE s.video_id IN (SELECT video_id FROM talk_mark WHERE unrecorded) ORDER BY s.video_id, s.id`)
+	})
+	return successors(spans), err
+}
+
+// successors takes sessions in the order of their streams and times.
+func successors(spans []sessionSpan) (found []Successor) {
+	var previous sessionSpan
+	follows := false
+	for _, s := range spans {
+		follows = s.stream == previous.stream && (follows || previous.unrecorded)
+		if follows {
+			s.Since = time.Duration(max(s.start-previous.end, 0)) * time.Millisecond
+			if !previous.unrecorded {
+				s.Since += previous.Since + previous.length
+			}
+			found = append(found, s.Successor)
+		}
+		previous = s
+	}
+	return found
+}

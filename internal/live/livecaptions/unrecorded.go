@@ -1,0 +1,87 @@
+package livecaptions
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/live"
+	"shoal/internal/media/captions"
+)
+
+// maxLag is how far a captioner may trail the speech. For that long after a talk that must not be
+// recorded, text may still belong to it, and is only shown live.
+const maxLag = 20 * time.Second
+
+// mayPrecede reports whether the cue may repeat what was said before a segment. It allows for
+// segments of half their target duration.
+func (c *cue) mayPrecede(segment uint64) bool {
+	lag := uint64(2 * (maxLag - min(c.Offset, 0)) / live.TargetDuration)
+	return c.Segment < segment || c.Segment-segment < lag
+}
+
+// firstSafeTime returns the time in a session's recording before which cues must not be saved.
+func (s *saver) firstSafeTime(ctx context.Context, session string) (time.Duration, error) {
+	successors, err := s.opts.Talks.AfterUnrecorded(ctx)
+	for _, next := range successors {
+		if next.Session == session {
+			return maxLag - next.Since, err
+		}
+	}
+	return math.MinInt64, err
+}
+
+// redaction is the removal of the start of one version of a replay's track.
+type redaction struct {
+	video string
+	track catalog.Caption
+	until time.Duration
+}
+
+// redactReplays removes text that was saved before its talk was marked as not to be recorded. It
+// edits the stored tracks, because their journals may be gone.
+func (s *saver) redactReplays(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
+	defer cancel()
+	successors, failure := s.opts.Talks.AfterUnrecorded(ctx)
+	done := map[redaction]bool{}
+	for _, next := range successors {
+		if next.Replay == "" || next.Since >= maxLag {
+			continue
+		}
+		tracks, err := s.opts.Catalog.Captions(ctx, next.Replay)
+		failure = errors.Join(failure, err)
+		for _, track := range tracks {
+			r := redaction{next.Replay, track, maxLag - next.Since}
+			if done[r] = s.redacted[r]; !done[r] {
+				err := s.redact(ctx, r)
+				done[r], failure = err == nil, errors.Join(failure, err)
+			}
+		}
+	}
+	s.redacted = done
+	return failure
+}
+
+func (s *saver) redact(ctx context.Context, r redaction) error {
+	stored, err := s.opts.Catalog.Caption(ctx, r.video, r.track.Language)
+	if err != nil {
+		return catalog.IgnoreNotFound(err)
+	}
+	vtt, err := captions.Decompress(stored)
+	if err != nil {
+		return err
+	}
+	kept := dropBefore(vtt, r.until)
+	if bytes.Equal(kept, vtt) {
+		return nil
+	}
+	body, err := captions.Compress(kept)
+	if err != nil {
+		return err
+	}
+	return s.opts.Catalog.PutCaption(ctx, r.video, r.track.Language, body)
+}
