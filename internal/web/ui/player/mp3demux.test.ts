@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { concat, Mp3Demuxer } from "./mp3demux.ts";
+import { Mp3Demuxer } from "./mp3demux.ts";
+import { concat } from "./mp4box.ts";
 
 const text = (s: string) => new TextEncoder().encode(s);
 const words = (...values: number[]) => new Uint8Array(values.flatMap((v) => [v >>> 24, v >>> 16, v >>> 8, v]));
