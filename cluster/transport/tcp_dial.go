@@ -45,8 +45,12 @@ func (p *peer) keepDialingTCP(ctx context.Context, moved bool, run func(*link)) 
 			}
 			continue
 		}
-		wait := !moved
-		if moved = false; wait && backoff.Wait(ctx) != nil || !p.isSilent() {
+		if moved {
+			moved = false
+		} else if backoff.Wait(ctx) != nil {
+			return
+		}
+		if !p.isSilent() {
 			continue
 		}
 		l, err := p.dialTCP(ctx, kindPeer)

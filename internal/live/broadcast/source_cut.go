@@ -31,7 +31,12 @@ func (a *actor) cutAndUnlock(ctx context.Context, s *Session) {
 	done, hasQuorum := make(chan struct{}), s.epoch.P == 0
 	ctx = context.WithoutCancel(ctx)
 	cuts, ok := a.lives.Rollovers.(SourceCuts)
-	started := ok && s.continues && cuts.SeparatesFallback(ctx, a.id) && a.commitPending(ctx, hasQuorum) && a.lives.goBackground(func(ctx context.Context) {
+	mayNeedCut := ok && s.continues && cuts.SeparatesFallback(ctx, a.id)
+	if !mayNeedCut || !a.commitPending(ctx, hasQuorum) {
+		a.unlockTransition()
+		return
+	}
+	started := a.lives.goBackground(func(ctx context.Context) {
 		defer close(done)
 		defer a.unlockTransition()
 		if err := a.cutBefore(ctx, cuts, s, hasQuorum); err != nil {
