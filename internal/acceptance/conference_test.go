@@ -199,6 +199,29 @@ func TestConferenceInBrowser(t *testing.T) {
 	guest.checkLayout("conference-home")
 }
 
+// TestTalkPages imports a program and runs its first talk from the studio, while a guest follows.
+func TestTalkPages(t *testing.T) {
+	parallel(t, 20*time.Second)
+	h := newSite(t, node.Options{})
+	v, in := h.createLive("Main hall", nil)
+	b := browser.Start(t)
+	crew, guest := adminTab{b.Open(t, laptopWindow), t}, adminTab{b.Open(t, laptopWindow), t}
+	crew.Goto(h.node.URL("/login"))
+	crew.logIn()
+	crew.Goto(h.node.URL("/studio/" + v.UUID))
+	crew.enterProgram()
+	const title = "Opening & welcome"
+	crew.press("#next-talk")
+	crew.awaitText("#talk-bar .talk-now", title)
+	h.publishUntilEnd(v.UUID, in, h.tinyClip("-r 5 -g 5").Loop())
+	h.awaitRecorded(v.UUID, 1)
+	guest.Goto(h.node.URL("/w/" + v.UUID))
+	guest.awaitText("#talks .talk-now", title)
+	guest.awaitText("#talks .talk-next", "What the <video> element can do")
+	crew.press("#finish-talk")
+	h.awaitTalks(v.UUID, title)
+}
+
 // TestTalkIsComplete checks that the video after a cut is not reported as missing from the talk before.
 func TestTalkIsComplete(t *testing.T) {
 	parallel(t, 10*time.Second)
