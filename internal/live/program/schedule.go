@@ -24,9 +24,12 @@ const (
 )
 
 var (
-	// scheduleDuration is HH:MM. pretalx writes a day or more as D:HH:MM.
-	scheduleDuration = regexp.MustCompile(`^(?:([1-9]\d?):)?(\d{1,3}):([0-5]\d)$`)
+	// scheduleDuration is HH:MM. pretalx writes a day or more as D:HH:MM. The ranges are
+	// wide, because one attendee's odd session must not prevent the import of a whole conference.
+	scheduleDuration = regexp.MustCompile(`^(?:([1-9]\d{0,3}):)?(\d{1,5}):(\d{2,4})$`)
 	declaredEncoding = regexp.MustCompile(`^<\?xml[^>]{0,100}encoding=["']([\w-]+)`)
+	// escapedNoncharacter is U+FFFE or U+FFFF as pretalx writes them, although XML forbids both.
+	escapedNoncharacter = regexp.MustCompile(`&#6553[45];`)
 )
 
 const eventPath = "/schedule/day/room/event"
@@ -83,15 +86,18 @@ func (im *importer) readSchedule(data []byte) error {
 }
 
 // decodeXML converts a file to UTF-8. Editors do not update the declaration, so it counts only if the
-// file is not UTF-8. Control characters, which speakers paste into abstracts, become spaces.
+// file is not UTF-8. Characters that XML forbids, which speakers paste into abstracts, become spaces.
 func decodeXML(data []byte) []byte {
 	if m := declaredEncoding.FindSubmatch(data); m != nil && !utf8.Valid(data) && !bytes.HasPrefix(bytes.ToLower(m[1]), []byte("utf")) {
 		if encoding, err := htmlindex.Get(string(m[1])); err == nil {
 			data, _ = encoding.NewDecoder().Bytes(data) // invalid bytes are replaced
 		}
 	}
+	if escapedNoncharacter.Match(data) { // replacing always copies the file
+		data = escapedNoncharacter.ReplaceAll(data, []byte(" "))
+	}
 	return bytes.Map(func(r rune) rune {
-		if r < ' ' && r != '\n' {
+		if r < ' ' && r != '\n' || r == 0xfffe || r == 0xffff {
 			return ' '
 		}
 		return r
