@@ -128,8 +128,12 @@ func (e *endedStream) restore(tx *state.Tx) error {
 	if err != nil {
 		return err
 	}
-	if changed && (e.saved.Privacy == limit || e.saved.Privacy.MorePublicThan(limit)) {
-		e.saved.Privacy = limit
+	// A trim also counts as a change of access, but leaves the privacy as it was planned.
+	limited := changed && limit != e.last.ReplayPrivacy
+	if limited && e.saved.Privacy.MorePublicThan(limit) {
+		e.saved.Privacy, e.saved.Passwords = narrowTo(e.saved.Privacy, limit), nil
+	}
+	if changed && e.saved.Privacy == limit {
 		if e.saved.Passwords, err = replayPasswords(tx, v, v.ID); err != nil {
 			return err
 		}
@@ -140,8 +144,8 @@ func (e *endedStream) restore(tx *state.Tx) error {
 	if err := e.saved.restore(tx, v); err != nil {
 		return err
 	}
-	if changed && e.last.ReplayPrivacy.MorePublicThan(limit) {
-		if _, err := tx.Exec(`UPDATE live SET replay_privacy = ? WHERE video_id = ?`, limit, v.ID); err != nil {
+	if limited && e.last.ReplayPrivacy.MorePublicThan(limit) {
+		if _, err := tx.Exec(`UPDATE live SET replay_privacy = ? WHERE video_id = ?`, narrowTo(e.last.ReplayPrivacy, limit), v.ID); err != nil {
 			return err
 		}
 	}
@@ -149,7 +153,17 @@ func (e *endedStream) restore(tx *state.Tx) error {
 	return err
 }
 
-// forgetEndedStreams keeps Reopen from restoring the keys of a channel, or of all channels for 0.
+// narrowTo returns the replacement for a privacy that is more public than limit. Internal and
+// PasswordProtected each admit viewers that the other refuses, so only Private is within both.
+func narrowTo(p, limit Privacy) Privacy {
+	if limit.MorePublicThan(p) {
+		return Private
+	}
+	return limit
+}
+
+// forgetEndedStreams keeps Reopen and ResumeAbandoned from restoring the keys of a channel, or of
+// all channels for 0.
 func (c *Catalog) forgetEndedStreams(ctx context.Context, channel int64) error {
 	_, err := state.TableProposer(c.proposer, c.reader, "ended_stream").Propose(ctx, forgetEnded{channel})
 	if errors.Is(err, state.ErrNotYet) {
@@ -165,6 +179,15 @@ type forgetEnded struct {
 func (forgetEnded) Kind() string { return "catalog.live.forget-ended/1" }
 
 func (cmd forgetEnded) Apply(tx *state.Tx) (any, error) {
-	_, err := tx.Exec(`DELETE FROM ended_stream WHERE ? IN (0, (SELECT channel_id FROM video WHERE id = video_id))`, cmd.Channel)
+	if _, err := tx.Exec(`DELETE FROM ended_stream WHERE ? IN (0, (SELECT channel_id FROM video WHERE id = video_id))`, cmd.Channel); err != nil {
+		return nil, err
+	}
+	if ok, err := state.HasTable(context.Background(), tx, "abandoned_session"); err != nil || !ok {
+		return nil, err
+	}
+	// No video has access version -1, so these streams cannot resume.
+	_, err := tx.Exec(`UPDATE abandoned_session SET stream = json_set(stream, '$.access', -1) WHERE session IN (
+		SELECT s.uuid FROM session s JOIN video v ON v.id = s.video_id
+		WHERE ? IN (0, v.channel_id) AND v.id NOT IN (SELECT video_id FROM live))`, cmd.Channel)
 	return nil, err
 }
