@@ -36,10 +36,14 @@ func (r captionedRoom) transcript() string {
 	return w.Body.String()
 }
 
-// lastTrack returns the captions of the newest replay, or the body of the error.
+// track returns a replay's captions, or the body of the error.
+func (r captionedRoom) track(v talkReplay, language string) string {
+	return r.request("GET", "/lazy-static/video-captions/"+v.UUID+"-"+language+".vtt", "", "").Body.String()
+}
+
 func (r captionedRoom) lastTrack(language string) string {
 	replays := r.replays()
-	return r.request("GET", "/lazy-static/video-captions/"+replays[len(replays)-1].UUID+"-"+language+".vtt", "", "").Body.String()
+	return r.track(replays[len(replays)-1], language)
 }
 
 // TestLateCaptionsOfUnrecordedTalk posts the last words of an unrecorded talk during the next one.
@@ -78,30 +82,39 @@ func TestLateCaptionsOfUnrecordedTalk(t *testing.T) {
 	})
 }
 
-// TestCaptionBacklogOfUnrecordedTalk has captioning software lose its network during an unrecorded
-// talk, and send the backlog a minute into the next one.
-func TestCaptionBacklogOfUnrecordedTalk(t *testing.T) {
+// TestCaptionBacklog has captioning software lose its network during one talk, miss an unrecorded one,
+// and send the backlog a minute into the third.
+func TestCaptionBacklog(t *testing.T) {
 	runRadio(t, func(t *testing.T, node *radio) {
 		r := newCaptionedRoom(node)
 		stamp := func(text string) string {
 			return time.Now().AddDate(12, 0, 0).Format("2006-01-02T15:04:05.000") + "\n" + text
 		}
 		r.say("doors", 3)
-		r.press("secret")
-		r.say("secret", 3)
+		r.press("one")
+		r.say("one", 6)
 		r.post("&seq=1", stamp("Hello."))
+		r.post("&seq=2", "")
+		r.say("one", 6)
+		conclusion := stamp("Conclusion.")
+		r.say("one", 6)
+		r.press("secret")
 		r.say("secret", 3)
 		confidential := stamp("Confidential.")
 		r.press("three")
 		r.say("three", 60)
-		r.post("&seq=2", confidential)
-		r.post("&seq=3", stamp("Public."))
+		r.post("&seq=3", conclusion)
+		r.post("&seq=4", confidential)
+		r.post("&seq=5", stamp("Public."))
 		r.say("three", 17)
 		history := r.transcript()
 		r.end()
 		time.Sleep(20 * time.Second)
+		if got := r.track(r.replays()[1], "en"); !strings.HasSuffix(got, "\nConclusion.\n") {
+			t.Errorf("first talk: %s", got)
+		}
 		for _, got := range []string{history, r.lastTrack("en")} {
-			if strings.Contains(got, "Confidential") || !strings.Contains(got, "Public") {
+			if strings.Contains(got, "Confidential") || strings.Contains(got, "Conclusion") || !strings.Contains(got, "Public") {
 				t.Errorf("got %s", got)
 			}
 		}

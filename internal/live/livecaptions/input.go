@@ -10,7 +10,6 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/live"
-	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 
@@ -63,15 +62,16 @@ type receipt struct {
 
 // input is the ingest node's record of a stream's sources.
 type input struct {
-	limiter *rate.Limiter
-	recent  []acceptedPost
-	lastSeq uint64
+	limiter   *rate.Limiter
+	recent    []acceptedPost
+	lastSeq   uint64
+	positions positions
 }
 
 type acceptedPost struct {
 	post
-	at    time.Time
-	delay time.Duration // see delayOf
+	at   time.Time
+	late lateness
 }
 
 func newInput() input { return input{limiter: rate.NewLimiter(textRate, textBurst)} }
@@ -94,31 +94,6 @@ func (in *input) isRedundant(p post) bool {
 
 func sameText(a, b fragment) bool { return a.Text == b.Text }
 
-// written returns the sender's time for the post's last text, or 0.
-func (p *post) written() int64 { return p.Fragments[len(p.Fragments)-1].Written }
-
-// delayOf returns how long a post was held up, for example while its sender had no network. It
-// compares the post with the one numbered before it, because other senders have other clocks.
-func (in *input) delayOf(p post) time.Duration {
-	if p.Seq == nil || p.written() == 0 {
-		return 0
-	}
-	for _, old := range slices.Backward(in.recent) {
-		if old.Language != p.Language || old.Seq == nil || *old.Seq != *p.Seq-1 || old.written() == 0 {
-			continue
-		}
-		switch elapsed := time.UnixMilli(p.written()).Sub(time.UnixMilli(old.written())); {
-		case elapsed < 0: // the clock was set back
-			return 0
-		case elapsed == 0: // the clock is coarse or stopped
-			return old.delay
-		default:
-			return max(old.delay+time.Since(old.at)-elapsed, 0)
-		}
-	}
-	return 0
-}
-
 // submit passes a post to the ingest node of its stream or, before Go live and during a break, of
 // the stream's rehearsal.
 func (s *Service) submit(ctx context.Context, p post) (r receipt, err error) {
@@ -137,10 +112,8 @@ func (s *Service) submit(ctx context.Context, p post) (r receipt, err error) {
 // accept stamps and distributes a post, if this node is receiving the stream's media.
 func (s *Service) accept(p post) receipt {
 	status, _ := s.opts.Lives.Get(p.Stream)
-	video, found := s.opts.Library.Video(string(p.Stream))
-	edge := s.liveEdge(p.Stream)
-	if !found || edge == nil || status.Info.Ended || status.State != broadcast.Running ||
-		!s.opts.Lives.IsLocal(p.Stream) || s.opts.Lives.IsPaused(p.Stream) {
+	now, ok := s.positionOf(p.Stream, &status)
+	if !ok {
 		return receipt{Result: offAir}
 	}
 	accepted, cost := onAir, 0
@@ -162,22 +135,20 @@ func (s *Service) accept(p post) receipt {
 	case !in.limiter.AllowN(time.Now(), cost):
 		return receipt{Result: tooFast}
 	}
-	delay := in.delayOf(p)
+	late := p.lateness(s.recentPosts(p.Stream))
 	if !p.embedded {
-		in.recent = append(in.recent[max(0, len(in.recent)+1-maxRecent):], acceptedPost{p, time.Now(), delay})
+		in.recent = append(in.recent[max(0, len(in.recent)+1-maxRecent):], acceptedPost{p, time.Now(), late})
 	}
 	if p.Seq != nil {
 		in.lastSeq = *p.Seq
 	}
 	for _, f := range p.Fragments {
-		age := f.Age + delay
+		age := f.Age + late.delay
 		if age > time.Since(status.Since) {
 			continue // it was said before Go live, or during a break
 		}
-		e := entry{
-			Cue:    cue{newID(), edge.Init.Epoch, edge.Number, edge.Duration - age, p.Language, f.Text, p.embedded},
-			Stream: p.Stream, Session: status.Session, Privacy: video.Privacy, Save: status.Record,
-		}
+		e := in.positions.entryBefore(now, age)
+		e.Cue.ID, e.Cue.Language, e.Cue.Text, e.Cue.Embedded = newID(), p.Language, f.Text, p.embedded
 		if f.frame != nil {
 			e.Cue.Epoch, e.Cue.Segment, e.Cue.Offset = f.frame.Epoch, f.frame.Segment, f.offset
 		}

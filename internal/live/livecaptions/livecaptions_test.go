@@ -181,12 +181,15 @@ func TestDelayOfPosts(t *testing.T) {
 			{"clock set back", 7, 1, 100, 0},
 			{"clock set forward", 8, 1, 9000, 0},
 			{"plain text", 9, 60, 0, 0},
+			{"after skipped numbers", 20, 0, 9020, 40},
+			{"steady", 21, 5, 9025, 40},
+			{"steady for long, so a slower clock", 22, 5, 9030, 0},
 		} {
 			time.Sleep(tt.wait * time.Second)
 			p := post{Seq: &tt.seq, Fragments: []fragment{{Written: int64(tt.written) * 1000}}}
-			got := in.delayOf(p)
-			if got != tt.want*time.Second {
-				t.Errorf("%s: got %v, want %d s", tt.name, got, tt.want)
+			got := p.lateness(in.recent)
+			if got.delay != tt.want*time.Second {
+				t.Errorf("%s: got %v, want %d s", tt.name, got.delay, tt.want)
 			}
 			in.recent = append(in.recent, acceptedPost{p, time.Now(), got})
 		}

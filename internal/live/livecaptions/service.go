@@ -198,8 +198,12 @@ func (s *Service) updateStreams() (holding bool) {
 		status, _ := s.opts.Lives.Get(id)
 		edge, delayed := s.liveEdge(id), s.opts.Delayed(id)
 		s.setRunning(id, status.ViewerState() == broadcast.Running)
+		now, isLocal := s.positionOf(id, &status)
 		s.mu.Lock()
 		st := s.streams[id]
+		if isLocal {
+			st.input.positions = st.input.positions.add(now)
+		}
 		if st.session = ""; status.State.IsOpen() {
 			st.session, st.activeAt = status.Session, time.Now()
 		}

@@ -1,0 +1,117 @@
+package livecaptions
+
+import (
+	"slices"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/media"
+)
+
+const (
+	// maxPositions covers an hour, at one position per idleInterval.
+	maxPositions = 3600
+	// maxSteadyDelay is how long late posts may arrive at the pace of their times. A backlog arrives
+	// faster, so the cause is then a different clock.
+	maxSteadyDelay = 10 * time.Second
+)
+
+// lateness describes how a post was held up, for example while its sender had no network.
+type lateness struct {
+	delay  time.Duration
+	steady time.Duration // for how long the delay has hardly changed
+}
+
+// written returns the sender's time for the post's last text, or 0.
+func (p *post) written() int64 { return p.Fragments[len(p.Fragments)-1].Written }
+
+// lateness compares a post that has just arrived with the one that is numbered closest before it,
+// which is the most likely to share its clock.
+func (p *post) lateness(recent []acceptedPost) lateness {
+	if p.Seq == nil || p.written() == 0 {
+		return lateness{}
+	}
+	var previous *acceptedPost
+	for i, old := range recent {
+		if old.Language != p.Language || old.written() == 0 || old.Seq == nil || *old.Seq >= *p.Seq {
+			continue
+		}
+		if previous == nil || *old.Seq >= *previous.Seq {
+			previous = &recent[i]
+		}
+	}
+	if previous == nil {
+		return lateness{}
+	}
+	elapsed := time.UnixMilli(p.written()).Sub(time.UnixMilli(previous.written()))
+	return previous.late.next(elapsed, time.Since(previous.at))
+}
+
+// next returns the lateness of a post that was written and arrived by so much later.
+func (l lateness) next(written, arrived time.Duration) lateness {
+	change := arrived - written
+	switch {
+	case written < 0: // the clock was set back
+		return lateness{}
+	case written == 0: // the clock is coarse or stopped
+		return l
+	case change.Abs() > min(written/4, time.Second):
+		return lateness{delay: max(l.delay+change, 0)}
+	case l.steady+written >= maxSteadyDelay:
+		return lateness{}
+	}
+	return lateness{max(l.delay+change, 0), l.steady + written}
+}
+
+// position is a stream's live edge at one time.
+type position struct {
+	at    time.Time
+	entry entry // without text
+}
+
+// positionOf returns a stream's current position, if this node is receiving its media.
+func (s *Service) positionOf(id media.LiveID, status *broadcast.Status) (position, bool) {
+	video, found := s.opts.Library.Video(string(id))
+	edge := s.liveEdge(id)
+	if !found || edge == nil || status.Info.Ended || status.State != broadcast.Running ||
+		!s.opts.Lives.IsLocal(id) || s.opts.Lives.IsPaused(id) {
+		return position{}, false
+	}
+	return position{time.Now(), entry{
+		Cue:    cue{Epoch: edge.Init.Epoch, Segment: edge.Number, Offset: edge.Duration},
+		Stream: id, Session: status.Session, Privacy: video.Privacy, Save: status.Record,
+	}}, true
+}
+
+// positions is a stream's recent positions, oldest first.
+type positions []position
+
+func (all positions) add(p position) positions {
+	if n := len(all); n > 0 && p.at.Sub(all[n-1].at) < idleInterval {
+		return all
+	}
+	return append(all[max(0, len(all)+1-maxPositions):], p)
+}
+
+// entryBefore returns an entry for text that was written some time before the current position. It
+// has the session of that time, so a backlog stays with its own talk.
+func (all positions) entryBefore(now position, age time.Duration) entry {
+	written, next := now.at.Add(-age), now
+	if i, _ := slices.BinarySearchFunc(all, written, func(p position, t time.Time) int { return p.at.Compare(t) }); age > 0 && i < len(all) {
+		next = all[i]
+	}
+	next.entry.Cue.Offset -= next.at.Sub(written)
+	return next.entry
+}
+
+// recentPosts returns the posts to a stream and to its rehearsal, which gets them during a break. The
+// caller must hold s.mu.
+func (s *Service) recentPosts(id media.LiveID) (posts []acceptedPost) {
+	for _, id := range []media.LiveID{catalog.RehearsalID(id), id} {
+		if st := s.streams[id]; st != nil {
+			posts = append(posts, st.input.recent...)
+		}
+	}
+	return posts
+}
