@@ -200,7 +200,9 @@ func (n *streams) buildBroadcasts() {
 	n.lives = broadcast.New(o)
 	n.offline.Broadcasts = n.lives
 	n.replicas.Running = n.lives.RecordingNodes
-	n.retention.TrackRunning(retention.RunningRecordings{Catalog: n.catalog, Store: n.store, KeepsAllReplays: replay.KeepsAll(n.settings, n.lives)})
+	n.retention.TrackRunning(retention.RunningRecordings{
+		Catalog: n.catalog, Store: n.store, Talks: reg.Talks, KeepsAllReplays: replay.KeepsAll(n.settings, n.lives),
+	})
 	n.closeBroadcasts = sync.OnceFunc(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 		defer cancel()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/talks"
 	"shoal/internal/storage/blob"
 )
 
@@ -27,6 +28,7 @@ type RunningRecordings struct {
 		IsGrowing(session string) bool
 		Disk() blob.Disk
 	}
+	Talks *talks.Store
 	// KeepsAllReplays reports whether this node must pause a stream's recording instead of deleting
 	// its replays.
 	KeepsAllReplays func(ctx context.Context, stream string) (bool, error)
@@ -130,7 +132,8 @@ func (e *Enforcer) freeDiskOf(ctx context.Context, stream string, now time.Time)
 
 // deletableSessions lists the sessions whose replays may be deleted for disk space, oldest first. A
 // stream that is not permanent keeps its newest replay. If an event ran for just over a day, that
-// replay may contain most of the event.
+// replay may contain most of the event. Whatever was recorded with a program is kept too, including
+// the time between talks, which holds the start of a talk if the crew was late.
 func (e *Enforcer) deletableSessions(ctx context.Context, stream string, now time.Time) ([]catalog.Session, error) {
 	rolled, err := e.running.Catalog.RolledSessions(ctx, stream, continuousAfter, now)
 	if err != nil || len(rolled) == 0 {
@@ -143,7 +146,17 @@ func (e *Enforcer) deletableSessions(ctx context.Context, stream string, now tim
 	if v.Live == nil || !v.Live.Permanent {
 		rolled = rolled[:len(rolled)-1]
 	}
-	return rolled, nil
+	var deletable []catalog.Session
+	for _, s := range rolled {
+		talk, err := e.running.Talks.Session(ctx, s.UUID)
+		if err != nil {
+			return nil, err
+		}
+		if talk == nil {
+			deletable = append(deletable, s)
+		}
+	}
+	return deletable, nil
 }
 
 // shortfall returns how many more bytes should be free, or 0.

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/talks"
 	"shoal/internal/storage/blob"
 
 	"github.com/google/uuid"
@@ -41,11 +43,14 @@ func TestFreeDisk(t *testing.T) {
 		length  time.Duration
 		oneTime bool
 		keepAll bool
+		talks   int // the first replays are recorded with a program, which is then removed
 		fixed   *blob.Disk
 		deleted int
 	}{
 		"continuous":           {replays: 5, length: 6 * time.Hour, deleted: 1},
 		"long event":           {replays: 5, length: 4 * time.Hour},
+		"conference":           {replays: 5, length: 6 * time.Hour, talks: 6},
+		"program removed":      {replays: 5, length: 6 * time.Hour, talks: 2, deleted: 1},
 		"keeps them all":       {replays: 5, length: 6 * time.Hour, keepAll: true},
 		"one-time, fifth day":  {replays: 5, length: 24 * time.Hour, oneTime: true, deleted: 1},
 		"one-time, second day": {replays: 1, length: 25 * time.Hour, oneTime: true, fixed: &blob.Disk{Total: 2000}},
@@ -59,16 +64,23 @@ func TestFreeDisk(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			db, ctx := fsmtest.New(t, catalog.Register), t.Context()
+			db, ctx := fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); talks.Register(reg) }), t.Context()
 			c, disk := catalog.New(db, db), smallDisk{map[string]int64{}, tt.fixed}
 			must(c.CreateUser(ctx, catalog.NewUser{Name: "alice", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited}))
 			channel, err := c.Channel(ctx, "alice_channel")
 			must(nil, err)
 			stream, err := c.CreateLive(ctx, catalog.NewLive{ChannelID: channel.ID, Name: "Radio", SaveReplay: true, Permanent: !tt.oneTime})
 			must(nil, err)
+			programs := talks.New(db, db)
+			if tt.talks > 0 {
+				must(nil, programs.Save(ctx, stream.ID, 0, []talks.Talk{{ID: "keynote"}}))
+			}
 			sessions := []string{uuid.NewString()}
 			must(c.BeginSession(ctx, catalog.NewSession{UUID: sessions[0], Video: stream.UUID, At: db.Now(), MaxLives: 1, MaxUser: 1}))
 			for i := range tt.replays {
+				if i+1 == tt.talks {
+					must(nil, programs.Save(ctx, stream.ID, 1, nil))
+				}
 				db.Advance(tt.length)
 				sessions = append(sessions, uuid.NewString())
 				disk.sizes[sessions[i]] = 400
@@ -76,11 +88,11 @@ func TestFreeDisk(t *testing.T) {
 			}
 
 			k := New(c, disk, upgraded(t), slog.New(slog.DiscardHandler))
-			k.TrackRunning(RunningRecordings{c, disk, func(context.Context, string) (bool, error) { return tt.keepAll, nil }})
+			k.TrackRunning(RunningRecordings{c, disk, programs, func(context.Context, string) (bool, error) { return tt.keepAll, nil }})
 			must(nil, k.FreeDisk(ctx, db.Now()))
 			for i, session := range sessions[:tt.replays] {
 				_, err := c.Recording(ctx, session)
-				if kept := i >= tt.deleted; (err == nil) != kept || (disk.Size(session) > 0) != kept {
+				if kept := i < tt.talks || i >= tt.talks+tt.deleted; (err == nil) != kept || (disk.Size(session) > 0) != kept {
 					t.Errorf("replay %d: %d bytes, %v; want kept = %v", i, disk.Size(session), err, kept)
 				}
 			}
