@@ -16,7 +16,7 @@ import (
 // server.
 func (n *outputs) attachStreamMonitor(deadAir *deadair.Monitor) *streammon.Monitor {
 	monitor := streammon.New(streammon.Options{
-		Self: n.agent.ID(), Lives: n.lives, Replicas: n.replicas, Proposer: n.cluster, Reader: n.cluster, DataDir: n.cfg.Data,
+		Self: n.agent.ID(), Lives: n.lives, Catalog: n.catalog, Replicas: n.replicas, Proposer: n.cluster, Reader: n.cluster, DataDir: n.cfg.Data,
 		Audience: func(id media.LiveID) (viewers, freezing int) {
 			return n.viewerCount(string(id)), n.statusBoard.Delivery(string(id), n.delivery(id)).Freezing
 		},

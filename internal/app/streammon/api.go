@@ -21,7 +21,7 @@ func (m *Monitor) Operations() []api.Operation {
 	return []api.Operation{
 		api.Handle(api.Operation{
 			ID: "getSummary", Method: "GET", Path: "/videos/{id}/summary", Subject: api.VideoSubject, Access: api.Owner,
-			Summary: "Get the problems and upload progress of a replay's broadcast, or of a stream's latest one.",
+			Summary: "Get the problems and upload progress of a replay, or of a stream's whole latest broadcast.",
 		}, m.getSummary),
 		api.Handle(api.Operation{
 			ID: "getLine", Method: "GET", Path: "/studio/{id}/line", Subject: api.LiveSubject, Access: api.Owner,
@@ -36,7 +36,7 @@ func (m *Monitor) Operations() []api.Operation {
 
 type summaryReply struct {
 	Problems []pastProblem `json:"problems" doc:"The warnings and errors, one per code."`
-	Complete bool          `json:"complete" doc:"The ingest node has reported up to the end of the broadcast."`
+	Complete bool          `json:"complete" doc:"The ingest node has reported up to the end of the broadcast, and no part is left out."`
 	Upload   *replayUpload `json:"upload,omitempty"`
 }
 
@@ -48,25 +48,37 @@ type pastProblem struct {
 
 func (m *Monitor) getSummary(c *api.Call, _, _ *api.None) (summaryReply, error) {
 	reply := summaryReply{Problems: []pastProblem{}}
-	session, err := m.sessionOf(c)
-	if err != nil || session == "" {
+	parts, err := m.partsOf(c)
+	if err != nil || len(parts) == 0 {
 		return reply, err
 	}
-	reports, err := m.problems.reports(c.Context(), session)
-	for _, p := range mergeReports(reports) {
+	reply.Complete = len(parts) <= maxParts
+	var all []report
+	for _, p := range slices.Backward(parts) {
+		reports, err := m.problems.reports(c.Context(), p.session)
+		if err != nil {
+			return reply, err
+		}
+		reply.Complete = reply.Complete && slices.ContainsFunc(reports, func(r report) bool { return r.Final })
+		all = append(all, reports...)
+	}
+	for _, p := range mergeReports(all) {
 		reply.Problems = append(reply.Problems, pastProblem{status.Describe(p.Finding), p.Count, p.Seconds})
 	}
-	reply.Complete = slices.ContainsFunc(reports, func(r report) bool { return r.Final })
-	if !c.Video.IsLive || c.Video.Live != nil && c.Video.Live.SaveReplay {
-		reply.Upload = m.upload(c.Context(), session)
+	if c.Video.IsLive && (c.Video.Live == nil || !c.Video.Live.SaveReplay) {
+		parts = parts[1:] // replays may have been turned off during the broadcast
 	}
-	return reply, err
+	reply.Upload = m.upload(c.Context(), parts)
+	return reply, nil
 }
 
 // mergeReports returns the problems of all reports, oldest first.
 func mergeReports(reports []report) (all []vitals.Problem) {
 	for _, r := range reports {
 		for _, p := range r.Problems {
+			if slices.ContainsFunc(all, func(q vitals.Problem) bool { return q.Code == p.Code && q.Since.Equal(p.Since) && p.Seconds > 0 }) {
+				p.Count-- // it continued through a rollover
+			}
 			all = vitals.AddProblem(all, p)
 		}
 	}
@@ -78,16 +90,25 @@ func mergeReports(reports []report) (all []vitals.Problem) {
 	return all
 }
 
-// sessionOf returns the UUID of the broadcast that a request is about, or "" if there is none.
-func (m *Monitor) sessionOf(c *api.Call) (string, error) {
-	if s, _ := m.o.Lives.Get(c.Video.LiveID()); c.Video.IsLive && m.o.Lives.IsUncommitted(s.Session) {
-		return s.Session, nil
+// partsOf returns the sessions that a request is about, newest first. A stream stands for its whole
+// latest broadcast, even after it has become a replay. Any other replay stands for its own session.
+func (m *Monitor) partsOf(c *api.Call) ([]part, error) {
+	s, err := m.o.Catalog.SessionOf(c.Context(), c.Video.UUID)
+	if live, _ := m.o.Lives.Get(c.Video.LiveID()); c.Video.IsLive && m.o.Lives.IsUncommitted(live.Session) {
+		s, err = catalog.Session{UUID: live.Session, Video: c.Video.UUID}, nil
 	}
-	s, err := c.Server.Catalog.SessionOf(c.Context(), c.Video.UUID)
 	if s.UUID == "" && len(c.Video.Recordings) > 0 { // the replay's stream was deleted
 		s.UUID = c.Video.Recordings[0].Session
 	}
-	return s.UUID, catalog.IgnoreNotFound(err)
+	if err = catalog.IgnoreNotFound(err); err != nil || s.UUID == "" {
+		return nil, err
+	}
+	parts := []part{{session: s.UUID, recording: s.UUID}}
+	if s.Video != c.Video.UUID {
+		return parts, nil
+	}
+	earlier, err := earlierParts(c.Context(), m.o.Reader, s.UUID)
+	return append(parts, earlier...), err
 }
 
 type lineReply struct {

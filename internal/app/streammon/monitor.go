@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/vitals"
 	"shoal/internal/media"
@@ -30,6 +31,7 @@ const (
 type Options struct {
 	Self     string
 	Lives    *broadcast.Lives
+	Catalog  *catalog.Catalog
 	Replicas *replica.Manager
 	Proposer state.Proposer
 	Reader   state.Reader
@@ -102,6 +104,7 @@ func (m *Monitor) sample(ctx context.Context) {
 		s := &open[i]
 		d := vitals.Delivery{
 			DeadAir: m.o.IsSilent(s.ID), RecordingStopped: s.Recording.Err != nil && s.Keep == 0, IngestLost: lostNode(s, m.o.Self) != "",
+			QuotaExceeded: m.isOverQuota(ctx, s.Session),
 		}
 		if s.State == broadcast.Running && time.Since(s.Since) > settleTime {
 			d.Viewers, d.Freezing = m.o.Audience(s.ID)
@@ -116,6 +119,12 @@ func (m *Monitor) sample(ctx context.Context) {
 		m.o.Lives.Observe(s.ID, d)
 	}
 	m.receptions = receptions
+}
+
+// isOverQuota reports whether a session gets no replay because of its owner's quota.
+func (m *Monitor) isOverQuota(ctx context.Context, session string) bool {
+	s, err := m.o.Catalog.Session(ctx, session) // a rehearsal is not in the catalog
+	return err == nil && !s.SaveReplay && s.ErrorMessage() == catalog.ErrQuota.Text
 }
 
 // lostNode returns the unreachable node for which this one holds a broadcast open, or "".

@@ -1,6 +1,7 @@
 package streammon
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -20,35 +21,81 @@ type replayUpload struct {
 	Held      bool   `json:"held" doc:"The upload waits for the main line."`
 }
 
-// upload returns the progress of a recording. It returns nil if there is nothing to upload.
-func (m *Monitor) upload(ctx context.Context, session string) *replayUpload {
-	server := m.PublicServer()
-	if server == "" { // this node may be the server
-		server = m.o.Self
+// progress is how much of one recording the server has.
+type progress struct {
+	bytes   int64 // of the whole recording; positive
+	percent *int  // nil if unknown
+}
+
+// upload returns the progress of a broadcast's recordings. It returns nil if there is nothing to upload.
+func (m *Monitor) upload(ctx context.Context, parts []part) *replayUpload {
+	server := cmp.Or(m.PublicServer(), m.o.Self) // this node may be the server
+	u := &replayUpload{Server: m.o.Nodes.NameOf(server), Connected: server == m.o.Self || m.o.Alive(server), Held: m.o.OnSpareLine()}
+	deadline := time.Now().Add(uploadTimeout)
+	var all []progress
+	anyShort := false
+	for _, p := range parts {
+		switch {
+		case p.recording == "":
+			continue
+		case p.bytes > 0 && m.o.Replicas.HasWhole(p.recording, server, p.bytes):
+			// Only the ingest node rolls over, so this size is final, and no index needs to be read.
+			all = append(all, progress{p.bytes, new(100)})
+			continue
+		case server == m.o.Self:
+			if !m.o.Replicas.IsShort(ctx, p.recording) {
+				continue
+			}
+			anyShort = true
+			u.Connected = u.Connected && len(m.o.Replicas.Holders([]string{p.recording})) > 0
+		}
+		if found, ok := m.progressOf(ctx, p.recording, server, deadline); ok {
+			all = append(all, found)
+		}
 	}
-	t, ok := m.o.Replicas.TransferTo(ctx, session, server, m.o.Lives.IsUncommitted(session))
-	if !ok {
+	if len(all) == 0 || server == m.o.Self && !anyShort {
 		return nil
 	}
-	u := &replayUpload{Server: m.o.Nodes.NameOf(server), Done: t.SeemsDone, Connected: m.o.Alive(server), Held: m.o.OnSpareLine()}
-	if u.Connected {
-		ctx, cancel := context.WithTimeout(ctx, uploadTimeout)
+	u.Percent = totalPercent(all)
+	u.Done = u.Percent != nil && *u.Percent == 100
+	return u
+}
+
+// progressOf returns false if the server does not need a recording. It waits for the server's reply
+// until the deadline, and otherwise relies on the catalog.
+func (m *Monitor) progressOf(ctx context.Context, session, server string, deadline time.Time) (progress, bool) {
+	t, ok := m.o.Replicas.TransferTo(ctx, session, server, m.o.Lives.IsUncommitted(session))
+	p := progress{bytes: t.Bytes()}
+	if t.SeemsDone {
+		p.percent = new(100)
+	}
+	if ok && m.o.Alive(server) {
+		ctx, cancel := context.WithDeadline(ctx, deadline)
 		defer cancel()
 		if a, err := m.ask(ctx, server, query{Session: session}); err == nil {
-			u.Percent = new(t.Percent(a.Stored))
-			u.Done = *u.Percent == 100
+			p.percent = new(t.Percent(a.Stored))
 		}
 	}
-	if server == m.o.Self {
-		if !m.o.Replicas.IsShort(ctx, session) {
-			return nil
+	return p, ok
+}
+
+// totalPercent weights the progress of recordings by size, and counts unknown progress as none. It
+// returns nil if some are unfinished and the progress of all of those is unknown.
+func totalPercent(all []progress) *int {
+	var total, sum int64
+	var unknown, measured bool
+	for _, p := range all {
+		if total += p.bytes; p.percent == nil {
+			unknown = true
+			continue
 		}
-		u.Connected = len(m.o.Replicas.Holders([]string{session})) > 0
+		sum += p.bytes * int64(*p.percent)
+		measured = measured || *p.percent < 100
 	}
-	if u.Done {
-		u.Percent = new(100)
+	if unknown && !measured {
+		return nil
 	}
-	return u
+	return new(int(sum / total))
 }
 
 // Uploads counts this node's recordings that the public server does not have in full.

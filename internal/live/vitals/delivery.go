@@ -13,6 +13,7 @@ const (
 	SpareLine         = "spare_line"          // none
 	ViewersFreezing   = "viewers_freezing"    // count, percent: of the viewers
 	RecordingStopped  = "recording_stopped"   // none
+	QuotaExceeded     = "quota_exceeded"      // none
 	IngestLost        = "ingest_lost"         // none
 )
 
@@ -53,6 +54,7 @@ type Delivery struct {
 	Viewers, Freezing int
 	DeadAir           bool // the decoded audio has been silent for too long
 	RecordingStopped  bool
+	QuotaExceeded     bool // the session gets no replay because of the owner's quota
 	IngestLost        bool // this node holds the broadcast open for an unreachable one
 }
 
@@ -86,6 +88,7 @@ func (m *Monitor) checkDelivery() {
 	share := min(100, percent(d.Freezing, d.Viewers))
 	m.evaluate(viewersFreezing, d.Freezing >= minFreezing && share >= minFreezingPercent, float64(d.Freezing), share)
 	m.evaluate(recordingStopped, d.RecordingStopped)
+	m.evaluate(quotaExceeded, d.QuotaExceeded)
 	m.evaluate(ingestLost, d.IngestLost)
 	if !m.connected { // a fallback can be silent too
 		m.evaluate(audioSilent, d.DeadAir, 1)

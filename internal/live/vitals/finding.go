@@ -123,6 +123,7 @@ const (
 	spareLine
 	viewersFreezing
 	recordingStopped
+	quotaExceeded
 	ingestLost
 	ruleCount
 
@@ -191,6 +192,7 @@ var rules = [ruleCount]rule{
 	spareLine:         {SpareLine, 1, 1, nil, always(Warning)},
 	viewersFreezing:   {ViewersFreezing, 3, 10, []string{"count", "percent"}, always(Warning)},
 	recordingStopped:  {RecordingStopped, 1, 1, nil, always(Error)},
+	quotaExceeded:     {QuotaExceeded, 1, 1, nil, always(Warning)},
 	ingestLost:        {IngestLost, 1, 1, nil, always(Error)},
 }
 

@@ -60,6 +60,7 @@ var findingTexts = []findingText{
 	{SpareLine, nil, "The spare line is in use, which may cost mobile data. Check the wired connection."},
 	{ViewersFreezing, nil, "Playback is freezing for {count} viewers ({percent}). Lower the bit rate or add a lower quality, and check the Wi-Fi."},
 	{RecordingStopped, nil, "The recording has stopped. Check the recordings disk and its free space."},
+	{QuotaExceeded, nil, "No replay is being saved, because the owner's video quota ran out. Delete videos or have an administrator raise the quota. Replays then resume with the next talk or broadcast."},
 	{IngestLost, nil, "The node that receives the stream is unreachable from another node. Check its power and Internet connection."},
 }
 

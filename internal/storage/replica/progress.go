@@ -68,6 +68,9 @@ func (m *Manager) TransferTo(ctx context.Context, session, node string, uncommit
 	return t, t.whole.Bytes > 0 && (t.Registered || elsewhere < m.cfg.Copies)
 }
 
+// Bytes returns the size of the whole recording.
+func (t Transfer) Bytes() int64 { return t.whole.Bytes }
+
 // Percent returns the progress, given what the node has. It is 100 only when nothing is missing.
 func (t Transfer) Percent(s Stored) int {
 	if t.Registered && s.Duration+durationTolerance >= t.whole.Duration {
@@ -90,6 +93,13 @@ func (m *Manager) Unconfirmed(node string) []string {
 // IsRegistered reports whether a node has registered a replica of a recording.
 func (m *Manager) IsRegistered(session, node string) bool {
 	return slices.ContainsFunc(m.cachedReplicas(session), func(r Replica) bool { return r.Node == node })
+}
+
+// HasWhole reports whether a node has registered a complete replica of a recording of the given size.
+func (m *Manager) HasWhole(session, node string, bytes int64) bool {
+	return slices.ContainsFunc(m.cachedReplicas(session), func(r Replica) bool {
+		return r.Node == node && r.Complete && r.Bytes+sizeTolerance >= bytes
+	})
 }
 
 // IsShort reports whether this node has some of a recording, but less than another node has

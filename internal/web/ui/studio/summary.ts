@@ -42,7 +42,7 @@ export class Summary {
     const video = replay ?? stream;
     if (video === this.loaded && replay) return;
     if (video !== this.loaded) {
-      this.outcome.follow(video);
+      this.outcome.follow(stream); // the replay may be only the last part of the broadcast
       for (const delay of audienceDelays) setTimeout(() => void this.loadAudience(video), delay);
     }
     this.loaded = video;
