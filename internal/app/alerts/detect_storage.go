@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"time"
 
+	"shoal/internal/catalog"
+	"shoal/internal/live/vitals"
 	"shoal/internal/storage/blob"
 	"shoal/internal/sys/damage"
 )
@@ -35,7 +38,20 @@ func (d *Detector) storageProblems() (all []Problem) {
 			all = append(all, Problem{Kind: RecordingStopped, Subject: v.UUID, Name: v.Name, Detail: s.Recording.Err.Error()})
 		}
 	}
-	return append(all, d.backupProblems()...)
+	return slices.Concat(all, d.quotaProblems(), d.backupProblems())
+}
+
+// quotaProblems reports the live streams that get no replay because of their owner's quota.
+func (d *Detector) quotaProblems() (all []Problem) {
+	for _, s := range d.Lives.Local() {
+		if !slices.ContainsFunc(s.Vitals.Findings, func(f vitals.Finding) bool { return f.Code == vitals.QuotaExceeded }) {
+			continue
+		}
+		if v, ok := d.Library.Video(string(s.ID)); ok {
+			all = append(all, Problem{Kind: QuotaExceeded, Subject: v.UUID, Name: v.Name})
+		}
+	}
+	return all
 }
 
 func (d *Detector) backupProblems() []Problem {
@@ -80,7 +96,7 @@ func (d *Detector) failedRecordings(ctx context.Context) (all []Problem) {
 	// machineProblems reports a failed database.
 	sessions, _ := d.Catalog.FailedRecordings(ctx, d.Agent.Node().Now().Add(-failedRecordingLifetime))
 	for _, s := range sessions {
-		if slices.ContainsFunc(all, func(p Problem) bool { return p.Subject == s.Video }) {
+		if slices.ContainsFunc(all, func(p Problem) bool { return p.Subject == s.Video }) || d.replayDeleted(ctx, &s) {
 			continue
 		}
 		if v, ok := d.Library.Video(s.Video); ok {
@@ -92,6 +108,21 @@ func (d *Detector) failedRecordings(ctx context.Context) (all []Problem) {
 		}
 	}
 	return all
+}
+
+// retentionReason matches the errors that retention leaves in a session, in all releases.
+var retentionReason = regexp.MustCompile(`^(the replay was older than|replays exceeded|the replays of this instance)`)
+
+// replayDeleted reports whether a session has no replay because a user or retention deleted it.
+func (d *Detector) replayDeleted(ctx context.Context, s *catalog.Session) bool {
+	if s.Replay != "" {
+		return false
+	}
+	if retentionReason.MatchString(s.Error) { // the only trace during a rolling upgrade
+		return true
+	}
+	status, err := d.Catalog.RecordingStatus(ctx, s.UUID)
+	return err == nil && status.State == catalog.RecordingDiscarded
 }
 
 // recoveredVideos reports the videos that were created from recordings unknown to the catalog.

@@ -35,6 +35,7 @@ const (
 	DiskMissing       Kind = "disk_missing"      // the recordings disk is not mounted
 	DiskFailed        Kind = "disk_failed"       // it is dead or read-only
 	RecordingStopped  Kind = "recording_stopped" // a live stream is not being recorded
+	QuotaExceeded     Kind = "quota_exceeded"    // it gets no replay because of its owner's quota
 	RecordingFailed   Kind = "recording_failed"  // a broadcast has ended without its replay
 	ReplayIncomplete  Kind = "replay_incomplete"
 	VideosRecovered   Kind = "videos_recovered" // unknown recordings have become private videos
@@ -94,6 +95,7 @@ var policies = map[Kind]policy{
 	DiskMissing:      {sendsEmail: true, kindSet: 1, studio: allUsers},
 	DiskFailed:       {sendsEmail: true, kindSet: 1, studio: allUsers},
 	RecordingStopped: {sendsEmail: true, kindSet: 1, studio: owners},
+	QuotaExceeded:    {sendsEmail: true, kindSet: 1, studio: owners},
 	RecordingFailed:  {sendsEmail: true, kindSet: 1, studio: owners, isEvent: true},
 	ReplayIncomplete: {sendsEmail: true, kindSet: 1, studio: owners, isEvent: true},
 	VideosRecovered:  {sendsEmail: true, kindSet: 1, studio: admins, isEvent: true, page: "/my/videos"},

@@ -13,6 +13,12 @@ const overrunTolerance = 5 * time.Minute
 const sessionTables = ` FROM session s CROSS JOIN talk_session t ON t.session = s.uuid
 	LEFT JOIN talk_mark m ON m.video_id = s.video_id AND m.number = t.mark`
 
+// rollsOver is the condition under which a session is cut at each talk. That includes a session that
+// began over the owner's quota, because only a rollover checks the quota again. Removing the program
+// does not wait for such a session's cuts, so it cancels them. The error text is written by released
+// Raft commands and cannot change.
+const rollsOver = `(t.saves OR s.error LIKE 'The quota is used up:%' AND s.video_id IN (SELECT video_id FROM talk_program))`
+
 // Session describes a recording of a stream that has a program.
 type Session struct {
 	Stream int64  // video ID
@@ -26,7 +32,7 @@ type Session struct {
 func (s *Store) Session(ctx context.Context, session string) (*Session, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) (*Session, error) {
 		var found Session
-		if err := q.QueryRowContext(ctx, `SELECT s.video_id, coalesce(m.talk, ''), coalesce(m.title, ''), t.saves`+sessionTables+` WHERE s.uuid = ?`, session).
+		if err := q.QueryRowContext(ctx, `SELECT s.video_id, coalesce(m.talk, ''), coalesce(m.title, ''), `+rollsOver+sessionTables+` WHERE s.uuid = ?`, session).
 			Scan(&found.Stream, &found.Talk, &found.Title, &found.RollsOver); err != nil {
 			return nil, state.RowError(err, "talk of a session", nil)
 		}
@@ -69,7 +75,7 @@ func (s *Store) PendingCut(ctx context.Context, session string) (*Cut, error) {
 		if err := q.QueryRowContext(ctx, `SELECT max(m.segment, coalesce((SELECT segment + 1 FROM session_continuation WHERE session = ?1), 0)),
 				NOT EXISTS (SELECT 1 FROM talk_mark WHERE video_id = s.video_id AND number > t.mark AND NOT unrecorded)
 			FROM talk_session t CROSS JOIN session s ON s.uuid = t.session CROSS JOIN talk_mark m ON m.video_id = s.video_id AND m.number > t.mark
-			WHERE t.session = ?1 AND t.saves ORDER BY m.number LIMIT 1`, session).Scan(&cut.Segment, &cut.Discarded); err != nil {
+			WHERE t.session = ?1 AND `+rollsOver+` ORDER BY m.number LIMIT 1`, session).Scan(&cut.Segment, &cut.Discarded); err != nil {
 			return nil, state.RowError(err, "pending cut", nil)
 		}
 		return &cut, nil

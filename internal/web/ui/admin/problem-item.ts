@@ -29,6 +29,7 @@ function pageOf(p: Problem): string | undefined {
     uplink_poor: studio,
     uplink_down: "/admin/nodes",
     recording_stopped: studio,
+    quota_exceeded: studio,
     recording_failed: studio,
     replay_incomplete: studio,
     change_dropped: "/studio",

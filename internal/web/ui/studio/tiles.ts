@@ -60,7 +60,7 @@ export class Tiles {
 
 function showRecording(s: Studio): void {
   const { recording: r } = s;
-  const kept = s.saveReplay && !r.rewindOnly;
+  const kept = s.saveReplay && !r.rewindOnly && !s.findings?.some(({ code }) => code === "quota_exceeded");
   const state = find("#recording-state");
   state.classList.toggle("recording", kept && r.on && s.state === "live" && r.error === "");
   if (kept && r.on) say(state, "live.recording.on", { time: span(r.seconds), size: bytes(r.bytes) });
