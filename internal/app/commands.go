@@ -97,7 +97,7 @@ var essentialCommands = []string{
 	"catalog.session.begin", "catalog.session.end", "catalog.session.end-empty", "catalog.session.rollover",
 	"catalog.rehearsal.begin", "catalog.rehearsal.end", "catalog.event.update", "streamconfig.set", "streamconfig.assign",
 	"stations.plays.add", "stations.playout.save", "catalog.session.abandon", "offline.queue.commit",
-	"talks.program.save", "talks.talk.start",
+	"talks.program.save", "talks.talk.start", "talks.session.hold",
 	// Freeing space.
 	"catalog.video.delete", "catalog.channel.delete", "catalog.user.delete", "catalog.recording.drop",
 	"catalog.settings.update", "catalog.upload.fail", "plugins.remove",

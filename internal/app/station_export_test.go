@@ -34,6 +34,9 @@ func (n *Node) RunWithoutSockets(ctx context.Context) error {
 	return g.run(ctx, stopTimeout)
 }
 
+// RunTalks does the background work for talks, which RunWithoutSockets leaves out so that holds last.
+func (n *Node) RunTalks(ctx context.Context) { n.talkStarter.Run(ctx) }
+
 // SetTitle does what the Icecast port does with a title and a password.
 func (n *Node) SetTitle(ctx context.Context, password, title string) error {
 	id, err := n.station.StreamByPassword(ctx, password)

@@ -24,10 +24,10 @@ import (
 	"shoal/internal/live/jobs"
 	"shoal/internal/live/languages"
 	"shoal/internal/live/livecaptions"
-	"shoal/internal/live/program"
 	"shoal/internal/live/titles"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
+	"shoal/internal/storage/holds"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
 	"shoal/internal/sys/ffmpeg"
@@ -52,7 +52,7 @@ type streams struct {
 	library         *library.Library
 	languages       languages.Register
 	register        *register.Register
-	talkStarter     *program.Starter
+	talkStarter     *holds.Starter
 	recorder        replay.Recorder
 	relay           *peer.Relay        // nil on a standalone node
 	statusBoard     *nodes.Board       // all nodes' load and health
@@ -88,6 +88,9 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		return nil, err
 	}
 	n.buildBroadcasts()
+	if err := n.loadTalkStarter(); err != nil {
+		return nil, err
+	}
 	n.attachCaptions()
 	n.source = relay.Source{
 		Lives: n.hub, Gate: lookup.Gate{Library: n.library},
@@ -152,7 +155,6 @@ func (n *streams) buildBroadcasts() {
 	reg.Shows = shows
 	n.replicas.Lifecycle.ExcludesFallback, n.replicas.Lifecycle.OnFallbackRecovered = shows.ExcludesMusic, shows.MusicRecovered
 	reg.Talks, n.register = talks.New(n.cluster, n.cluster), reg
-	n.loadTalkStarter()
 	reg.OnReplay = n.replaySaved
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}
 	n.languages = languages.Register{

@@ -143,6 +143,7 @@ func (r *talkRoom) moveCut(v talkReplay, seconds int) {
 func TestTalks(t *testing.T) {
 	runRadio(t, func(t *testing.T, node *radio) {
 		r := newTalkRoom(node)
+		stopTalks := r.runTalks()
 		r.say("doors", 7)
 		r.press("one")
 		r.say("doors", 4)
@@ -160,6 +161,7 @@ func TestTalks(t *testing.T) {
 		r.say("three", 14)
 		r.expectRewind("three")
 		r.end()
+		stopTalks()
 		all := r.expect("private[doors] Talk one[doors one two] Talk two[two] Talk three[three]")
 		one, two := all[1], all[2]
 		frames := func() int { return strings.Count(r.original(all[0])+r.original(one)+r.original(two), "<<") }

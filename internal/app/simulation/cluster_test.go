@@ -18,6 +18,7 @@ import (
 	"shoal/cluster/session"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/talks"
 	"shoal/internal/storage/replica"
 )
 
@@ -51,7 +52,7 @@ func newCluster(t *testing.T, ids ...string) *cluster {
 		c.root = dir
 		t.Cleanup(func() { c.must(os.RemoveAll(dir)) })
 	}
-	for _, register := range []func(*state.Registry){fsm.Register, catalog.Register, session.Register, replica.Register} {
+	for _, register := range []func(*state.Registry){fsm.Register, catalog.Register, catalog.RegisterWithheld, talks.Register, session.Register, replica.Register} {
 		register(c.registry)
 	}
 	for _, id := range ids {

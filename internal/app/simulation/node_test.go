@@ -17,11 +17,13 @@ import (
 	"shoal/cluster/fsm"
 	"shoal/cluster/session"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/talks"
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/broadcast/register"
 	"shoal/internal/media"
 	"shoal/internal/storage/blob"
+	"shoal/internal/storage/holds"
 	"shoal/internal/storage/lifecycle"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
@@ -54,6 +56,7 @@ type process struct {
 	replicas *replica.Manager
 	relay    *peer.Relay
 	lives    *broadcast.Lives
+	starter  *holds.Starter
 	handlers map[string]func(string, net.Conn)
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
@@ -114,11 +117,17 @@ func (n *node) start() {
 		Ready: func(ctx context.Context) (bool, error) { return true, p.barrier(ctx) }, Uncommitted: p.lives.IsUncommitted,
 		ReplayName: func(context.Context, string) string { return "" }, OnVideo: func(string) {},
 	}
+	p.starter = &holds.Starter{
+		Store: talks.New(p, n.db), Lives: p.lives, Hub: hub, Files: store, Lifecycle: p.replicas.Lifecycle, Path: filepath.Join(n.data, "talks.json"), Log: log,
+	}
+	c.must(p.starter.Load())
+	reg.Talks, reg.Held, p.replicas.Lifecycle.Needed = p.starter.Store, p.starter.Held, p.starter.Needs
 	claims.SetLocal(p.lives)
 	ctx, cancel := context.WithCancel(context.Background())
 	p.cancel = cancel
 	c.change(func() { n.process = p })
 	c.must(p.lives.Recover(ctx))
+	p.running.Go(func() { p.starter.Run(ctx) })
 	for _, run := range []func(context.Context) error{
 		p.lives.Run, p.replicas.Run, limits.Run, store.Run, func(ctx context.Context) error { return claims.Run(ctx, log) },
 	} {

@@ -106,6 +106,14 @@ type Position struct {
 	Next    uint64 `json:"next,omitempty"`
 }
 
+// AfterUnrecorded returns the first segment that may be kept if an unrecorded talk ends at p.
+func (p Position) AfterUnrecorded() uint64 {
+	if p.Next > p.Current {
+		return p.Next + 1 // its last words may still be in the encoder or the segmenter
+	}
+	return p.Next
+}
+
 // Start makes a talk the current one, or finishes the current talk if the ID is empty. Repeating the
 // call has no effect, so two crew members who press at once do not skip a talk.
 func (s *Store) Start(ctx context.Context, stream int64, talk string, at Position) error {
@@ -147,8 +155,8 @@ func (c startTalk) Apply(tx *state.Tx) (any, error) {
 	segment := c.At.Next
 	if talk.DoNotRecord {
 		segment = c.At.Current
-	} else if current.DoNotRecord && c.At.Next > c.At.Current {
-		segment++ // its last words may still be in the encoder or the segmenter
+	} else if current.DoNotRecord {
+		segment = c.At.AfterUnrecorded()
 	}
 	if _, err := tx.Exec(`INSERT INTO talk_mark SELECT ?1, coalesce(max(number), 0) + 1, ?2, ?3, ?4, ?5 FROM talk_mark WHERE video_id = ?1`,
 		c.Stream, int64(segment), talk.ID, talk.Title, talk.DoNotRecord); err != nil {

@@ -17,6 +17,9 @@ var (
 	errAudience = &state.Refusal{
 		Code: "cut_audience", Text: "That would move part of a replay into one that more people can watch. Give both the same privacy first.",
 	}
+	errUnrecorded = &state.Refusal{
+		Code: "cut_unrecorded", Text: "That replay may contain a talk that must not be recorded, so nothing can be moved out of it. Trim it instead.",
+	}
 )
 
 // Replay is the recording of a talk, or of the time between two talks.
@@ -73,7 +76,7 @@ func audienceOf(ctx context.Context, q state.Querier, replay string) (audience, 
 		return a, err
 	}, `SELECT iif(`+isInterval+`, t.privacy, v.privacy), v.account_id,
 			iif(`+isInterval+`, t.passwords, (SELECT json_group_array(hash ORDER BY hash) FROM video_password WHERE video_id = v.id)),
-			coalesce(m.unrecorded, 0)`+sessionTables+` CROSS JOIN video v ON v.uuid = s.replay WHERE s.replay = ? AND s.replay <> ''`, replay)
+			coalesce(m.unrecorded, 0) OR t.held`+sessionTables+` CROSS JOIN video v ON v.uuid = s.replay WHERE s.replay = ? AND s.replay <> ''`, replay)
 }
 
 // CheckMove refuses to move media from one replay to another if that would widen its audience. A Raft
@@ -83,12 +86,15 @@ func CheckMove(ctx context.Context, q state.Querier, from, to string) error {
 	if err != nil {
 		return err
 	}
+	if source.unrecorded {
+		return errUnrecorded
+	}
 	target, err := audienceOf(ctx, q, to)
 	if err != nil {
 		return err
 	}
 	otherPasswords := source.privacy == catalog.PasswordProtected && target.privacy == source.privacy && target.passwords != source.passwords
-	if source.unrecorded || source.account != target.account || otherPasswords || target.privacy.MorePublicThan(source.privacy) {
+	if source.account != target.account || otherPasswords || target.privacy.MorePublicThan(source.privacy) {
 		return errAudience
 	}
 	return nil

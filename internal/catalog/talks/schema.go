@@ -6,7 +6,7 @@ import "shoal/cluster/state"
 // first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "talks", Steps: []string{tables}})
-	reg.AddSince(8, saveProgram{}, startTalk{})
+	reg.AddSince(8, saveProgram{}, startTalk{}, holdSession{})
 }
 
 // noRewind is the value of talk_session.rewind_from during a talk that is not recorded.
@@ -39,6 +39,7 @@ CREATE TABLE talk_session (
 	saves INTEGER NOT NULL, -- session.save_replay, had the talk allowed recording
 	hidden_from INTEGER, -- this segment and later ones must not be served
 	rewind_from INTEGER NOT NULL, -- earlier segments must not be rewound to
+	held INTEGER NOT NULL DEFAULT 0, -- an unrecorded talk may come before hidden_from
 	-- The audience that the replay would have had if it had not been withheld. Set at the end.
 	privacy INTEGER NOT NULL DEFAULT 3,
 	passwords TEXT NOT NULL DEFAULT '[]'
@@ -65,6 +66,10 @@ CREATE TRIGGER talk_session_continued AFTER INSERT ON session_continuation BEGIN
 			p.rewind_from
 		FROM talk_session p CROSS JOIN session s ON s.uuid = p.session WHERE p.session = NEW.previous)
 	WHERE session = NEW.session AND NEW.previous IN (SELECT session FROM talk_session);
+	-- An overdue cut can fall before the mark that ended a hold.
+	UPDATE talk_session SET held = 1 WHERE session = NEW.session
+		AND (SELECT held AND NEW.segment < hidden_from FROM talk_session WHERE session = NEW.previous);
+	INSERT INTO withheld_session SELECT session FROM talk_session WHERE session = NEW.session AND held;
 END;
 
 CREATE TRIGGER talk_session_assigned AFTER UPDATE OF mark ON talk_session WHEN NEW.saves BEGIN

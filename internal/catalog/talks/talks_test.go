@@ -105,4 +105,18 @@ func script(t *testing.T, db *fsmtest.State) {
 	begin(7, time.Hour)
 	begin(8, 24*time.Hour)
 	check("8", "talk=secret replay=0 hidden=30 rewind=no")
+
+	must(s.Start(ctx, 1, "a", Position{"8", 38, 39}))
+	rollOver(9, 40)
+	must(s.Start(ctx, 1, "b", Position{"9", 44, 45})) // quorum is lost before this cut
+	must(errors.Join(s.Hold(ctx, "9"), s.Hold(ctx, "unknown")))
+	must(s.Start(ctx, 1, "secret", Position{"9", 90, 91}))
+	rollOver(10, 60)
+	rollOver(11, 90)
+	held, err := state.Get(ctx, db, func(q state.Querier) (string, error) {
+		return state.Value[string](ctx, q, "held sessions", `SELECT group_concat(session ORDER BY mark) FROM talk_session WHERE held AND session IN withheld_session`)
+	})
+	if held != "9,10" {
+		t.Errorf("held sessions: %s (%v), want 9,10", held, err)
+	}
 }

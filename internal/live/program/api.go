@@ -4,6 +4,7 @@ package program
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -21,8 +22,9 @@ import (
 
 // Options holds the dependencies of Routes. All fields are required.
 type Options struct {
-	Store   *talks.Store
-	Starter *Starter
+	Store *talks.Store
+	// Start starts a talk in a stream, or finishes the current one if the talk is zero.
+	Start func(context.Context, *catalog.Video, talks.Talk) error
 	// Forward passes a request to the stream's ingest node, and reports whether that is another node.
 	Forward func(*api.Call) (bool, error)
 	// Index returns the version of the replicated state.
@@ -206,7 +208,7 @@ func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, er
 	} else if body.Talk != "" {
 		return talkList{}, api.Invalid("talk", "is not in the program")
 	}
-	if err := r.o.Starter.start(c.Context(), &c.Video, talk); err != nil {
+	if err := r.o.Start(c.Context(), &c.Video, talk); err != nil {
 		return talkList{}, err
 	}
 	return r.list(c, nil, nil)

@@ -31,7 +31,7 @@ func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	}
 	m.sweep.settled.forget(session) // if the files remain, Sweep tries again
 	m.Rescan()
-	if m.opts.Store.IsGrowing(session) || m.hasViewers(session) {
+	if m.opts.Store.IsGrowing(session) || m.hasViewers(session) || m.isNeeded(session) {
 		return false, nil
 	}
 	if len(m.runsWithTail(session, status.EndSegment)) > 0 {
@@ -40,6 +40,8 @@ func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	err = m.opts.Store.EraseRecording(session)
 	return err == nil, err
 }
+
+func (m *Manager) isNeeded(session string) bool { return m.Needed != nil && m.Needed(session) }
 
 // hasViewers reports whether a recording that is only for rewind is still being watched.
 func (m *Manager) hasViewers(session string) bool {

@@ -24,8 +24,10 @@ func (r *Register) withholdReplay(ctx context.Context, session string, recorded 
 func (r *Register) withheld(ctx context.Context, session string, recorded broadcast.Recorded) (bool, error) {
 	switch talk, err := r.talk(ctx, session); {
 	case talk != nil:
-		if s, err := r.catalog.Session(ctx, session); err != nil || r.Held(media.LiveID(s.Video)) {
+		if s, err := r.catalog.Session(ctx, session); err != nil {
 			return true, err
+		} else if r.Held(media.LiveID(s.Video)) {
+			return true, r.Talks.Hold(ctx, session)
 		}
 		return r.Talks.Withheld(ctx, talk, recorded.Duration)
 	case err != nil || r.Shows == nil:

@@ -1,0 +1,145 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/talks"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/media"
+)
+
+// TestTalksWithoutQuorum cuts the venue off around a talk that must not be recorded. In a script, a
+// duration waits, and any word that is not a fault starts that talk.
+func TestTalksWithoutQuorum(t *testing.T) {
+	for name, script := range map[string]string{
+		"quorum returns":         "secret 10s isolate two 12s heal 20s",
+		"broadcast is abandoned": "secret 10s isolate two 90s heal 5s connect 20s",
+		"broadcast ends":         "secret 10s isolate two 20s stop 5s",
+		"node restarts":          "secret 10s isolate two 20s restart connect 20s heal 50s",
+		"no encoder":             "secret 10s isolate restart two connect 20s stop restart",
+		"next broadcast":         "secret 10s isolate stop 5s two connect 20s stop 5s",
+		"second unrecorded talk": "secret 10s isolate two 20s secret2 10s three 20s heal 50s",
+		"before the first cut":   "secret isolate 10s two 20s",
+		"before the second cut":  "secret 10s two isolate 30s",
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRoom(t)
+				r.play("one connect 10s " + script)
+				r.verifyTalks()
+			})
+		})
+	}
+}
+
+// room is a stream with a program.
+type room struct {
+	*scenario
+	venue   *node
+	presses []press
+}
+
+type press struct {
+	talk talks.Talk
+	at   time.Time
+}
+
+func talkNamed(id string) talks.Talk {
+	return talks.Talk{ID: id, Title: id, DoNotRecord: strings.HasPrefix(id, "secret")}
+}
+
+func newRoom(t *testing.T) *room {
+	s := &scenario{cluster: newCluster(t, "a", "b", "c")}
+	r := &room{scenario: s, venue: s.nodes[2]}
+	program := []talks.Talk{talkNamed("secret"), talkNamed("secret2"), talkNamed("one"), talkNamed("two"), talkNamed("three")}
+	s.must(r.venue.process.starter.Store.Save(t.Context(), s.stream.ID, 0, program))
+	return r
+}
+
+func (r *room) play(script string) {
+	faults := map[string]func(){
+		"isolate": func() { r.change(func() { r.isolated = r.venue }) },
+		"heal":    r.heal,
+		"connect": func() { r.connect(r.venue) },
+		"stop":    func() { r.disconnect(broadcast.CleanStop) },
+		"restart": func() { r.venue.kill(); r.venue.start() },
+	}
+	for word := range strings.FieldsSeq(script) {
+		if length, err := time.ParseDuration(word); err == nil {
+			time.Sleep(length)
+		} else if fault := faults[word]; fault != nil {
+			fault()
+		} else {
+			r.presses = append(r.presses, press{talkNamed(word), time.Now()})
+			r.t.Log(word, r.venue.process.starter.Start(r.t.Context(), &r.stream, talkNamed(word)))
+		}
+		r.scanDisks()
+	}
+	r.quiesce()
+	r.scanDisks() // for the last segment
+}
+
+// servedFrames counts the videos that have each frame.
+func (r *room) servedFrames() map[uint32]int {
+	ctx, p, served := r.t.Context(), r.venue.process, map[uint32]int{}
+	recordings, err := p.catalog.Recordings(ctx, "", 1000)
+	r.must(err)
+	for _, rec := range recordings {
+		v, err := p.catalog.VideoOfRecording(ctx, rec.Session)
+		if r.must(err); strings.HasPrefix(v.Name, "Recovered") && v.Privacy != catalog.Private {
+			r.t.Errorf("%s is not private", v.Name)
+		}
+		hidden, err := p.starter.Store.HiddenFrom(ctx, rec.Session)
+		r.must(err)
+		for f, err := range p.replicas.Fragments(ctx, rec.Session, media.Main) {
+			r.must(err)
+			for _, number := range frameNumbers(f.Data) {
+				if hidden == nil || r.ledger.frames[number].segment < *hidden {
+					served[number]++
+				}
+			}
+		}
+	}
+	return served
+}
+
+// verifyTalks checks that no video has an unrecorded talk, and that the other talks are complete, apart
+// from a few seconds at each change.
+func (r *room) verifyTalks() {
+	served, problems := r.servedFrames(), map[string][]time.Time{}
+	for i, f := range r.ledger.frames {
+		talk := r.presses[0].talk
+		for _, p := range r.presses {
+			if !p.at.After(f.sentAt) {
+				talk = p.talk
+			}
+		}
+		atChange := slices.ContainsFunc(r.presses, func(p press) bool { return p.at.Sub(f.sentAt).Abs() < 5*time.Second })
+		n := served[uint32(i)]
+		if n > 1 || talk.DoNotRecord && n > 0 || !talk.DoNotRecord && n == 0 && len(f.sessions) > 0 && !atChange {
+			problem := fmt.Sprintf("of talk %s are in %d videos", talk.ID, n)
+			problems[problem] = append(problems[problem], f.sentAt)
+		}
+	}
+	for problem, times := range problems {
+		r.t.Errorf("from %s on, %d frames %s", times[0].Format(time.TimeOnly), len(times), problem)
+	}
+	p := r.venue.process
+	program, err := p.starter.Store.Get(r.t.Context(), r.stream.ID)
+	if want := r.presses[len(r.presses)-1].talk.ID; program.Now == nil || program.Now.ID != want {
+		r.t.Errorf("current talk is %+v (%v), want %s", program.Now, err, want)
+	}
+	stored, err := p.starter.Files.Sessions()
+	r.must(err)
+	for _, session := range stored {
+		if status, err := p.catalog.RecordingStatus(r.t.Context(), session); status.State != catalog.RecordingSaved {
+			r.t.Errorf("recording %s has no video and was not deleted (%v)", session, err)
+		}
+	}
+}

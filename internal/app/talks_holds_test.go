@@ -1,0 +1,100 @@
+package app_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"shoal/internal/app"
+	"shoal/internal/sys/damage"
+)
+
+// postpone restarts the node, which cannot start a talk until the encoder is back.
+func (r *talkRoom) postpone(talk string) {
+	r.Helper()
+	r.powerCut(time.Second)
+	r.refuses("PUT", r.api+"/now", `{"talk": "`+talk+`"}`, "stays private")
+}
+
+func (r *talkRoom) runTalks() (stop func()) {
+	ctx, cancel := context.WithCancel(r.Context())
+	done := make(chan struct{})
+	go func() { r.node.RunTalks(ctx); close(done) }()
+	return func() { cancel(); <-done }
+}
+
+func TestHoldAfterUnrecordedTalk(t *testing.T) {
+	runRadio(t, func(t *testing.T, node *radio) {
+		r := newTalkRoom(node)
+		r.say("doors", 5)
+		r.press("secret")
+		r.say("secret", 9)
+		r.postpone("three")
+		r.source = r.connect(r.key, true)
+		r.say("three", 7)
+		r.end()
+		time.Sleep(70 * time.Second) // the lifecycle has looked at the disk
+		defer r.runTalks()()
+		time.Sleep(70 * time.Second)
+		videos, err := r.node.RecordingParts().Catalog.RecoveredVideos(t.Context())
+		if len(videos) != 1 {
+			t.Fatalf("recovered videos: %v (%v), want one", videos, err)
+		}
+		if got := titlesIn(r.original(talkReplay{UUID: videos[0]})); len(got) != 1 || got[0] != "three" {
+			t.Errorf("the recovered video has %v, want only the later talk", got)
+		}
+	})
+}
+
+func TestHoldBetweenTalks(t *testing.T) {
+	runRadio(t, func(_ *testing.T, node *radio) {
+		r := newTalkRoom(node)
+		r.say("doors", 3)
+		r.press("one")
+		r.say("doors", 4)
+		r.say("one", 6)
+		r.press("")
+		r.say("one", 7)
+		r.postpone("secret")
+		r.source = r.connect(r.key, true)
+		r.say("secret", 12)
+		r.end()
+		path, body := r.cutRequest(r.expect("private[doors] Talk one[doors one] private[one secret]")[2], 10)
+		r.refuses("POST", path, body, "must not be recorded")
+	})
+}
+
+func TestHoldFileDamaged(t *testing.T) {
+	runRadio(t, func(t *testing.T, node *radio) {
+		r := newTalkRoom(node)
+		corrupt := func(suffix string) {
+			r.must(os.WriteFile(filepath.Join(r.cfg.Data, "postponed-talks.json"+suffix), make([]byte, 512), 0o600))
+		}
+		r.say("doors", 3)
+		r.press("one")
+		r.say("doors", 4)
+		r.say("one", 6)
+		r.postpone("secret")
+		corrupt("")
+		r.powerCut(time.Second)
+		r.source = r.connect(r.key, true)
+		r.say("secret", 7)
+		r.end()
+		r.expect("private[doors] private[doors one secret]")
+
+		r.stop()
+		corrupt("")
+		corrupt(damage.SpareSuffix)
+		n, err := app.New(t.Context(), r.cfg, app.Options{Version: "test", Log: slog.New(slog.DiscardHandler)})
+		if err == nil {
+			n.Close()
+		}
+		if !errors.As(err, new(*damage.Error)) {
+			t.Errorf("start with both copies damaged: %v, want the recovery page", err)
+		}
+	})
+}

@@ -1,0 +1,150 @@
+package holds
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/talks"
+	"shoal/internal/media"
+)
+
+var (
+	errUncommitted    = errors.New("broadcast is not committed yet")
+	errSessionChanged = errors.New("recording has rolled over")
+)
+
+// A hold stands in for the start or end of an unrecorded talk that could not be committed, usually for
+// lack of quorum. Without a rollover, that talk shares a recording with its neighbors. Committing its
+// start late would hide the talks after it, so the whole recording is kept private instead. If its start
+// was committed, a rescue keeps the talks after it.
+type hold struct {
+	Stream     int64    `json:"stream"`
+	Unrecorded []string `json:"unrecorded"` // the unrecorded talks that have run during the hold
+	Latest     string   `json:"latest"`     // the talk that the crew chose last
+	Sessions   []string `json:"sessions"`   // the recordings that may contain an unrecorded talk
+}
+
+// Held reports whether a stream must have no rewind and no public replay for now.
+func (s *Starter) Held(id media.LiveID) bool {
+	_, held := s.backlog.Load().Holds[id]
+	return held
+}
+
+// with returns a list that includes id, unless id is empty. It does not modify the given list.
+func with(list []string, id string) []string {
+	if id == "" || slices.Contains(list, id) {
+		return list
+	}
+	return append(slices.Clip(list), id)
+}
+
+func inUnrecorded(p talks.Program) bool { return p.Now != nil && p.Now.DoNotRecord }
+
+// Start starts a talk, or finishes the current one if talk is zero. If that fails for an unrecorded
+// talk or after one, Run starts it later.
+func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk talks.Talk) error {
+	id := stream.LiveID()
+	pressed, _ := s.position(id) // without quorum, the lock can take seconds
+	ctx, unlock := s.lock(context.WithoutCancel(ctx))
+	defer unlock()
+	p, readErr := s.Store.Get(ctx, stream.ID)
+	if readErr != nil && !talk.DoNotRecord {
+		return readErr
+	}
+	at, err := s.position(id)
+	h, held := s.backlog.Load().Holds[id]
+	if !held {
+		if err == nil {
+			err = s.Store.Start(ctx, stream.ID, talk.ID, at)
+		}
+		if err != nil && !talk.DoNotRecord && !inUnrecorded(p) {
+			return err
+		}
+		held = err != nil
+	}
+	h.Stream, h.Latest, h.Sessions = stream.ID, talk.ID, with(h.Sessions, at.Session)
+	if inUnrecorded(p) {
+		h.Unrecorded = with(h.Unrecorded, p.Now.ID)
+	}
+	if talk.DoNotRecord {
+		h.Unrecorded = with(h.Unrecorded, talk.ID)
+	}
+	err = s.update(func(b *backlog) {
+		if held {
+			b.Holds[id] = h
+		}
+		if talk.DoNotRecord {
+			s.closeRescue(b, id, pressed)
+		} else if len(h.Unrecorded) > 0 {
+			s.openRescue(b, stream, pressed, held && inUnrecorded(p))
+		}
+	})
+	if !held {
+		s.logUnsaved(err) // the talk has started, as it must on a full disk
+		return nil
+	}
+	if err == nil && s.release(ctx, id) != nil {
+		return api.CodeErrorf(http.StatusServiceUnavailable, "talk_postponed",
+			"The talk will change when the connection is back. Until then, the recording stays private and rewind is off.")
+	}
+	return err
+}
+
+// release hands a hold over to the replicated state. The caller must hold the lock.
+func (s *Starter) release(ctx context.Context, id media.LiveID) error {
+	h, held := s.backlog.Load().Holds[id]
+	if !held {
+		return nil
+	}
+	s.trackRescues(ctx)
+	at, _ := s.position(id)
+	if sessions := with(h.Sessions, at.Session); len(sessions) > len(h.Sessions) {
+		h.Sessions = sessions
+		s.logUnsaved(s.update(func(b *backlog) { b.Holds[id] = h }))
+	}
+	for _, session := range h.Sessions {
+		if s.Lives.IsUncommitted(session) {
+			return errUncommitted
+		}
+		if err := s.Store.Hold(ctx, session); err != nil {
+			return err
+		}
+	}
+	p, err := s.Store.Get(ctx, h.Stream)
+	if err != nil {
+		return err
+	}
+	for _, talk := range h.marks(p) {
+		now, err := s.position(id)
+		if err != nil || now.Session != at.Session {
+			return cmp.Or(err, errSessionChanged)
+		}
+		if err := s.Store.Start(ctx, h.Stream, talk, now); err != nil {
+			return err
+		}
+	}
+	return s.update(func(b *backlog) { delete(b.Holds, id) })
+}
+
+// marks returns the talks to start, in order, to bring a program up to date.
+func (h *hold) marks(p talks.Program) (marks []string) {
+	if len(p.Talks) == 0 || inUnrecorded(p) && !slices.Contains(h.Unrecorded, p.Now.ID) {
+		return nil // an unrecorded talk that was started on another node must continue
+	}
+	exists := func(id string) bool {
+		return slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return t.ID == id })
+	}
+	// Marking an unrecorded talk, even if it is over, keeps it out of rewind on all nodes.
+	if i := slices.IndexFunc(h.Unrecorded, exists); i >= 0 && !inUnrecorded(p) {
+		marks = append(marks, h.Unrecorded[i])
+	}
+	if !exists(h.Latest) {
+		return append(marks, "")
+	}
+	return append(marks, h.Latest)
+}
