@@ -24,7 +24,7 @@ const (
 	rebuiltLogGap = 100_000
 )
 
-// useOtherMeta replaces a damaged meta page of the log, unless that would drop an entry.
+// useOtherMeta replaces a damaged meta page of the log, unless that is known to drop an entry.
 func (r *repairer) useOtherMeta() error {
 	if r.abstains() || logstore.CopyWithOtherMeta(r.path(logFile), r.path(scratchName)) != nil {
 		return errUnrepairable
@@ -45,6 +45,9 @@ func (r *repairer) useOtherMeta() error {
 	}
 	return r.install(logFile)
 }
+
+// databaseMayLag reports whether the log may have had the only copy of the latest commands.
+func (r *repairer) databaseMayLag() bool { return r.db.HasWAL || r.db.Applied == 0 }
 
 // lastSalvaged returns the highest index that the damaged log is known to have reached.
 func (r *repairer) lastSalvaged() uint64 {
@@ -71,7 +74,7 @@ func (r *repairer) rebuildLog() error {
 	case r.promote && r.db.Applied > 0: // the operator has accepted the loss of the latest changes
 	case reached < last:
 		return fmt.Errorf("%w: entry %d is in neither the log nor the database", errUnrepairable, reached+1)
-	case (r.db.HasWAL || r.db.Applied == 0) && (!r.salvaged.TailKnown || last < r.db.Applied):
+	case r.databaseMayLag() && (!r.salvaged.TailKnown || last < r.db.Applied):
 		return fmt.Errorf("%w: the node did not stop cleanly, and the end of the log is lost", errUnrepairable)
 	}
 	if err := errors.Join(r.closeLog(), r.removeDatabase(scratchName), r.begin(damage.FromDatabase, logFile)); err != nil {

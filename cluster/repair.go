@@ -142,6 +142,7 @@ func (r *repairer) run() error {
 	case r.logErr == nil:
 		err = r.rebuildDatabase()
 	case r.dbErr == nil && (canResync || r.decidesAlone()):
+		r.report.Unverified = r.decidesAlone() && r.databaseMayLag() && (r.salvaged.MayHideWrite || !r.salvaged.TailKnown)
 		if err = r.useOtherMeta(); errors.Is(err, errUnrepairable) && r.decidesAlone() {
 			err = r.rebuildLog()
 		}

@@ -163,6 +163,7 @@ func TestRepairAlone(t *testing.T) {
 		}
 		tests := []testCase{
 			{"older meta page", c.powerCut, zeroMeta(false), damage.FromCopy},
+			{"older meta page after a clean stop", c.stopped, zeroMeta(false), damage.FromCopy},
 			{"newest meta page", c.powerCut, zeroMeta(true), damage.FromDatabase},
 			{"log body", c.powerCut, flipText(logFile, "value 30."), damage.FromDatabase},
 			{"applied tail", c.killed, flipText(logFile, lastValue), damage.FromDatabase},
@@ -216,6 +217,9 @@ func TestRepairAlone(t *testing.T) {
 				if len(repairs) != 1 || repairs[0].Source != tt.want {
 					t.Fatalf("repairs = %+v, want one from %q", repairs, tt.want)
 				}
+				if want := tt.name == "older meta page"; repairs[0].Unverified != want {
+					t.Errorf("repair = %+v, want Unverified = %v", repairs[0], want)
+				}
 				checkSame(filepath.Base(repairs[0].File), repairs[0].Kept)
 				// The repaired node accepts changes, and survives the loss of its database.
 				n := start(t, data)
@@ -227,6 +231,25 @@ func TestRepairAlone(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// TestLastWriteWithoutTrace damages the meta page of the last write, and leaves no other trace of that
+// write in the log or the database.
+func TestLastWriteWithoutTrace(t *testing.T) {
+	t.Parallel()
+	n := start(t, t.TempDir())
+	set(t, n, "privacy", "public")
+	data := copyData(t, n.dataDir())
+	set(t, n, "privacy", "private")
+	offset := 0
+	if bytes.Equal(readFile(t, n.path(logFile))[:sectorSize], readFile(t, data, dirName, logFile)[:sectorSize]) {
+		offset = 4096
+	}
+	zeroSector(logFile, offset)(t, filepath.Join(data, dirName))
+	got := get(t, start(t, data), "privacy")
+	if repairs := damage.Repairs(data); len(repairs) != 1 || !repairs[0].Unverified {
+		t.Errorf("privacy is %s after repairs %+v, want one unverified repair", got, repairs)
 	}
 }
 

@@ -29,6 +29,9 @@ type Salvaged struct {
 	LastCommand uint64
 	// TailKnown is false if the log may have held a command after LastCommand.
 	TailKnown bool
+	// MayHideWrite is set if a damaged meta page may have belonged to a write of which no trace is
+	// left. TailKnown assumes that it did not, because that takes damage in several places.
+	MayHideWrite bool
 }
 
 // Salvage scans every page of a damaged or missing log, including free pages, without following
@@ -78,6 +81,7 @@ func salvage(r io.ReaderAt, size int64, applied uint64) Salvaged {
 		s.TailKnown = damageEndsAtMeta(r, size) && recorded >= max(s.LastCommand, 1)
 	}
 	s.LastCommand = max(s.LastCommand, recorded)
+	s.MayHideWrite = mayHideWrite(r, s.Values[string(recordTxKey)])
 	return s.Salvaged
 }
 

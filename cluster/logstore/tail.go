@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
@@ -110,4 +111,18 @@ func damageEndsAtMeta(r io.ReaderAt, size int64) bool {
 	var id [8]byte
 	_, err := r.ReadAt(id[:], 2*pageSize)
 	return err == nil && binary.LittleEndian.Uint64(id[:]) == 2
+}
+
+// mayHideWrite reports whether the last transaction is unknown, given the salvaged values of
+// recordTxKey. The meta pages alternate, so at most one transaction can follow that of a valid page.
+func mayHideWrite(r io.ReaderAt, transactions [][]byte) bool {
+	_, m, ok0 := readMeta(r, 0)
+	_, m1, ok1 := readMeta(r, 1)
+	if ok0 == ok1 {
+		return !ok0
+	}
+	if ok1 {
+		m = m1
+	}
+	return !slices.ContainsFunc(transactions, func(id []byte) bool { return bytes.Equal(id, entryKey(m.txID+1)) })
 }

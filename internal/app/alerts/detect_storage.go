@@ -69,14 +69,16 @@ func (d *Detector) events(ctx context.Context) []Problem {
 	return d.lastEvents
 }
 
-// repairs reports the latest repair and the latest lost file, each with the earlier ones in its
-// detail.
+// repairs reports the latest repair, lost file and unverified repair, each with the earlier ones in
+// its detail.
 func (d *Detector) repairs() []Problem {
-	all := []Problem{{Kind: Repaired, Warning: true}, {Kind: FileLost}}
+	all := []Problem{{Kind: Repaired, Warning: true}, {Kind: FileLost}, {Kind: RepairUnverified}}
 	for _, r := range slices.Backward(damage.Repairs(d.DataDir)) {
 		p, outcome := &all[0], "restored from the "+string(r.Source)
 		if r.Source == damage.Recreated {
 			p, outcome = &all[1], "lost"
+		} else if r.Unverified {
+			p = &all[2]
 		}
 		if r.Kept != "" {
 			outcome += "; the damaged data is in " + r.Kept

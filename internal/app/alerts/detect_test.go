@@ -43,10 +43,11 @@ func expectAlert(t *testing.T, found []Problem, subject, detail string) {
 func TestDetectRepair(t *testing.T) {
 	for source, subject := range map[damage.Source]string{
 		damage.FromCluster: "b has repaired a damaged file",
+		damage.FromCopy:    "b may have lost its last change",
 		damage.Recreated:   "b has started without a damaged file",
 	} {
 		d := Detector{DataDir: t.TempDir()}
-		if err := damage.Record(d.DataDir, damage.Repair{File: "cluster/state.db", Source: source}); err != nil {
+		if err := damage.Record(d.DataDir, damage.Repair{File: "cluster/state.db", Source: source, Unverified: source == damage.FromCopy}); err != nil {
 			t.Fatal(err)
 		}
 		expectAlert(t, d.repairs(), subject, "cluster/state.db")

@@ -38,9 +38,10 @@ const (
 	QuotaExceeded     Kind = "quota_exceeded"    // it gets no replay because of its owner's quota
 	RecordingFailed   Kind = "recording_failed"  // a broadcast has ended without its replay
 	ReplayIncomplete  Kind = "replay_incomplete"
-	VideosRecovered   Kind = "videos_recovered" // unknown recordings have become private videos
-	Repaired          Kind = "repaired"         // the node has repaired a damaged state file
-	FileLost          Kind = "file_lost"        // it has started without one that it could not repair
+	VideosRecovered   Kind = "videos_recovered"  // unknown recordings have become private videos
+	Repaired          Kind = "repaired"          // the node has repaired a damaged state file
+	RepairUnverified  Kind = "repair_unverified" // it has done so, but may have lost its last change
+	FileLost          Kind = "file_lost"         // it has started without one that it could not repair
 	BackupFailed      Kind = "backup_failed"
 	CertificateFailed Kind = "certificate_failed" // a certificate cannot be obtained or renewed
 
@@ -100,6 +101,7 @@ var policies = map[Kind]policy{
 	ReplayIncomplete: {sendsEmail: true, kindSet: 1, studio: owners, isEvent: true},
 	VideosRecovered:  {sendsEmail: true, kindSet: 1, studio: admins, isEvent: true, page: "/my/videos"},
 	Repaired:         {sendsEmail: true, kindSet: 1, studio: admins, isEvent: true},
+	RepairUnverified: {sendsEmail: true, kindSet: 1, studio: admins, isEvent: true},
 	FileLost:         {sendsEmail: true, kindSet: 1, studio: admins, isEvent: true},
 	BackupFailed:     {sendsEmail: true, kindSet: 1, studio: admins},
 	// The delay covers the first retries, which come after one and three minutes.

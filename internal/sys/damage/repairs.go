@@ -39,6 +39,8 @@ type Repair struct {
 	Source Source    `json:"source"`
 	// Kept is the directory with the damaged files, relative to the data directory, or "".
 	Kept string `json:"kept,omitempty"`
+	// Unverified is set if the node cannot prove that it still has its last change.
+	Unverified bool `json:"unverified,omitempty"`
 }
 
 // historyMu serializes changes to the history, which happen during start-up.

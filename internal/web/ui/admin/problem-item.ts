@@ -35,6 +35,7 @@ function pageOf(p: Problem): string | undefined {
     change_dropped: "/studio",
     videos_recovered: "/my/videos",
     repaired: "/admin/backup",
+    repair_unverified: "/admin/backup",
     file_lost: network,
     backup_failed: "/admin/backup",
     certificate_failed: "/admin/network",
