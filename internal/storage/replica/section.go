@@ -1,6 +1,10 @@
 package replica
 
-import "shoal/internal/storage/recording"
+import (
+	"math"
+
+	"shoal/internal/storage/recording"
+)
 
 // Sections is a function that returns the part of a session's recording that viewers may see, after
 // any trim.
@@ -23,7 +27,7 @@ func (m *Manager) OpenTrimmed(session string) (*recording.Recording, error) {
 	if err != nil {
 		return nil, err
 	}
-	return rec.Section(s)
+	return sectionOf(rec, s)
 }
 
 // openSection opens a section of this node's replica.
@@ -32,5 +36,27 @@ func (m *Manager) openSection(session string, s recording.Section) (*recording.R
 	if err != nil {
 		return nil, err
 	}
+	return sectionOf(rec, s)
+}
+
+// sectionOf returns a section of rec. Every replay that rolled over has a limit, which rarely hides
+// anything. Such a replay is returned as it is, so that it keeps its caches and entity tags.
+func sectionOf(rec *recording.Recording, s recording.Section) (*recording.Recording, error) {
+	if s == (recording.Section{Limited: true, Limit: s.Limit}) && EndsBefore(rec, s.Limit) {
+		return rec, nil
+	}
 	return rec.Section(s)
+}
+
+// EndsBefore reports whether a recording is known to have no segment numbered end or later.
+func EndsBefore(rec *recording.Recording, end uint64) bool {
+	for _, id := range rec.Renditions() {
+		for _, run := range rec.Runs(id) {
+			first := int(min(end-min(end, run.First), math.MaxInt32-1))
+			if later, err := rec.Segments(run, first, first+1); err != nil || len(later) > 0 {
+				return false
+			}
+		}
+	}
+	return true
 }

@@ -152,6 +152,11 @@ func (s *Splitter) split(ctx context.Context, session string, current Trim) erro
 	if rec, err = s.Replicas.OpenComplete(ctx, session); err != nil {
 		return err
 	}
+	if status, err := s.Catalog.RecordingStatus(ctx, session); err != nil {
+		return err
+	} else if status.EndSegment != catalog.NoEndSegment && !replica.EndsBefore(rec, status.EndSegment) {
+		return fmt.Errorf("%w: it still has media of the next session", replica.ErrIncomplete)
+	}
 	// Before anything is copied, propose an empty split command to find out whether the cluster can
 	// accept such a command. A cluster that is ready rejects the empty command with
 	// catalog.ErrNotFound.

@@ -162,6 +162,28 @@ func (s *site) expect(n *siteNode, videos string, directories int) {
 	}
 }
 
+// TestMissedRollover checks that the next session's media is neither served nor split off as a video.
+func TestMissedRollover(t *testing.T) {
+	s := newSite(t, fsmtest.New(t, registerSite))
+	n := s.record(s.start("a", t.TempDir()), "ooa")
+	whole, err := n.replicas.Open(showSession)
+	s.check(err)
+	points, _, err := whole.CutPoints()
+	s.check(err)
+	endAt := func(segment uint64) {
+		s.apply(catalogtest.SQLCommand{SQL: fmt.Sprintf(`REPLACE INTO untracked_session (session, end_segment) VALUES ('%s', %d)`, showSession, segment)})
+	}
+	last := points[len(points)-1]
+	endAt(last.Number)
+	s.expect(n, fmt.Sprint("Video: ", last.Time), 1)
+
+	endAt(last.Number + 1)
+	if rec, err := n.replicas.OpenTrimmed(showSession); err != nil || rec != whole {
+		t.Errorf("a replay that ends at its rollover is not served unchanged (%v)", err)
+	}
+	s.expect(n, twoParts, 2)
+}
+
 func TestSplitKeepsPrivacyAndCaptions(t *testing.T) {
 	for name, tt := range map[string]struct {
 		runs          string

@@ -12,6 +12,7 @@ package trim
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"sync"
 	"time"
 
@@ -81,6 +82,7 @@ func (t Trim) view(rec *recording.Recording, s recording.Section) (*recording.Re
 type Store struct {
 	proposer state.Proposer
 	reader   state.Reader
+	catalog  *catalog.Catalog
 	lookups  chan string // sessions that were recently looked up, for the Splitter
 	moves    *moveQueue
 
@@ -91,7 +93,10 @@ type Store struct {
 
 // NewStore returns a Store for the replicated state.
 func NewStore(p state.Proposer, r state.Reader) *Store {
-	return &Store{proposer: p, reader: state.TableReader(r, "trim"), lookups: make(chan string, 16), moves: newMoveQueue(), sections: map[string]recording.Section{}}
+	return &Store{
+		proposer: p, reader: state.TableReader(r, "trim"), catalog: catalog.New(p, r),
+		lookups: make(chan string, 16), moves: newMoveQueue(), sections: map[string]recording.Section{},
+	}
 }
 
 // Get returns the trim of a session's recording.
@@ -140,9 +145,14 @@ func (s *Store) Section(session string) (recording.Section, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	t, err := s.Get(ctx, session)
-	if err != nil {
+	t, err1 := s.Get(ctx, session)
+	status, err2 := s.catalog.RecordingStatus(ctx, session)
+	if err := errors.Join(err1, err2); err != nil {
 		return recording.Section{}, err
+	}
+	// A node that missed a rollover has media of the next session, whose audience may be narrower.
+	if end := status.EndSegment; end != catalog.NoEndSegment && (!t.Section.Limited || end < t.Section.Limit) {
+		t.Section.Limited, t.Section.Limit = true, end
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
