@@ -75,7 +75,29 @@ func (r Recorder) Record(ctx context.Context, stream *live.Stream, liveInfo *bro
 	if err != nil {
 		return nil, errors.Join(err, r.Store.MarkFinished(session))
 	}
-	return &activeRecording{rec, r, session}, nil
+	active := &activeRecording{rec, r, session}
+	if r.hasForgottenRollover(ctx, session) {
+		r.Log.Warn("recording cannot roll over after the forced promotion; end the broadcast and start it again", "live", liveInfo.Name)
+		return &unsplitRecording{active, active}, nil
+	}
+	return active, nil
+}
+
+// unsplitRecording is a recording that never rolls over, because it is not a broadcast.Truncater.
+type unsplitRecording struct {
+	broadcast.Recording
+	broadcast.EpochLimiter
+}
+
+// hasForgottenRollover reports whether the UUID after an untracked session is already in use. Another
+// rollover would add that recording to the new session, whose audience may be wider.
+func (r Recorder) hasForgottenRollover(ctx context.Context, session string) bool {
+	if status, err := r.Replicas.Lifecycle.Status(ctx, session); err == nil && !status.Untracked {
+		return false
+	}
+	next := broadcast.NextSession(session)
+	status, _ := r.Replicas.Lifecycle.Status(ctx, next) // after an error, the files decide
+	return status.State != catalog.RecordingUnknown || r.Store.Size(next) > 0
 }
 
 // logFaults returns a callback that logs when the recording of the named stream fails or recovers.
@@ -90,8 +112,8 @@ func (r Recorder) logFaults(streamName string) func(error) {
 }
 
 // undoRollover reverts a rollover that the catalog never committed. A rollover splits a long
-// recording by starting a new session. A backup may lack a rollover that did happen, but a restore ends
-// the backup's open sessions, so they never get here.
+// recording by starting a new session. An untracked session may have committed its rollover, so
+// package lifecycle recovers the next recording as a private video instead.
 func (r Recorder) undoRollover(ctx context.Context, session string) error {
 	next := broadcast.NextSession(session)
 	dir, err := r.Store.Recording(next)
@@ -102,6 +124,9 @@ func (r Recorder) undoRollover(ctx context.Context, session string) error {
 		return nil
 	}
 	if _, err := r.Catalog.Session(ctx, next); !errors.Is(err, catalog.ErrNotFound) {
+		return err
+	}
+	if status, err := r.Catalog.RecordingStatus(ctx, session); err != nil || status.Untracked {
 		return err
 	}
 	return r.Replicas.Join(ctx, next, session)

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/storage/recording"
 )
@@ -38,6 +39,43 @@ func TestForgottenRollover(t *testing.T) {
 		s.quiesce()
 		s.verify()
 	})
+}
+
+// TestPromotionMissesRollover promotes a catalog that lacks a rollover, after which the stream was made
+// private. The broadcast then ends, or continues for longer than a replay.
+func TestPromotionMissesRollover(t *testing.T) {
+	for name, resumes := range map[string]bool{"ends": false, "resumes": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &scenario{cluster: newCluster(t, "a")}
+				n := s.nodes[0]
+				s.changePrivacy(n)
+				s.connect(n)
+				time.Sleep(10 * time.Second)
+				var lagging [][]byte
+				s.change(func() { lagging = slices.Clone(s.log) })
+				time.Sleep(replayLength)
+				s.changePrivacy(n)
+				time.Sleep(10 * time.Second)
+				s.scanDisks()
+				n.kill()
+				s.must(n.db.Close())
+				n.db, n.applied, s.log = s.newDatabase(), 0, lagging
+				s.must(catalog.New(operator{s.cluster}, n.db).UntrackOpenSessions(t.Context()))
+				s.heal()
+				if resumes {
+					s.connect(n)
+					time.Sleep(2 * replayLength)
+					s.scanDisks()
+				}
+				s.quiesce()
+				s.verify()
+				if open, err := n.process.catalog.OpenSessions(t.Context()); err != nil || len(open) > 0 {
+					t.Errorf("open sessions = %v, %v", open, err)
+				}
+			})
+		})
+	}
 }
 
 // TestBriefUnplug removes the disk at different points of a segment, and returns it while that segment
