@@ -37,6 +37,8 @@ type cluster struct {
 	log      [][]byte
 	isolated *node // cannot reach the other nodes
 	links    []link
+	// isolateAt is a kind of command. The next node to propose one is isolated just before.
+	isolateAt string
 }
 
 // link is an open connection.
@@ -168,6 +170,9 @@ func (p *process) Propose(ctx context.Context, cmd state.Command) (any, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if cmd.Kind() == c.isolateAt {
+		c.isolated, c.isolateAt = p.node, ""
+	}
 	if !c.hasQuorum(p) {
 		return nil, errNoQuorum
 	}

@@ -26,6 +26,8 @@ func TestTalksWithoutQuorum(t *testing.T) {
 		"next broadcast":         "secret 10s isolate stop 5s two connect 20s stop 5s",
 		"second unrecorded talk": "secret 10s isolate two 20s secret2 10s three 20s heal 50s",
 		"before the first cut":   "secret isolate 10s two 20s",
+		"during the second cut":  "secret 10s isolate-at-cut two 20s stop 5s",
+		"crash during the cut":   "secret 10s isolate-at-cut two 20s restart",
 		"before the second cut":  "secret 10s two isolate 30s",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -64,11 +66,12 @@ func newRoom(t *testing.T) *room {
 
 func (r *room) play(script string) {
 	faults := map[string]func(){
-		"isolate": func() { r.change(func() { r.isolated = r.venue }) },
-		"heal":    r.heal,
-		"connect": func() { r.connect(r.venue) },
-		"stop":    func() { r.disconnect(broadcast.CleanStop) },
-		"restart": func() { r.venue.kill(); r.venue.start() },
+		"isolate":        func() { r.change(func() { r.isolated = r.venue }) },
+		"isolate-at-cut": func() { r.change(func() { r.isolateAt = "catalog.session.rollover/1" }) },
+		"heal":           r.heal,
+		"connect":        func() { r.connect(r.venue) },
+		"stop":           func() { r.disconnect(broadcast.CleanStop) },
+		"restart":        func() { r.venue.kill(); r.venue.start() },
 	}
 	for word := range strings.FieldsSeq(script) {
 		if length, err := time.ParseDuration(word); err == nil {
