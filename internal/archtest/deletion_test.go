@@ -15,6 +15,7 @@ import (
 // without a package is a method, which must not be reachable through an interface either.
 var deleters = map[string][]string{
 	"EraseRecording":     {"internal/storage/lifecycle"},
+	"EraseDamaged":       {"internal/storage/lifecycle"},
 	"recording.Truncate": {"internal/storage/lifecycle"},
 	"DiscardAttempt":     {"internal/storage/uploads", "internal/app/uploads.go"},
 	// A recording that is only for rewind drops its oldest runs.

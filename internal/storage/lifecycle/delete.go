@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
 )
@@ -23,7 +24,7 @@ var (
 )
 
 // Purge deletes a recording's local files if its deletion is recorded, and reports whether it did.
-// A recording that is still being written, or that has media of a later session, is left for Sweep.
+// A recording that is still being written, or may have media of a later session, is left for Sweep.
 func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	status, err := m.Status(ctx, session)
 	if err != nil || status.State != catalog.RecordingDiscarded {
@@ -34,7 +35,7 @@ func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	if m.opts.Store.IsGrowing(session) || m.hasViewers(session) || m.isNeeded(session) {
 		return false, nil
 	}
-	if len(m.runsWithTail(session, status.EndSegment)) > 0 {
+	if runs, err := m.runsWithTail(ctx, session, status.EndSegment); err != nil || len(runs) > 0 {
 		return false, nil
 	}
 	err = m.opts.Store.EraseRecording(session)
@@ -52,17 +53,26 @@ func (m *Manager) hasViewers(session string) bool {
 	return isRewindOnly(runs)
 }
 
-// runsWithTail returns the runs of a discarded recording if they continue into a later session. An
-// unreadable recording has nothing to save, and must not block its own deletion.
-func (m *Manager) runsWithTail(session string, end uint64) []recording.Listing {
-	if end == catalog.NoEndSegment {
-		return nil
+// runsWithTail returns the runs of a discarded recording if they continue into a later session that is
+// not discarded. After an error, the recording may have the only copy of that session's start.
+func (m *Manager) runsWithTail(ctx context.Context, session string, end uint64) ([]recording.Listing, error) {
+	for next := session; end != catalog.NoEndSegment; {
+		next = broadcast.NextSession(next)
+		status, err := m.Status(ctx, next)
+		if err != nil {
+			return nil, err
+		}
+		if status.State == catalog.RecordingDiscarded {
+			end = status.EndSegment
+			continue
+		}
+		runs, err := m.Listings(session)
+		if len(recording.Slice(runs, end, catalog.NoEndSegment)) == 0 {
+			return nil, err
+		}
+		return runs, err
 	}
-	runs, _ := m.Listings(session)
-	if len(recording.Slice(runs, end, catalog.NoEndSegment)) == 0 {
-		return nil
-	}
-	return runs
+	return nil, nil
 }
 
 // DiscardAttempt deletes the output of an attempt to process an upload. It returns ErrInUse for the

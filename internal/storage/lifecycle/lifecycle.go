@@ -47,6 +47,9 @@ type Store interface {
 	StagingDir(session string) (dir string, err error)
 	RemoveStaging(session string) error
 	EraseRecording(session string) error
+	SetAside(session, owner string) (dir string, err error)
+	DamagedSessions() []string
+	EraseDamaged(owner string) error
 }
 
 // Options holds a Manager's dependencies. All fields are required.

@@ -53,19 +53,25 @@ func (m *Manager) Merge(ctx context.Context, src, dst string) error {
 	if err := m.DeleteDuplicate(src, [][]recording.Listing{merged}, nil); !errors.Is(err, ErrNoCopy) || m.opts.Store.Err() != nil {
 		return err
 	}
-	return m.setAside(src)
+	// Nothing readable is left to merge, so keep the files but do not try them again.
+	kept, err := m.opts.Store.SetAside(src, dst)
+	if err == nil {
+		m.opts.Log.Warn("part of a recording is unreadable and is missing from its replay", "kept", kept)
+	}
+	return err
 }
 
-// setAside renames a recording that has nothing readable left to merge, so that it is kept but not
-// tried again.
-func (m *Manager) setAside(session string) error {
-	dir, err := m.opts.Store.Recording(session)
-	if err != nil {
-		return err
+// purgeDamaged deletes the parts that Merge has set aside, once their recording is discarded.
+func (m *Manager) purgeDamaged(ctx context.Context) {
+	for _, session := range m.opts.Store.DamagedSessions() {
+		status, err := m.Status(ctx, session)
+		if err == nil && status.State == catalog.RecordingDiscarded {
+			err = m.opts.Store.EraseDamaged(session)
+		}
+		if isFailure(err) {
+			m.opts.Log.Warn("failed to delete the damaged part of a recording; retrying", "session", session, "error", err)
+		}
 	}
-	kept := filepath.Join(filepath.Dir(dir), "damaged-"+session)
-	m.opts.Log.Warn("part of a recording is unreadable and is missing from its replay", "kept", kept)
-	return errors.Join(os.Rename(dir, kept), m.opts.Store.MarkFinished(session))
 }
 
 func (m *Manager) checkSpace(bytes int64) error {

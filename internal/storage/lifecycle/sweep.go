@@ -49,6 +49,7 @@ func (m *Manager) Sweep(ctx context.Context) error {
 	if err := cmp.Or(err, m.watchBoundaries(ctx)); err != nil {
 		return err
 	}
+	m.purgeDamaged(ctx)
 	// A recording that disappears with its disk is checked again when it returns.
 	s.settled.keepOnly(sessions)
 	p := &pass{Manager: m, sessions: sessions, repaired: map[string]int64{}}
@@ -102,7 +103,11 @@ func (p *pass) settle(ctx context.Context, session string) error {
 		status.State == catalog.RecordingUploading && status.UploadNode == p.opts.Self:
 		return errLater
 	case status.State == catalog.RecordingDiscarded:
-		if err := p.moveTail(ctx, session, p.runsWithTail(session, status.EndSegment), status.EndSegment); err != nil {
+		runs, err := p.runsWithTail(ctx, session, status.EndSegment)
+		if err != nil {
+			return err
+		}
+		if err := p.moveTail(ctx, session, runs, status.EndSegment); err != nil {
 			return err
 		}
 		return p.opts.Store.EraseRecording(session)

@@ -51,10 +51,11 @@ type cluster struct {
 
 type node struct {
 	*Manager
-	id    string
-	store *blob.Store
-	full  bool
-	web   *forward.Server
+	id      string
+	store   *blob.Store
+	full    bool
+	openErr error
+	web     *forward.Server
 }
 
 func register(reg *state.Registry) {
@@ -94,7 +95,7 @@ func (c *cluster) folder() string {
 	return dir
 }
 
-// limited is a store whose disk can be full.
+// limited is a store whose disk can be full or unreadable.
 type limited struct {
 	*blob.Store
 	of *node
@@ -105,6 +106,13 @@ func (l limited) Free() (int64, bool) {
 		return 0, false
 	}
 	return l.Store.Free()
+}
+
+func (l limited) Open(session string) (*recording.Recording, error) {
+	if l.of.openErr != nil {
+		return nil, l.of.openErr
+	}
+	return l.Store.Open(session)
 }
 
 // open starts a node on a folder.

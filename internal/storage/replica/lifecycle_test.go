@@ -5,11 +5,13 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/internal/catalog"
+	broadcasts "shoal/internal/live/broadcast"
 	"shoal/internal/storage/lifecycle"
 	"shoal/internal/storage/recording"
 )
@@ -48,6 +50,61 @@ func TestDeletionNeedsDecision(t *testing.T) {
 	if err := deleteDuplicate(whole); err != nil || len(c.segmentsOn(n, b.session)) > 0 {
 		t.Errorf("with a whole copy: error = %v, want the files deleted", err)
 	}
+}
+
+func TestUnreadableTailIsKept(t *testing.T) {
+	for name, deleteNext := range map[string]bool{"next replay exists": false, "next replay is deleted": true} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, "a")
+			ctx, n, b := t.Context(), c.nodes["a"], c.begin()
+			next := broadcast{broadcasts.NextSession(b.session), b.video}
+			c.record(n, b.session, 7, 0, 5)
+			replay := must(c.catalog.RollOver(ctx, catalog.Rollover{
+				Session: b.session, Next: next.session, Segment: 702, At: c.state.Now(), Recording: catalog.Recording{Duration: 4 * time.Second},
+			}))(t)
+			c.end(next, 6*time.Second)
+			n.openErr = syscall.EIO
+			c.delete(n, broadcast{b.session, replay.UUID})
+			if deleteNext {
+				must(c.catalog.DeleteVideo(ctx, must(c.catalog.VideoOfRecording(ctx, next.session))(t).UUID))(t)
+			}
+			if err := n.Lifecycle.Sweep(ctx); err != nil || (n.store.Size(b.session) == 0) != deleteNext {
+				t.Fatalf("the unreadable recording has %d bytes (%v)", n.store.Size(b.session), err)
+			}
+			n.openErr = nil
+			err := n.Lifecycle.Sweep(ctx)
+			if got := c.segmentsOn(n, next.session); err != nil || n.store.Size(b.session) > 0 || !deleteNext && len(got) != 3 {
+				t.Errorf("the next session has segments %v, and the deleted one %d bytes (%v)", got, n.store.Size(b.session), err)
+			}
+		})
+	}
+}
+
+func TestDamagedPartIsDeletedWithReplay(t *testing.T) {
+	c := newCluster(t, "a")
+	n, b := c.nodes["a"], c.begin()
+	part := broadcasts.NextSession(b.session)
+	c.record(n, b.session, 7, 0, length)
+	c.record(n, part, 8, 0, length)
+	dir := must(n.store.Recording(part))(t)
+	c.record(n, part, 9, 0, length)
+	if err := os.Truncate(filepath.Join(dir, "main-9-init0.idx"), 10); err != nil {
+		t.Fatal(err)
+	}
+	if err := n.Join(t.Context(), part, b.session); err != nil {
+		t.Fatal(err)
+	}
+	expectCopies := func(want int) {
+		t.Helper()
+		err := n.Lifecycle.Sweep(t.Context())
+		if got := must(filepath.Glob(filepath.Join(filepath.Dir(dir), ".damaged/*/*/*/main-9-*.mp4")))(t); err != nil || len(got) != want {
+			t.Fatalf("damaged files = %v (%v), want %d", got, err, want)
+		}
+	}
+	c.end(b, 4*length*time.Second)
+	expectCopies(1)
+	c.delete(n, b)
+	expectCopies(0)
 }
 
 //shoal:test ci
