@@ -50,6 +50,11 @@ func (a *API) getStudio(c *call, _ *None, _ *None) (shape.Studio, error) {
 	if hasStatus || len(status.Vitals.Findings) > 0 {
 		c.addBroadcastHealth(&studio, &status)
 	}
+	if studio.Recording.On { // the recorder also runs during a talk that gets no replay
+		if s, err := a.catalog.Session(c.Context(), status.Session); err == nil && !s.SaveReplay {
+			studio.Recording.RewindOnly = true
+		}
+	}
 	studio.Fallback = status.Fallback
 	for _, p := range status.Vitals.History {
 		studio.Problems = append(studio.Problems, shape.StudioProblem{Finding: findingOf(p.Finding), Count: p.Count})

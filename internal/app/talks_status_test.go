@@ -64,6 +64,21 @@ func TestSummaryCoversAllTalks(t *testing.T) {
 	})
 }
 
+func TestStudioShowsUnrecordedTalk(t *testing.T) {
+	runRadio(t, func(t *testing.T, node *radio) {
+		r := newTalkRoom(node)
+		r.say("doors", 3)
+		for _, talk := range []string{"two", "secret", "three"} {
+			r.press(talk)
+			r.say(talk, 9)
+			var studio struct{ Recording struct{ RewindOnly bool } }
+			if r.call("GET", "/api/v1/shoal/studio/"+r.uuid, "", &studio); studio.Recording.RewindOnly != (talk == "secret") {
+				t.Errorf("during talk %s: %+v", talk, studio)
+			}
+		}
+	})
+}
+
 func TestTalksOverQuota(t *testing.T) {
 	runRadio(t, func(t *testing.T, node *radio) {
 		r := newMonitoredRoom(node)

@@ -77,7 +77,7 @@ type StudioRecording struct {
 	Seconds float64 `json:"seconds"`
 	Error   string  `json:"error" doc:"Error that currently prevents recording; empty if there is none."`
 
-	RewindOnly bool   `json:"rewindOnly" doc:"The recording serves rewind (DVR), and no replay will be kept."`
+	RewindOnly bool   `json:"rewindOnly" doc:"The recording is temporary, such as for rewind (DVR), and no replay will be kept."`
 	FreeBytes  *int64 `json:"freeBytes,omitempty" doc:"How much more the ingest node can record; absent if unknown."`
 }
 
