@@ -88,6 +88,8 @@ func (l *problemLog) update(open []broadcast.Status, get func(media.LiveID) (bro
 			hasMoved := s.Session == r.Session && s.State.IsOpen()
 			if s.Session == r.Session && len(s.Vitals.History) > 0 {
 				r.Problems = s.Vitals.History
+			} else if s.Session == broadcast.NextSession(r.Session) && len(s.Vitals.Cleared) > 0 {
+				r.Problems = s.Vitals.Cleared
 			}
 			r.Final, stream = !hasMoved && r.LostNode == "", ""
 		}

@@ -43,7 +43,7 @@ func AddProblem(history []Problem, p Problem) []Problem {
 func (m *Monitor) ClearHistory() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.history = nil
+	m.cleared, m.history = m.history, nil
 }
 
 // Restarted records that the node has restarted during the broadcast.

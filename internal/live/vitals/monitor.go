@@ -26,6 +26,7 @@ type Monitor struct {
 	mu sync.Mutex
 	measurements
 	history []Problem
+	cleared []Problem // the history before ClearHistory
 }
 
 // measurements is the part of a Monitor that follows an encoder from a rehearsal to its broadcast.

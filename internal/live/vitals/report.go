@@ -22,6 +22,8 @@ type Report struct {
 	Findings  []Finding // sorted by severity, worst first, then by Since
 	// History lists this broadcast's problems, one per code. It must not be modified.
 	History []Problem `json:",omitempty"`
+	// Cleared is the final History of the previous session. It is not sent to other nodes.
+	Cleared []Problem `json:"-"`
 	// Internet is nil unless the stream has to reach a public server.
 	Internet *Internet `json:",omitempty"`
 	// Samples has one entry per second for up to 5 min, oldest first. It includes the seconds in
@@ -40,10 +42,10 @@ func (m *Monitor) Report(at time.Time) Report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.base.IsZero() {
-		return Report{Findings: m.rejections(at), History: m.history}
+		return Report{Findings: m.rejections(at), History: m.history, Cleared: m.cleared}
 	}
 	m.advance(at)
-	r := Report{Connected: m.connected, Samples: m.samples(), Findings: m.rejections(at), History: m.history, Internet: m.delivery.Internet}
+	r := Report{Connected: m.connected, Samples: m.samples(), Findings: m.rejections(at), History: m.history, Cleared: m.cleared, Internet: m.delivery.Internet}
 	for i := range m.conditions {
 		if m.conditions[i].active {
 			r.Findings = append(r.Findings, m.finding(ruleIndex(i)))
