@@ -88,10 +88,10 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		return nil, err
 	}
 	n.buildBroadcasts()
+	n.attachCaptions()
 	if err := n.loadTalkStarter(); err != nil {
 		return nil, err
 	}
-	n.attachCaptions()
 	n.source = relay.Source{
 		Lives: n.hub, Gate: lookup.Gate{Library: n.library},
 		Capacity: relay.Capacity{Reserve: n.capacity.AdmitViewer, Sent: &n.capacity.Sent, ReserveCPU: n.capacity.ReserveCPU},

@@ -24,11 +24,11 @@ func (n *streams) attachTalks() {
 func (n *streams) loadTalkStarter() error {
 	n.talkStarter = &holds.Starter{
 		Store: n.register.Talks, Lives: n.lives, Hub: n.hub, Files: n.store, Lifecycle: n.replicas.Lifecycle,
-		Path: filepath.Join(n.cfg.Data, postponedTalksFile), Log: n.log,
+		Path: filepath.Join(n.cfg.Data, postponedTalksFile), Log: n.log, CopyCaptions: n.captions.CopyAfterUnrecorded,
 	}
 	err := n.talkStarter.Load()
 	n.register.Held, n.library.Held = n.talkStarter.Held, n.talkStarter.Held
-	n.replicas.Lifecycle.Needed = n.talkStarter.Needs
+	n.replicas.Lifecycle.Needed, n.replicas.Withheld = n.talkStarter.Needs, n.talkStarter.Withholds
 	return err
 }
 

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -29,13 +30,19 @@ func (r *talkRoom) runTalks() (stop func()) {
 
 func TestHoldAfterUnrecordedTalk(t *testing.T) {
 	runRadio(t, func(t *testing.T, node *radio) {
-		r := newTalkRoom(node)
+		r := newCaptionedRoom(node)
 		r.say("doors", 5)
 		r.press("secret")
 		r.say("secret", 9)
+		r.post("", "Confidential.")
+		r.say("secret", 6)
 		r.postpone("three")
 		r.source = r.connect(r.key, true)
 		r.say("three", 7)
+		r.post("", "Confidential and late.")
+		r.say("three", 45)
+		r.post("", "Public.")
+		r.say("three", 3)
 		r.end()
 		time.Sleep(70 * time.Second) // the lifecycle has looked at the disk
 		defer r.runTalks()()
@@ -46,6 +53,11 @@ func TestHoldAfterUnrecordedTalk(t *testing.T) {
 		}
 		if got := titlesIn(r.original(talkReplay{UUID: videos[0]})); len(got) != 1 || got[0] != "three" {
 			t.Errorf("the recovered video has %v, want only the later talk", got)
+		}
+		time.Sleep(20 * time.Second)
+		r.call("PUT", "/api/v1/videos/"+videos[0], `{"privacy": 1}`, nil)
+		if got := r.track(talkReplay{UUID: videos[0]}, "en"); strings.Contains(got, "Confidential") || !strings.Contains(got, "Public") {
+			t.Errorf("captions of the recovered video: %s", got)
 		}
 	})
 }

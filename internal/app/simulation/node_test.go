@@ -119,9 +119,11 @@ func (n *node) start() {
 	}
 	p.starter = &holds.Starter{
 		Store: talks.New(p, n.db), Lives: p.lives, Hub: hub, Files: store, Lifecycle: p.replicas.Lifecycle, Path: filepath.Join(n.data, "talks.json"), Log: log,
+		CopyCaptions: func(context.Context, []string, string, uint64, uint64) error { return nil },
 	}
 	c.must(p.starter.Load())
 	reg.Talks, reg.Held, p.replicas.Lifecycle.Needed = p.starter.Store, p.starter.Held, p.starter.Needs
+	p.replicas.Withheld = p.starter.Withholds
 	claims.SetLocal(p.lives)
 	ctx, cancel := context.WithCancel(context.Background())
 	p.cancel = cancel

@@ -149,12 +149,12 @@ func (j *journals) read(id journalID, visit func(cue)) error {
 	return lines.Err()
 }
 
-// carry copies a journal's cues from a segment on to the start of the next session's journal.
-func (j *journals) carry(id journalID, nextSession string, segment uint64) error {
+// carry copies the selected cues of a journal to the start of another session's journal.
+func (j *journals) carry(id journalID, nextSession string, selects func(cue) bool) error {
 	next := journalID{nextSession, id.Language}
 	var tail []byte
 	err := j.read(id, func(c cue) {
-		if c.Segment >= segment {
+		if selects(c) {
 			tail = appendLine(tail, c)
 		}
 	})

@@ -132,9 +132,10 @@ func TestJournalCarriesAndSurvivesTornWrites(t *testing.T) {
 	j.add(first.Session, cue{ID: "b", Segment: 2, Language: "en"})
 	j.add(first.Session, cue{ID: "x", Segment: 2, Language: "fr"})
 	j.add(second.Session, cue{ID: "c", Segment: 2, Language: "en"})
+	pastCut := func(c cue) bool { return c.Segment >= 2 }
 	var got string
 	for _, err := range []error{
-		j.write(second, []byte("\n{\"i\":")), j.flush(), j.carry(first, second.Session, 2), j.carry(first, second.Session, 2),
+		j.write(second, []byte("\n{\"i\":")), j.flush(), j.carry(first, second.Session, pastCut), j.carry(first, second.Session, pastCut),
 		j.read(second, func(c cue) { got += c.ID }),
 	} {
 		if err != nil {

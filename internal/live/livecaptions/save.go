@@ -68,6 +68,8 @@ func (s *Service) runSaver(ctx context.Context) {
 			return
 		case <-s.saveNow:
 			sweptAt = time.Time{}
+		case job := <-s.fileJobs:
+			job()
 		case <-flush:
 		}
 		if err := s.journals.flush(); time.Since(sweptAt) >= sweepInterval {
@@ -114,11 +116,15 @@ func (s *saver) process(ctx context.Context, id journalID) error {
 	from := sources{s.journals.size(id), status.Recording.Duration}
 	// A rollover cuts in the past, so the last cues may belong to the next session.
 	if status.EndSegment != catalog.NoEndSegment && s.carried[id] != from.journalBytes {
-		if err := s.journals.carry(id, broadcast.NextSession(id.Session), status.EndSegment); err != nil {
+		pastCut := func(c cue) bool { return c.Segment >= status.EndSegment }
+		if err := s.journals.carry(id, broadcast.NextSession(id.Session), pastCut); err != nil {
 			return err
 		}
 		s.carried[id] = from.journalBytes
 		signal(s.saveNow)
+	}
+	if discarded && s.opts.Needed(id.Session) {
+		return nil
 	}
 	if !discarded && time.Since(s.refused[id]) < refusedInterval {
 		return nil

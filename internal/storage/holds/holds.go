@@ -35,6 +35,17 @@ func (s *Starter) Held(id media.LiveID) bool {
 	return held
 }
 
+// Withholds reports whether a recording may contain an unrecorded talk that the cluster does not know
+// of. Other nodes may have published its replay meanwhile.
+func (s *Starter) Withholds(session string) bool {
+	for _, h := range s.backlog.Load().Holds {
+		if slices.Contains(h.Sessions, session) {
+			return true
+		}
+	}
+	return false
+}
+
 // with returns a list that includes id, unless id is empty. It does not modify the given list.
 func with(list []string, id string) []string {
 	if id == "" || slices.Contains(list, id) {

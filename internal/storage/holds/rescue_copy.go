@@ -73,6 +73,9 @@ func (s *Starter) copyRescue(ctx context.Context, r *rescue) error {
 	if free, ok := s.Files.Free(); !ok || free < bytes {
 		return errNoSpace
 	}
+	if err := s.CopyCaptions(ctx, r.sources(), r.Copy, max(r.From, r.FirstRun), r.To); err != nil {
+		return err
+	}
 	return s.Files.Create(r.Copy, func(dir string) error {
 		for _, e := range excerpts {
 			if err := e.source.CopyRange(dir, e.from, e.to, ctx.Err); err != nil {

@@ -41,6 +41,8 @@ type Starter struct {
 	Lifecycle *lifecycle.Manager
 	Path      string
 	Log       *slog.Logger
+	// CopyCaptions gives a new recording the sources' live captions for the segments in [from, to).
+	CopyCaptions func(ctx context.Context, sources []string, target string, from, to uint64) error
 
 	busy    chan struct{} // held while a talk is started or the backlog changes
 	backlog atomic.Pointer[backlog]

@@ -10,7 +10,12 @@ import (
 // any trim.
 type Sections func(session string) (recording.Section, error)
 
+func (m *Manager) isWithheld(session string) bool { return m.Withheld != nil && m.Withheld(session) }
+
 func (m *Manager) section(session string) (recording.Section, error) {
+	if m.isWithheld(session) {
+		return recording.Section{}, ErrUnreachable
+	}
 	if m.sections == nil {
 		return recording.Section{}, nil
 	}
