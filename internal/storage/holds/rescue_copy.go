@@ -73,7 +73,7 @@ func (s *Starter) copyRescue(ctx context.Context, r *rescue) error {
 	if free, ok := s.Files.Free(); !ok || free < bytes {
 		return errNoSpace
 	}
-	if err := s.CopyCaptions(ctx, r.sources(), r.Copy, max(r.From, r.FirstRun), r.To); err != nil {
+	if err := s.CopyCaptions(ctx, r.sources(), r.Copy, excerpts[0].from, r.To); err != nil {
 		return err
 	}
 	return s.Files.Create(r.Copy, func(dir string) error {
