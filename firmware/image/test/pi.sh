@@ -45,10 +45,10 @@ power_on_pi() {
 }
 
 # adapt_root FILE_SYSTEM prepares a slot for QEMU, which resets as soon as the watchdog starts and
-# emulates these boards slowly and without a network.
+# emulates these boards slowly.
 adapt_root() {
 	add_kernel_arguments "$1" console=ttyAMA0,115200 maxcpus=1 systemd.watchdog_sec=off systemd.default_timeout_start_sec=600 \
-		systemd.wants=agent.service systemd.mask=serial-getty@ttyAMA0.service systemd.setenv=SHOAL_TRIAL_OFFLINE=1
+		systemd.wants=agent.service systemd.mask=serial-getty@ttyAMA0.service
 }
 
 # add_agent FILE_SYSTEM installs the service that answers agent_call, and a clip to publish.

@@ -31,6 +31,8 @@ bundle() {
 		;;&
 	good)
 		root_append "$root" $units/shoal-helper.service '[Service]' Environment=SHOAL_TRIAL_SETTLE=10s
+		# An emulated Pi has no network.
+		[ "$board" != pi ] || root_append "$root" $units/shoal-helper.service Environment=SHOAL_TRIAL_OFFLINE=1
 		;;
 	unhealthy)
 		root_write "$root" /usr/bin/shoal <<<"not a program"
