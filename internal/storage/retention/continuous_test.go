@@ -64,7 +64,7 @@ func TestFreeDisk(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			db, ctx := fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); talks.Register(reg) }), t.Context()
+			db, ctx := fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); catalog.RegisterWithheld(reg); talks.Register(reg) }), t.Context()
 			c, disk := catalog.New(db, db), smallDisk{map[string]int64{}, tt.fixed}
 			must(c.CreateUser(ctx, catalog.NewUser{Name: "alice", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited}))
 			channel, err := c.Channel(ctx, "alice_channel")
