@@ -87,7 +87,7 @@ func validateAsRemote(o Object) error {
 	case *Activity:
 		return Rules{}.Activity(o)
 	}
-	return errors.New("nobody judges this")
+	return errors.New("no rule checks this")
 }
 
 // TestRules mutates one field at a time.

@@ -58,7 +58,7 @@ func path(remote *actorstest.Instance, url string) string { return strings.TrimP
 func TestKeyIDForms(t *testing.T) {
 	a, remote, _ := start(t)
 	id := remote.Account.ID
-	remote.Give(id+"/main-key", remote.Account) // GoToSocial's form
+	remote.ServeObject(id+"/main-key", remote.Account) // GoToSocial's form
 	for _, keyID := range []string{id, id + "#main-key", id + "/main-key", "acct:alice@" + remote.Host()} {
 		name, _, err := httpsig.KeyName(keyID)
 		if err != nil {
@@ -101,7 +101,7 @@ func TestActorCaching(t *testing.T) {
 		if (err != nil) != wantErr || err == nil && got.ID != id {
 			t.Errorf("%+v, %v", got, err)
 		}
-		if n := remote.Asked(path(remote, id)); n != wantRequests {
+		if n := remote.RequestCount(path(remote, id)); n != wantRequests {
 			t.Errorf("got %d requests, want %d", n, wantRequests)
 		}
 	}
@@ -130,7 +130,7 @@ func TestActorCaching(t *testing.T) {
 	get(false, 6, true)
 	c.advance(9 * time.Minute)
 	get(false, 6, true)
-	remote.Give(id, remote.Account)
+	remote.ServeObject(id, remote.Account)
 	c.advance(time.Minute)
 	get(false, 7, false)
 }
@@ -164,7 +164,7 @@ func TestRestartingInstance(t *testing.T) {
 
 	// The actor is back a moment later.
 	remote.Handle(path(remote, remote.Channel.ID), func(w http.ResponseWriter, r *http.Request) {
-		remote.Give(remote.Channel.ID, remote.Channel)
+		remote.ServeObject(remote.Channel.ID, remote.Channel)
 		http.NotFound(w, r)
 	})
 	if _, err := a.Get(t.Context(), remote.Channel.ID, false); err != nil {
@@ -225,7 +225,7 @@ func TestConcurrentGetsShareFetch(t *testing.T) {
 	<-arrived
 	close(release)
 	wg.Wait()
-	if n := remote.Asked(path(remote, id)); n != 2 {
+	if n := remote.RequestCount(path(remote, id)); n != 2 {
 		t.Errorf("got %d requests", n)
 	}
 }
@@ -239,11 +239,11 @@ func TestInstance(t *testing.T) {
 		}
 		return err
 	}
-	if err := find(); err != nil || remote.Asked("/.well-known/webfinger") != 0 {
+	if err := find(); err != nil || remote.RequestCount("/.well-known/webfinger") != 0 {
 		t.Error(err)
 	}
 	remote.Status("/.well-known/nodeinfo", http.StatusNotFound)
-	if err := find(); err != nil || remote.Asked("/.well-known/webfinger") != 1 {
+	if err := find(); err != nil || remote.RequestCount("/.well-known/webfinger") != 1 {
 		t.Error(err)
 	}
 	remote.Document("/.well-known/nodeinfo", "application/json", activitypub.JRD{})
@@ -278,13 +278,13 @@ func TestObjectHost(t *testing.T) {
 	note := func(id string) *activitypub.Note {
 		return &activitypub.Note{Type: activitypub.TypeNote, ID: id, AttributedTo: remote.Account.ID}
 	}
-	remote.Give("/note", note(remote.URL+"/note"))
-	remote.Give("/short", note(remote.URL+"/note"))
-	remote.Give("/round", note(remote.URL+"/short")) // /short in turn claims a different ID
-	remote.Give("/foreign", note(other.URL+"/note"))
-	other.Give("/note", note(other.URL+"/note"))
+	remote.ServeObject("/note", note(remote.URL+"/note"))
+	remote.ServeObject("/short", note(remote.URL+"/note"))
+	remote.ServeObject("/round", note(remote.URL+"/short")) // /short in turn claims a different ID
+	remote.ServeObject("/foreign", note(other.URL+"/note"))
+	other.ServeObject("/note", note(other.URL+"/note"))
 	remote.Document("/upload", "application/json", note(remote.URL+"/upload"))
-	remote.Give("/nothing", map[string]string{"id": remote.URL + "/nothing"})
+	remote.ServeObject("/nothing", map[string]string{"id": remote.URL + "/nothing"})
 	forbidden, err := net.Listen("tcp", "127.0.0.2:0") // The client only allows 127.0.0.1.
 	if err != nil {
 		testenv.Missing(t, "second loopback address: %v", err)
@@ -341,7 +341,7 @@ func TestLoopbackForbidden(t *testing.T) {
 	if _, err := a.Instance(t.Context(), remote.Host()); !errors.Is(err, fetch.ErrForbidden) {
 		t.Error(err)
 	}
-	if n := remote.Asked(path(remote, remote.Account.ID)) + remote.Asked("/.well-known/nodeinfo"); n != 0 {
+	if n := remote.RequestCount(path(remote, remote.Account.ID)) + remote.RequestCount("/.well-known/nodeinfo"); n != 0 {
 		t.Errorf("%d requests have arrived", n)
 	}
 }
@@ -363,7 +363,7 @@ func TestRefusedActors(t *testing.T) {
 		bad.ID = remote.URL + "/accounts/" + name
 		bad.PublicKey.Owner, bad.PublicKey.ID = bad.ID, bad.ID+"#main-key"
 		change(&bad)
-		remote.Give(bad.ID, &bad)
+		remote.ServeObject(bad.ID, &bad)
 		if _, _, err := a.Key(t.Context(), bad.ID, false); !errors.Is(err, httpsig.ErrKey) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -162,7 +162,7 @@ func TestLocalCommentsOnRemoteVideo(t *testing.T) {
 	s := start(t)
 	own := s.postComment("bob", &s.remoteVideo, 0, "Nice boats", false)
 	id := localURL + "/videos/watch/" + s.remoteVideo.UUID + "/comments/1"
-	checkEqual(t, "told", s.sent(), "us/accounts/bob to far/inbox: Create Note us/theirs/comments/1")
+	checkEqual(t, "notifications", s.sent(), "us/accounts/bob to far/inbox: Create Note us/theirs/comments/1")
 	s.receive(owner, s.comment(owner, "1", id, "Thank you"))
 	s.receive(remoteURL+"/accounts/peertube", func() *activitypub.Activity {
 		at, _ := activitypub.NewAddresses("https://third.example")
@@ -248,7 +248,7 @@ func TestCommentsSentToFollowers(t *testing.T) {
 		}
 		return strings.Join(lines, "; ")
 	}
-	checkEqual(t, "told", rendered(0), "us/accounts/bob: Create by us/accounts/bob; us/accounts/peertube: Create by far/accounts/bea; us/accounts/alice: Create by us/accounts/alice")
+	checkEqual(t, "notifications", rendered(0), "us/accounts/bob: Create by us/accounts/bob; us/accounts/peertube: Create by far/accounts/bea; us/accounts/alice: Create by us/accounts/alice")
 	last, _ := s.catalog.LastNews(t.Context())
 	for _, id := range []int64{1, 2} {
 		if _, err := s.Delete(t.Context(), id); err != nil {

@@ -113,7 +113,7 @@ func TestFollowHostErrors(t *testing.T) {
 			t.Errorf("%q: %v", host, err)
 		}
 	}
-	checkEqual(t, "told", s.recorded(), "")
+	checkEqual(t, "notifications", s.recorded(), "")
 }
 
 // FuzzHost checks that any accepted input yields a plain host that cannot alter the rest of a URL.

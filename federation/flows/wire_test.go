@@ -66,7 +66,7 @@ func TestMutualFollowBack(t *testing.T) {
 		const both = "peertube follows peertube: 1"
 		checkEqual(t, "followers", list(t, n.follows.Followers), both)
 		checkEqual(t, "following", list(t, n.follows.Following), both)
-		if requests := n.Asked("/accounts/peertube/inbox"); requests != 2 {
+		if requests := n.RequestCount("/accounts/peertube/inbox"); requests != 2 {
 			t.Errorf("received %d activities", requests)
 		}
 	}

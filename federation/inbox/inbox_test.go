@@ -372,7 +372,7 @@ func TestMuted(t *testing.T) {
 	if w := s.send(s.request(t, s.remote.Instance.ID, s.remote.Announce(s.remote.Instance.ID, "1", "1"))); w.Code != http.StatusNoContent || s.drain() != "" {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
-	if n := s.remote.Asked("/accounts/peertube"); n != 0 {
+	if n := s.remote.RequestCount("/accounts/peertube"); n != 0 {
 		t.Errorf("the key was requested %d times", n)
 	}
 	s.send(s.request(t, s.remote.Instance.ID, s.follow("1")))

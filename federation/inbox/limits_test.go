@@ -187,7 +187,7 @@ func TestKeyFetchSlotsExhausted(t *testing.T) {
 		t.Errorf("unrelated hosts have %d more", n)
 	}
 	s.advance(72 * time.Hour)
-	if code := known(); code != http.StatusNoContent || s.remote.Asked("/accounts/peertube") != 1 {
+	if code := known(); code != http.StatusNoContent || s.remote.RequestCount("/accounts/peertube") != 1 {
 		t.Errorf("known actor: %d", code)
 	}
 	late := func() int {

@@ -590,7 +590,7 @@ func (s *peerTubePair) checkBlockedHost() {
 	s.awaitVideoGone(before.UUID)
 	after := s.remote.PublishVideo("Never seen")
 	s.postActivity(by.ID, s.remote.Announce(by.ID, after.UUID, "1"), http.StatusNoContent)
-	if n := s.remote.Asked(strings.TrimPrefix(after.ID, s.remote.URL)); n > 0 {
+	if n := s.remote.RequestCount(strings.TrimPrefix(after.ID, s.remote.URL)); n > 0 {
 		s.Errorf("the blocked host received %d requests for a video", n)
 	}
 	s.awaitVideoGone(after.UUID)

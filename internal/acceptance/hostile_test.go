@@ -111,7 +111,7 @@ func (s *peerTubePair) checkInvalidDocuments() {
 	vid := s.remote.PublishVideo("It is somebody else's")
 	forged := *vid
 	forged.ID = strings.Replace(vid.ID, s.remote.URL, other.URL, 1)
-	s.remote.Give(vid.ID, &forged)
+	s.remote.ServeObject(vid.ID, &forged)
 	announce("a foreign id", vid.ID, vid.UUID)
 	vid = s.remote.PublishVideo("It is in somebody else's channel") // the same video would not be refetched so soon
 	forged = *vid
@@ -120,7 +120,7 @@ func (s *peerTubePair) checkInvalidDocuments() {
 	for i := range forged.AttributedTo {
 		forged.AttributedTo[i].ID = strings.Replace(forged.AttributedTo[i].ID, s.remote.URL, other.URL, 1)
 	}
-	s.remote.Give(vid.ID, &forged)
+	s.remote.ServeObject(vid.ID, &forged)
 	announce("a foreign channel", vid.ID, vid.UUID)
 
 	// The node stores videos after it responds, so wait for a later one before checking.
@@ -151,12 +151,12 @@ func writeHugeBody(to io.Writer) {
 // ask the sender to retry.
 func (s *peerTubePair) announceInvalid(what, id, uuid string) {
 	s.Helper()
-	before := s.remote.Asked(strings.TrimPrefix(id, s.remote.URL))
+	before := s.remote.RequestCount(strings.TrimPrefix(id, s.remote.URL))
 	status := s.remote.PostActivity(s.base+"/inbox", s.remote.Channel.ID, s.remote.Announce(s.remote.Channel.ID, uuid, "1"))
 	if status != http.StatusNoContent && status != http.StatusServiceUnavailable {
 		s.Errorf("%s: status %d", what, status)
 	}
-	if s.remote.Asked(strings.TrimPrefix(id, s.remote.URL)) == before {
+	if s.remote.RequestCount(strings.TrimPrefix(id, s.remote.URL)) == before {
 		s.Errorf("%s: the node did not fetch it", what)
 	}
 }

@@ -90,7 +90,7 @@ func (c *community) addRemoteInstances(s *site) {
 	s.root.await("/videos?isLocal=false", "total", 2)
 
 	fan := tube.Person(activitypub.ActorFacts{Name: "a_very_long_name_of_an_account_somewhere_far_away", PublicKey: tube.Account.PublicKey.PEM})
-	tube.Give(fan.ID, fan)
+	tube.ServeObject(fan.ID, fan)
 	tube.follow(fan.ID, "/video-channels/root_channel")
 
 	s.root.changeSettings(object{"follows.approve": true, "follows.back": false})

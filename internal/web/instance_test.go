@@ -111,7 +111,7 @@ func (r remoteInstance) announce(name, playlist string, live bool) string {
 	if err != nil {
 		r.site.t.Fatal(err)
 	}
-	r.Give(v.ID, v)
+	r.ServeObject(v.ID, v)
 	r.send(r.Announce(r.actor(), v.UUID, "1"))
 	return v.UUID
 }

@@ -70,7 +70,7 @@ func New(t testing.TB) *Instance {
 	}
 	i.Instance, i.Account, i.Channel = i.Application(input("")), i.Person(input("alice")), i.Group(input("venue"))
 	for _, a := range []*activitypub.Actor{i.Instance, i.Account, i.Channel} {
-		i.Give(a.ID, a)
+		i.ServeObject(a.ID, a)
 	}
 	i.Document("/.well-known/nodeinfo", "application/json", i.NodeInfoLinks())
 	i.Handle("/.well-known/webfinger", func(w http.ResponseWriter, r *http.Request) {
@@ -88,8 +88,8 @@ func New(t testing.TB) *Instance {
 // Host returns the instance's host and port.
 func (i *Instance) Host() string { return i.At.Host() }
 
-// Give serves doc as an ActivityPub object at one of the instance's URLs.
-func (i *Instance) Give(url string, doc any) {
+// ServeObject serves doc as an ActivityPub object at one of the instance's URLs.
+func (i *Instance) ServeObject(url string, doc any) {
 	i.Document(strings.TrimPrefix(url, i.URL), activitypub.MediaActivity, doc)
 }
 
@@ -120,8 +120,8 @@ func (i *Instance) Status(path string, status int) {
 	i.Handle(path, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
 }
 
-// Asked returns the number of requests for a path.
-func (i *Instance) Asked(path string) int {
+// RequestCount returns the number of requests for a path.
+func (i *Instance) RequestCount(path string) int {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.requests[path]

@@ -132,7 +132,7 @@ func TestThreads(t *testing.T) {
 	checkEqual(t, "a visitor", s.shown(t, 1, Viewer{}), seen)
 	checkEqual(t, "a moderator", s.shown(t, 1, Viewer{Moderates: true}), seen+"; 4<1 bea@far.example: Me too")
 	checkEqual(t, "counted", s.tally(t), "{4 0 0}")
-	checkEqual(t, "told", s.changes(t), "1 false by alice; 2 false by alice; 3 false by alice; 5 false by alice")
+	checkEqual(t, "notifications", s.changes(t), "1 false by alice; 2 false by alice; 3 false by alice; 5 false by alice")
 	all, total, err := s.Threads(t.Context(), s.video, Viewer{}, MostReplies, 0, 10)
 	if err != nil || total != 2 || len(all) != 2 || all[0].ID != 1 || all[0].Replies != 2 || all[0].OwnerReplies != 1 {
 		t.Errorf("%v %d: %+v", err, total, all)
@@ -152,7 +152,7 @@ func TestThreads(t *testing.T) {
 	}
 	checkEqual(t, "deleted", s.shown(t, 1, Viewer{}), "1<0 : ; 2<1 alice: Thank you; 3<2 bob: Welcome; 4<1 : ")
 	checkEqual(t, "counted", s.tally(t), "{3 0 0}")
-	checkEqual(t, "told", s.changes(t), "2 false by alice; 3 false by alice; 5 false by alice; 1 true by alice; 4 true by alice")
+	checkEqual(t, "notifications", s.changes(t), "2 false by alice; 3 false by alice; 5 false by alice; 1 true by alice; 4 true by alice")
 	again, err := s.Put(t.Context(), NewComment{Video: s.video, Author: bea, Text: "Again", URL: "https://far.example/1"})
 	if err != nil || again.State != Deleted {
 		t.Errorf("a deleted comment was restored: %v %+v", err, again)
@@ -244,7 +244,7 @@ func TestPrivate(t *testing.T) {
 	s := start(t)
 	s.video = s.live(t, "alice", catalog.Unlisted).UUID
 	s.addComment(t, "bob", "Hush", 0)
-	checkEqual(t, "told", s.changes(t), "")
+	checkEqual(t, "notifications", s.changes(t), "")
 }
 
 // fill is a test-only command that inserts many comments at once.
@@ -343,7 +343,7 @@ func TestTombstonesExpire(t *testing.T) {
 	s.addComment(t, "alice", "After", 0)
 	checkEqual(t, "after", s.shown(t, 1, Viewer{}), "1<0 : ; 2<1 alice: No. 2; 3<2 : ; 6<3 alice: No. 6")
 	checkEqual(t, "the other thread", s.shown(t, 7, Viewer{}), ErrNotFound.Text)
-	checkEqual(t, "told", s.changes(t), "2 false by alice; 6 false by alice; 1 true by alice; 3 true by alice; 999 false by alice; 1000 false by alice")
+	checkEqual(t, "notifications", s.changes(t), "2 false by alice; 6 false by alice; 1 true by alice; 3 true by alice; 999 false by alice; 1000 false by alice")
 }
 
 // TestRemoteCommentLimit checks the total limit on remote comments.

@@ -40,7 +40,7 @@ func NewCrowd(tb testing.TB, hosts, accountsPerHost int) *Crowd {
 			a.Endpoints = nil
 			c.followers = append(c.followers, follower{a, instance})
 			c.delivered[a.Inbox] = map[string]int{}
-			instance.Give(a.ID, a)
+			instance.ServeObject(a.ID, a)
 			instance.Handle(strings.TrimPrefix(a.Inbox, instance.URL), func(w http.ResponseWriter, r *http.Request) { c.serveInbox(w, r, a.Inbox) })
 		}
 	}

@@ -226,9 +226,9 @@ func (t *Tube) publish(name string, change func(*activitypub.VideoFacts)) *activ
 	if err != nil {
 		t.tb.Fatal(err)
 	}
-	t.Give(v.ID, v)
+	t.ServeObject(v.ID, v)
 	for _, collectionURL := range []string{v.Likes, v.Dislikes} {
-		t.Give(collectionURL, t.Collection(collectionURL, 0, false))
+		t.ServeObject(collectionURL, t.Collection(collectionURL, 0, false))
 	}
 	return v
 }

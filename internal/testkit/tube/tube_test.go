@@ -17,7 +17,7 @@ func TestTube(t *testing.T) {
 	video, bare := a.PublishVideo("A film"), a.PublishVideo("No picture")
 	other := *bare
 	other.Icon = nil
-	a.Give(bare.ID, &other)
+	a.ServeObject(bare.ID, &other)
 	for _, tc := range []struct {
 		actor, inbox string
 		activity     any
