@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs what building, testing or measuring Shoal needs, on Debian and its kin. It says what it installs, skips what is
-# there, and needs no network when all is there.
+# Installs the prerequisites for building, testing or benchmarking Shoal on Debian and its derivatives.
+# It reports each installation, skips anything already installed, and works offline if nothing is missing.
 #
 #   deps.sh go | npm | test | linters | ci | release | test-packages | image | qemu | bench | soak
 set -euo pipefail
@@ -12,7 +12,7 @@ fail() {
 	exit 1
 }
 
-# current_ffmpeg provides an ffmpeg that speaks Enhanced RTMP v2, which Debian's does not.
+# current_ffmpeg provides an ffmpeg that supports Enhanced RTMP v2, which Debian's does not.
 current_ffmpeg() {
 	if [[ -x build/tools/ffmpeg-current/bin/ffmpeg ]]; then return; fi
 	if command -v micromamba >/dev/null; then
@@ -64,7 +64,8 @@ tools() {
 	done
 }
 
-# gotosocial builds a server of the fediverse that is not ours. Its module replaces others, which "go install" does not do.
+# gotosocial builds GoToSocial, a third-party fediverse server. Its go.mod has replace directives,
+# which "go install" rejects.
 gotosocial() {
 	local module=github.com/superseriousbusiness/gotosocial@v0.18.3
 	local at=build/tools/${module##*/}
@@ -74,7 +75,7 @@ gotosocial() {
 	mkdir -p "$at/source"
 	go mod download "$module"
 	cp -r --no-preserve=mode "$(go env GOMODCACHE)/$module/." "$at/source"
-	rm -rf "$at/source/vendor" # a part of it
+	rm -rf "$at/source/vendor" # incomplete in the module download
 	mv "$at/source/web" "$at/web"
 	(cd "$at/source" && CGO_ENABLED=0 go build -trimpath -tags "netgo osusergo nometrics notracing nootel" -o ../gotosocial ./cmd/gotosocial)
 	rm -rf "$at/source"
@@ -137,7 +138,7 @@ miniupnpd_daemon() {
 	rm -r "$staging"
 }
 
-# pi_qemu provides a QEMU that has the Raspberry Pi 4. Debian 12's is too old, so its backport is
+# pi_qemu provides a QEMU that emulates the Raspberry Pi 4. Debian 12's is too old, so its backport is
 # unpacked without changing the machine's package sources.
 pi_qemu() {
 	[ ! -x build/tools/qemu-pi ] || return 0
@@ -166,8 +167,8 @@ need_node() {
 	[ "$major" -ge 20 ] || fail "Node.js $major is too old: install version 20 or later"
 }
 
-# packages NAME... installs Debian packages. Services among them are not started: whoever needs one starts it.
-# With optional=true, it is no error if the user cannot become root.
+# packages NAME... installs Debian packages without starting their services. Tests start their own.
+# With optional=true, it is not an error if the user cannot become root.
 packages() {
 	local missing=() p
 	command -v dpkg-query >/dev/null || {
@@ -193,14 +194,14 @@ packages() {
 	if [ ! -e "$policy" ]; then
 		printf '#!/bin/sh\nexit 101\n' | "${root[@]}" tee "$policy" >/dev/null
 		"${root[@]}" chmod +x "$policy"
-		# shellcheck disable=SC2064 # the words are to be expanded now
+		# shellcheck disable=SC2064 # expand the variables now, not when the trap runs
 		trap "${root[*]} rm -f $policy" EXIT
 	fi
 	"${root[@]}" apt-get update -qq
 	"${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
 }
 
-# modules installs the npm packages of every folder that has some, as its package-lock.json has them.
+# modules installs the pinned npm packages in every directory that has a package-lock.json.
 modules() {
 	local lock dir sum
 	need_node
