@@ -68,7 +68,7 @@ func (o *options) register(fs *flag.FlagSet) {
 	fs.IntVar(&o.videos, "shelf", 100_000, "number of videos in the state, fediverse and shelf sections")
 	fs.IntVar(&o.indexed, "indexed", 1_000_000, "number of videos in the search section; its index is cached")
 	fs.IntVar(&o.peers, "peers", 500, "number of follower instances in the fediverse section")
-	fs.IntVar(&o.deliveries, "told", 10_000, "total number of deliveries in the fediverse section")
+	fs.IntVar(&o.deliveries, "deliveries", 10_000, "total number of deliveries in the fediverse section")
 	fs.DurationVar(&o.idle, "idle", 30*time.Second, "duration of the idle section; its target applies to 10m")
 	fs.DurationVar(&o.streamDuration, "on-air", time.Minute, "duration of the stream in the facts section")
 	fs.BoolVar(&o.hint, "hint", false, "viewers fetch the preload hint instead of waiting for the part to be listed")
