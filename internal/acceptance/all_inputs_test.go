@@ -65,7 +65,7 @@ func TestAllInputs(t *testing.T) {
 	t.Logf("%d streams: RssAnon %.1f MB idle, %.1f MB after %v; %.1f %% of a core, viewers included",
 		len(all), mb(idle), mb(memoryUsage(t, n)), took.Round(time.Second), 100*used.Seconds()/took.Seconds())
 
-	t.Run("judges", func(t *testing.T) { checkWithExternalTools(t, n, all) })
+	t.Run("external tools", func(t *testing.T) { checkWithExternalTools(t, n, all) })
 	leave()
 	publishing.Wait()
 	for i, in := range all {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -153,7 +153,7 @@ func TestBreaksInCluster(t *testing.T) {
 		if !isReplay(replay) {
 			return false
 		}
-		length, _, _ = judges.Duration(waitContext(t), replay.StreamingPlaylists[0].Files[0].Download)
+		length, _, _ = mediacheck.Duration(waitContext(t), replay.StreamingPlaylists[0].Files[0].Download)
 		return length > sent-3*time.Second
 	})
 	t.Logf("sent at least %v; the replay has %v", sent, length)

@@ -25,7 +25,7 @@ import (
 	"github.com/Eyevinn/mp4ff/sei"
 
 	"shoal/internal/live/encoder"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -224,7 +224,7 @@ func TestEmbeddedCaptions(t *testing.T) {
 	h.awaitCaption(readCaptions(t, h.node, v.UUID, ""), "Café 02.")
 	for _, name := range []string{"master", "classic", "dvr"} {
 		text := string(h.mustGet(waitContext(t), h.node.URL("/static/streaming-playlists/hls/"+v.UUID+"/"+name+".m3u8")))
-		parsed, err := judges.Parse(t.Context(), []judges.Playlist{{Name: name, Text: text}}, nil)
+		parsed, err := mediacheck.Parse(t.Context(), []mediacheck.Playlist{{Name: name, Text: text}}, nil)
 		fatalIf(t, err)
 		if !strings.Contains(text, `INSTREAM-ID="CC1"`) || !strings.Contains(text, `CLOSED-CAPTIONS="cc"`) || len(parsed.HLSParser[0].Errors)+len(parsed.M3U8Parser[0].Errors) > 0 {
 			t.Errorf("%s: %+v\n%s", name, parsed, text)

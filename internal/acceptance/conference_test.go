@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/testkit/browser"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -46,10 +46,10 @@ func (h *site) awaitTalks(room string, names ...string) []talkReplay {
 }
 
 // decodeTalks decodes the replays, and returns their total number of frames.
-func (h *site) decodeTalks(replays []talkReplay) (sum judges.Decoded) {
+func (h *site) decodeTalks(replays []talkReplay) (sum mediacheck.Decoded) {
 	h.Helper()
 	for _, r := range replays {
-		got, warnings, err := judges.Decode(waitContext(h.T), h.node.URL("/static/streaming-playlists/hls/"+r.UUID+"/"+r.UUID+"-master.m3u8"), 600)
+		got, warnings, err := mediacheck.Decode(waitContext(h.T), h.node.URL("/static/streaming-playlists/hls/"+r.UUID+"/"+r.UUID+"-master.m3u8"), 600)
 		if h.Logf("%s: %.1f s, %+v", r.Name, r.Duration, got); err != nil || warnings != "" || got.Video == 0 {
 			h.Errorf("decoding %s: %v, %s", r.Name, err, warnings)
 		}

@@ -13,7 +13,7 @@ import (
 	"shoal/internal/live/encoder"
 	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/browser"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -91,7 +91,7 @@ func TestCrewContinuesStream(t *testing.T) {
 		t.Error("the link still serves the first replay")
 	}
 	for _, v := range []video{h.video(reply.Replay), second} {
-		if got, warnings, err := judges.Decode(waitContext(t), v.StreamingPlaylists[0].PlaylistURL, 20); err != nil || warnings != "" || got.Video == 0 {
+		if got, warnings, err := mediacheck.Decode(waitContext(t), v.StreamingPlaylists[0].PlaylistURL, 20); err != nil || warnings != "" || got.Video == 0 {
 			t.Errorf("decoding %s: %+v, %v, %s", v.Name, got, err, warnings)
 		}
 	}

@@ -1,6 +1,6 @@
 // Package acceptance contains the end-to-end tests. They build the binary and run it as an operator
 // would, publish with ffmpeg, GStreamer, OBS and Shoal's own encoder, and watch with ffmpeg,
-// Chromium, third-party parsers (internal/testkit/judges) and Shoal's validator
+// Chromium, third-party parsers (internal/testkit/mediacheck) and Shoal's validator
 // (internal/testkit/hlscheck).
 //
 // The tests observe nodes only from outside, and stop every process and goroutine that they start.

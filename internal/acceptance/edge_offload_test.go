@@ -25,7 +25,7 @@ import (
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/foreign"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/s3"
 	"shoal/internal/testkit/testenv"
@@ -128,7 +128,7 @@ const offloadPlayer = `import("/modules/hls.js/dist/hls.mjs").then(({ default: H
 // also plays a live stream with PeerTube's segment length in Chromium.
 func TestEdgeOutages(t *testing.T) {
 	t.Parallel()
-	players, err := judges.PlayerHandler()
+	players, err := mediacheck.PlayerHandler()
 	fatalIf(t, err)
 	pages := httptest.NewServer(players)
 	t.Cleanup(pages.Close)

@@ -21,7 +21,7 @@ import (
 
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -99,7 +99,7 @@ func writeOriginMedia(t *testing.T, dir string) {
 //shoal:test quick
 func TestEdgeMode(t *testing.T) {
 	parallelHeavy(t, 25*time.Second)
-	players, err := judges.PlayerHandler()
+	players, err := mediacheck.PlayerHandler()
 	if err != nil {
 		t.Fatal(err)
 	}

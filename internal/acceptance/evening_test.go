@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/testkit/browser"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -185,7 +185,7 @@ func (e *evening) end() {
 	replay, _ := e.awaitVideo(e.stream.UUID, "a replay", isReplay)
 	var all struct{ Total int }
 	e.mustCall(http.MethodGet, "/api/v1/users/me/videos", nil, &all)
-	length, warnings, err := judges.Duration(waitContext(e.T), replay.StreamingPlaylists[0].Files[0].Download)
+	length, warnings, err := mediacheck.Duration(waitContext(e.T), replay.StreamingPlaylists[0].Files[0].Download)
 	if most := time.Since(e.releasedAt); err != nil || all.Total != 1 || length < 6*time.Second || length > most {
 		e.Errorf("%d videos, and a replay of %v (%v %s); want one of 6s to %v", all.Total, length, err, warnings, most)
 	}

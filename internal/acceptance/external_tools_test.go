@@ -14,23 +14,23 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 )
 
 // streamSnapshot holds a stream's playlists and media at one moment.
 type streamSnapshot struct {
 	in        input
-	playlists []judges.Playlist
-	movie     judges.FragmentedMP4
+	playlists []mediacheck.Playlist
+	movie     mediacheck.FragmentedMP4
 }
 
 // checkWithExternalTools checks running streams with third-party parsers and decoders.
 func checkWithExternalTools(t *testing.T, n *node.Node, all []input) {
 	ctx := t.Context()
 	var cases []streamSnapshot
-	var playlists []judges.Playlist
-	var movies []judges.FragmentedMP4
+	var playlists []mediacheck.Playlist
+	var movies []mediacheck.FragmentedMP4
 	for _, in := range all {
 		e, err := takeSnapshot(ctx, n, in)
 		if err != nil {
@@ -40,7 +40,7 @@ func checkWithExternalTools(t *testing.T, n *node.Node, all []input) {
 		cases = append(cases, e)
 		playlists, movies = append(playlists, e.playlists...), append(movies, e.movie)
 	}
-	v, err := judges.Parse(ctx, playlists, movies)
+	v, err := mediacheck.Parse(ctx, playlists, movies)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func takeSnapshot(ctx context.Context, n *node.Node, in input) (streamSnapshot, 
 		if err != nil {
 			return e, err
 		}
-		e.playlists = append(e.playlists, judges.Playlist{Name: in.name + "/" + master, Text: string(text)})
+		e.playlists = append(e.playlists, mediacheck.Playlist{Name: in.name + "/" + master, Text: string(text)})
 		for line := range strings.Lines(string(text)) {
 			if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "#") {
 				continue
@@ -89,7 +89,7 @@ func takeSnapshot(ctx context.Context, n *node.Node, in input) (streamSnapshot, 
 			if err != nil {
 				return e, err
 			}
-			e.playlists = append(e.playlists, judges.Playlist{Name: in.name + "/" + line, Text: string(media)})
+			e.playlists = append(e.playlists, mediacheck.Playlist{Name: in.name + "/" + line, Text: string(media)})
 			if line != "main.m3u8" {
 				continue
 			}
@@ -103,8 +103,8 @@ func takeSnapshot(ctx context.Context, n *node.Node, in input) (streamSnapshot, 
 }
 
 // lastSegments fetches the last one or two complete segments that share an init segment.
-func lastSegments(media string, get func(string) ([]byte, error)) (judges.FragmentedMP4, error) {
-	var m judges.FragmentedMP4
+func lastSegments(media string, get func(string) ([]byte, error)) (mediacheck.FragmentedMP4, error) {
+	var m mediacheck.FragmentedMP4
 	var init string
 	last := map[string][]string{}
 	var order []string
@@ -147,9 +147,9 @@ func lastSegments(media string, get func(string) ([]byte, error)) (judges.Fragme
 }
 
 // checkParsedPlaylist checks that both parsers accept a playlist and agree on its contents.
-func checkParsedPlaylist(t *testing.T, p judges.Playlist, hls, m3u8 judges.PlaylistResult) {
+func checkParsedPlaylist(t *testing.T, p mediacheck.Playlist, hls, m3u8 mediacheck.PlaylistResult) {
 	t.Helper()
-	for tool, r := range map[string]judges.PlaylistResult{"hls-parser": hls, "m3u8-parser": m3u8} {
+	for tool, r := range map[string]mediacheck.PlaylistResult{"hls-parser": hls, "m3u8-parser": m3u8} {
 		if len(r.Errors) > 0 {
 			t.Errorf("%s does not accept %s: %s\n%s", tool, p.Name, r.Errors, p.Text)
 			return
@@ -164,7 +164,7 @@ func checkParsedPlaylist(t *testing.T, p judges.Playlist, hls, m3u8 judges.Playl
 }
 
 // checkParsedMP4 checks mp4box's result for some segments.
-func checkParsedMP4(t *testing.T, in input, m judges.FragmentedMP4, f judges.MP4Result) {
+func checkParsedMP4(t *testing.T, in input, m mediacheck.FragmentedMP4, f mediacheck.MP4Result) {
 	t.Helper()
 	if len(f.Errors) > 0 {
 		t.Errorf("mp4box does not accept %s: %s", m.Name, f.Errors)
@@ -191,7 +191,7 @@ func checkWithFFmpeg(ctx context.Context, t *testing.T, n *node.Node, in input) 
 	ctx, cancel := context.WithTimeout(ctx, 2*waitTimeout) // a live stream never ends by itself
 	defer cancel()
 	for _, master := range []string{"master.m3u8", "classic.m3u8"} {
-		streams, warnings, err := judges.FFProbe(ctx, n.HLS(in.name, master))
+		streams, warnings, err := mediacheck.FFProbe(ctx, n.HLS(in.name, master))
 		if err != nil {
 			t.Errorf("%s: %v", in.name, err)
 			return
@@ -210,7 +210,7 @@ func checkWithFFmpeg(ctx context.Context, t *testing.T, n *node.Node, in input) 
 	if in.decodeCaveat == noKey {
 		seconds = 11 // long enough to reach a keyframe
 	}
-	d, warnings, err := judges.Decode(ctx, n.HLS(in.name, "classic.m3u8"), seconds)
+	d, warnings, err := mediacheck.Decode(ctx, n.HLS(in.name, "classic.m3u8"), seconds)
 	if err != nil {
 		t.Errorf("%s: %v", in.name, err)
 		return

@@ -17,7 +17,7 @@ import (
 
 	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/browser"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -75,7 +75,7 @@ func (h *site) reconnectedReplay(tail time.Duration) video {
 
 // peerTubePage returns the URL of a page that plays v as PeerTube 6.3 does, with hls.js 1.5.14.
 func peerTubePage(t *testing.T, v video) string {
-	pages, err := judges.PlayerHandler()
+	pages, err := mediacheck.PlayerHandler()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -222,7 +222,7 @@ func TestExternalPlayersPassReconnect(t *testing.T) {
 	}
 	t.Run("yt-dlp", func(t *testing.T) {
 		file := filepath.Join(runPlayer(t, "yt-dlp", "-o", "replay.mp4", replay), "replay.mp4")
-		if d, _, err := judges.Duration(waitContext(t), file); err != nil || d < 35*time.Second {
+		if d, _, err := mediacheck.Duration(waitContext(t), file); err != nil || d < 35*time.Second {
 			t.Errorf("the download lasts %v, want 36 s: %v", d, err)
 		}
 	})

@@ -17,7 +17,7 @@ import (
 
 	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/browser"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -62,7 +62,7 @@ func TestLadder(t *testing.T) {
 	h.awaitRung(v.UUID, "72p", true)
 	h.waitFor("the rung has two segments", func() bool { return strings.Count(h.livePlaylist(v.UUID, "72p.m3u8"), "#EXTINF") >= 2 })
 	rung := h.node.URL("/static/streaming-playlists/hls/" + v.UUID + "/72p.m3u8")
-	if d, warnings, err := judges.Decode(waitContext(t), rung, 1); err != nil || warnings != "" || d.Video < 10 {
+	if d, warnings, err := mediacheck.Decode(waitContext(t), rung, 1); err != nil || warnings != "" || d.Video < 10 {
 		t.Errorf("the rung decodes to %+v: %v %s", d, err, warnings)
 	}
 

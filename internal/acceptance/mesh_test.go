@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/testkit/browser"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -105,7 +105,7 @@ func (h *site) enableSharing() {
 func TestViewersShare(t *testing.T) {
 	parallelHeavy(t, 60*time.Second)
 	clip(t, "25")
-	pages, err := judges.PlayerHandler()
+	pages, err := mediacheck.PlayerHandler()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 	"shoal/internal/live/encoder"
 	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/browser"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -141,7 +141,7 @@ func (e *outageEvent) checkReplay(frames int) {
 // openPlayers plays the stream from the server over the named transports, the default one, or with stock hls.js.
 func (e *outageEvent) openPlayers(names ...string) map[string]*browser.Page {
 	b := browser.StartInNamespace(e.t, e.serverHost.Namespace(), "no-proxy-server", browser.WithoutMDNS)
-	modules, err := judges.PlayerHandler()
+	modules, err := mediacheck.PlayerHandler()
 	fatalIf(e.t, err)
 	listener, err := e.serverHost.Listen(8090)
 	fatalIf(e.t, err)

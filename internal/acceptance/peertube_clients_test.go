@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"shoal/internal/testkit/foreign"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -103,7 +103,7 @@ func TestPeerTubeClients(t *testing.T) {
 	} {
 		dir, out := runClient(t, ytdlp, "--no-check-certificates", "--proxy", tc.proxy, "--no-simulate",
 			"--print", "%(extractor)s: %(title)s", "--output", "video.mp4", tc.url)
-		got, warnings, err := judges.Decode(waitContext(t), filepath.Join(dir, "video.mp4"), 20)
+		got, warnings, err := mediacheck.Decode(waitContext(t), filepath.Join(dir, "video.mp4"), 20)
 		if !strings.Contains(out, tc.extractor+": "+v.Name) || err != nil || warnings != "" || got.Video != 200 || got.Audio < 370 {
 			t.Errorf("yt-dlp %s: %+v, %v, %s\n%s", tc.url, got, err, warnings, out)
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -60,7 +60,7 @@ func TestGoLiveFormats(t *testing.T) {
 			}
 			h.stopEncoder(encoder)
 			replay, _ := h.awaitVideo(v.UUID, "a replay", isReplay)
-			if _, warnings, err := judges.Decode(waitContext(t), replay.StreamingPlaylists[0].Files[0].Download, 12); err != nil || warnings != "" {
+			if _, warnings, err := mediacheck.Decode(waitContext(t), replay.StreamingPlaylists[0].Files[0].Download, 12); err != nil || warnings != "" {
 				t.Errorf("decode the replay: %v %s", err, warnings)
 			}
 		})

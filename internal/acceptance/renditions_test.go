@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"shoal/internal/live/encoder"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -142,7 +142,7 @@ func TestRenditions(t *testing.T) {
 	if got := len(h.mustGet(waitContext(t), files[1].Download)); int64(got) != files[1].Size || files[1].Size >= files[0].Size {
 		t.Errorf("the 90p download has %d bytes; files are %+v", got, files)
 	}
-	if d, warnings, err := judges.Decode(waitContext(t), files[1].Download, 30); err != nil || warnings != "" || d.Video < 495 {
+	if d, warnings, err := mediacheck.Decode(waitContext(t), files[1].Download, 30); err != nil || warnings != "" || d.Video < 495 {
 		t.Errorf("the 90p download decodes to %d frames, want 500: %v %s", d.Video, err, warnings)
 	}
 	if got, want := h.announcedFiles(v.UUID), []string{"180", "90", "0"}; !slices.Equal(got, want) {
@@ -195,7 +195,7 @@ func TestMultitrackEncoder(t *testing.T) {
 		t.Fatalf("files are %+v, want two", files)
 	}
 	for i, want := range []int{360, 180} {
-		if d, warnings, err := judges.Decode(waitContext(t), files[i].Download, 20); err != nil || warnings != "" || d.Video != want {
+		if d, warnings, err := mediacheck.Decode(waitContext(t), files[i].Download, 20); err != nil || warnings != "" || d.Video != want {
 			t.Errorf("%dp decodes to %d frames, want %d: %v %s", files[i].Resolution.ID, d.Video, want, err, warnings)
 		}
 	}

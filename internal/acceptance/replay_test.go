@@ -20,7 +20,7 @@ import (
 	"shoal/internal/live/encoder"
 	"shoal/internal/live/encoder/rtmp"
 	"shoal/internal/testkit/clips"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -294,7 +294,7 @@ func TestKilledNode(t *testing.T) {
 	if r.breaks != 1 {
 		t.Errorf("the replay has %d breaks", r.breaks)
 	}
-	d, warnings, err := judges.Duration(waitContext(t), r.file)
+	d, warnings, err := mediacheck.Duration(waitContext(t), r.file)
 	if err != nil || warnings != "" || math.Abs((d-r.listed).Seconds()) > 0.2 {
 		t.Errorf("ffprobe finds that the download lasts %v, the playlist %v: %v %s", d, r.listed, err, warnings)
 	}
@@ -357,7 +357,7 @@ func TestLongRecording(t *testing.T) {
 	if off := r.listed - want; off < -200*time.Millisecond || off > 200*time.Millisecond {
 		t.Errorf("the playlist lists %v", r.listed)
 	}
-	if d, warnings, err := judges.Duration(waitContext(t), r.file); err != nil || warnings != "" || math.Abs((d-want).Seconds()) > 0.2 {
+	if d, warnings, err := mediacheck.Duration(waitContext(t), r.file); err != nil || warnings != "" || math.Abs((d-want).Seconds()) > 0.2 {
 		t.Errorf("ffprobe finds that the download lasts %v: %v %s", d, err, warnings)
 	}
 	t.Logf("the replay was ready %v after the end; it lists %v", took, r.listed)

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 )
 
@@ -312,8 +312,8 @@ func (h *site) replay(v video) replay {
 	if err != nil {
 		h.Fatal(err)
 	}
-	var lists []judges.Playlist
-	lists = append(lists, judges.Playlist{Name: "master", Text: string(master)})
+	var lists []mediacheck.Playlist
+	lists = append(lists, mediacheck.Playlist{Name: "master", Text: string(master)})
 	first := true
 	for line := range strings.Lines(string(master)) {
 		line = strings.TrimSpace(line)
@@ -325,7 +325,7 @@ func (h *site) replay(v video) replay {
 			h.Fatal(err)
 		}
 		text := string(h.mustGet(ctx, at.String()))
-		lists = append(lists, judges.Playlist{Name: line, Text: text})
+		lists = append(lists, mediacheck.Playlist{Name: line, Text: text})
 		if !first {
 			continue
 		}
@@ -342,12 +342,12 @@ func (h *site) replay(v video) replay {
 			h.Errorf("not a complete VOD playlist:\n%s", text)
 		}
 	}
-	results, err := judges.Parse(ctx, lists, nil)
+	results, err := mediacheck.Parse(ctx, lists, nil)
 	if err != nil {
 		h.Fatal(err)
 	}
 	for i := range lists {
-		for parser, got := range map[string]judges.PlaylistResult{"hls-parser": results.HLSParser[i], "m3u8-parser": results.M3U8Parser[i]} {
+		for parser, got := range map[string]mediacheck.PlaylistResult{"hls-parser": results.HLSParser[i], "m3u8-parser": results.M3U8Parser[i]} {
 			if len(got.Errors) > 0 {
 				h.Errorf("%s rejects %s: %v\n%s", parser, lists[i].Name, got.Errors, lists[i].Text)
 			}
@@ -385,7 +385,7 @@ func (h *site) checkDuration(v video, r replay, want, tolerance time.Duration) {
 			continue
 		}
 		ctx := waitContext(h.T)
-		got, warnings, err := judges.Duration(ctx, at)
+		got, warnings, err := mediacheck.Duration(ctx, at)
 		if err != nil || warnings != "" {
 			h.Errorf("ffprobe on the %s: %v %s", what, err, warnings)
 		}
@@ -393,7 +393,7 @@ func (h *site) checkDuration(v video, r replay, want, tolerance time.Duration) {
 			h.Errorf("ffprobe duration of the %s = %v, want %v", what, got, want)
 		}
 	}
-	d, warnings, err := judges.Decode(waitContext(h.T), r.file, want.Seconds()+10)
+	d, warnings, err := mediacheck.Decode(waitContext(h.T), r.file, want.Seconds()+10)
 	if err != nil || warnings != "" {
 		h.Errorf("decode the download: %v %s", err, warnings)
 	}
@@ -401,7 +401,7 @@ func (h *site) checkDuration(v video, r replay, want, tolerance time.Duration) {
 }
 
 // parseDownload parses a replay's download with mp4box.
-func (h *site) parseDownload(r replay) judges.MP4Result {
+func (h *site) parseDownload(r replay) mediacheck.MP4Result {
 	h.Helper()
 	ctx := waitContext(h.T)
 	body := h.mustGet(ctx, r.file)
@@ -412,7 +412,7 @@ func (h *site) parseDownload(r replay) judges.MP4Result {
 	if at < 4 {
 		h.Fatal("the download has no moof")
 	}
-	results, err := judges.Parse(ctx, nil, []judges.FragmentedMP4{{Name: "download", Init: body[:at-4], Media: body[at-4:]}})
+	results, err := mediacheck.Parse(ctx, nil, []mediacheck.FragmentedMP4{{Name: "download", Init: body[:at-4], Media: body[at-4:]}})
 	if err != nil {
 		h.Fatal(err)
 	}

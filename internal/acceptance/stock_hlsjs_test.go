@@ -13,7 +13,7 @@ import (
 	"shoal/internal/live/encoder"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/testkit/browser"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 )
 
@@ -42,7 +42,7 @@ const stockPlayers = `Promise.all(["hls.js-1.5", "hls.js"].map((name) => import(
 func TestStockHLSJS(t *testing.T) {
 	parallelHeavy(t, 20*time.Second)
 	h := newSite(t, node.Options{})
-	pages, err := judges.PlayerHandler()
+	pages, err := mediacheck.PlayerHandler()
 	fatalIf(t, err)
 	server := httptest.NewServer(pages)
 	t.Cleanup(server.Close)

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -126,7 +126,7 @@ func (h *site) checkMatchesSource(v video, s *uploadCase) {
 		return
 	}
 	from := v.StreamingPlaylists[0].PlaylistURL
-	streams, _, err := judges.FFProbe(waitContext(h.T), from)
+	streams, _, err := mediacheck.FFProbe(waitContext(h.T), from)
 	if err != nil {
 		h.Errorf("%s: %v", v.Name, err)
 		return
@@ -145,7 +145,7 @@ func (h *site) checkMatchesSource(v video, s *uploadCase) {
 	if err != nil || bytes.Count(text, []byte("#EXT-X-MAP")) != 1 {
 		h.Errorf("%s: %v, %s", v.Name, err, text)
 	}
-	got, warnings, err := judges.Decode(waitContext(h.T), from, maxDuration)
+	got, warnings, err := mediacheck.Decode(waitContext(h.T), from, maxDuration)
 	if err != nil || warnings != "" || (got.Video > 0) != (s.width > 0) || s.width > 0 && got.Video < 24*(min(s.duration, maxDuration)-1) || !s.silent && got.Audio < 40*(s.duration-1) {
 		h.Errorf("%s: %+v, %v, %s", v.Name, got, err, warnings)
 	}

@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"shoal/internal/testkit/clips"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 )
 
@@ -121,7 +121,7 @@ func (h *site) checkDecodes(v video) {
 	if v.Duration != 8 || len(v.StreamingPlaylists) != 1 || len(v.StreamingPlaylists[0].Files) != 1 {
 		h.Fatalf("the video: %+v", v)
 	}
-	got, warnings, err := judges.Decode(waitContext(h.T), v.StreamingPlaylists[0].PlaylistURL, 20)
+	got, warnings, err := mediacheck.Decode(waitContext(h.T), v.StreamingPlaylists[0].PlaylistURL, 20)
 	if err != nil || warnings != "" || got.Video < 195 || got.Video > 201 || got.Audio < 370 {
 		h.Errorf("%s: %+v, %v, %s", v.Name, got, err, warnings)
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/testkit/browser"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -24,7 +24,7 @@ type sharedReplay struct {
 }
 
 func newSharedReplay(t *testing.T) *sharedReplay {
-	pages, err := judges.PlayerHandler()
+	pages, err := mediacheck.PlayerHandler()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/network/httpd"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/relay/hls"
 )
 
@@ -89,7 +89,7 @@ func followRewind(t *testing.T, interval int, window time.Duration) {
 	front := newFront(t, f, archive, nil)
 	f.begin().seconds(interval)
 	var before [2]listing
-	var texts []judges.Playlist
+	var texts []mediacheck.Playlist
 	for step := range 50 {
 		switch step {
 		case 12, 40:
@@ -125,14 +125,14 @@ func followRewind(t *testing.T, interval int, window time.Duration) {
 			}
 			before[i] = dvr
 			if step%10 == 3 {
-				texts = append(texts, judges.Playlist{Name: fmt.Sprint(r, step), Text: w.Body.String()})
+				texts = append(texts, mediacheck.Playlist{Name: fmt.Sprint(r, step), Text: w.Body.String()})
 			}
 		}
 	}
 	if before[0].first < uint64(40/interval) {
 		t.Errorf("nothing has left the list: it begins at %d", before[0].first)
 	}
-	v, err := judges.Parse(t.Context(), texts, nil)
+	v, err := mediacheck.Parse(t.Context(), texts, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,7 +181,7 @@ func TestRewindPlays(t *testing.T) {
 	}
 	web := httptest.NewServer(front)
 	defer web.Close()
-	if d, warnings, err := judges.Decode(t.Context(), web.URL+base+"dvr.m3u8", 60); err != nil || warnings != "" || d.Video != f.totalFrames {
+	if d, warnings, err := mediacheck.Decode(t.Context(), web.URL+base+"dvr.m3u8", 60); err != nil || warnings != "" || d.Video != f.totalFrames {
 		t.Errorf("ffmpeg decoded %+v, %q, %v", d, warnings, err)
 	}
 	// Once the hub drops the stream and nobody is rewinding, access depends on its video.

@@ -19,7 +19,7 @@ import (
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/relay/hls"
 )
 
@@ -93,7 +93,7 @@ func TestReplayMergesToKeyframes(t *testing.T) {
 			}
 			web := httptest.NewServer(s)
 			defer web.Close()
-			if d, warnings, err := judges.Decode(t.Context(), web.URL+base+MasterFile(liveID), 60); err != nil || warnings != "" || d.Video != f.totalFrames {
+			if d, warnings, err := mediacheck.Decode(t.Context(), web.URL+base+MasterFile(liveID), 60); err != nil || warnings != "" || d.Video != f.totalFrames {
 				t.Errorf("ffmpeg decoded %+v of %d frames: %q, %v", d, f.totalFrames, warnings, err)
 			}
 		})

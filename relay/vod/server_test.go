@@ -15,7 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 )
 
 // replayOf returns a recorded and ended stream with two epochs.
@@ -25,19 +25,19 @@ func replayOf(t testing.TB) *feed { return newFeed(t).begin().seconds(9).takeove
 func TestReplay(t *testing.T) {
 	f := replayOf(t)
 	s := newServer(t, f.replay(), f.hub, nil)
-	var lists []judges.Playlist
+	var lists []mediacheck.Playlist
 	for _, file := range []string{"-master.m3u8", "-main.m3u8", "-audio.m3u8"} {
 		w := get(s, base+liveID+file)
 		if w.Code != 200 || w.Header().Get("Content-Type") != "application/vnd.apple.mpegurl" || w.Header().Get("Access-Control-Allow-Origin") != "*" {
 			t.Fatalf("%s: %d, %v: %s", file, w.Code, w.Header(), w.Body)
 		}
-		lists = append(lists, judges.Playlist{Name: file, Text: w.Body.String()})
+		lists = append(lists, mediacheck.Playlist{Name: file, Text: w.Body.String()})
 	}
-	v, err := judges.Parse(t.Context(), lists, nil)
+	v, err := mediacheck.Parse(t.Context(), lists, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for parser, all := range map[string][]judges.PlaylistResult{"hls-parser": v.HLSParser, "m3u8-parser": v.M3U8Parser} {
+	for parser, all := range map[string][]mediacheck.PlaylistResult{"hls-parser": v.HLSParser, "m3u8-parser": v.M3U8Parser} {
 		for i, r := range all {
 			if len(r.Errors) > 0 {
 				t.Errorf("%s on %s: %v", parser, lists[i].Name, r.Errors)
@@ -65,11 +65,11 @@ func TestReplay(t *testing.T) {
 	lost := map[string]int{"-master.m3u8": 1, "-main.m3u8": 1}
 	for file, kinds := range map[string]int{"-master.m3u8": 2, "-main.m3u8": 2, "-audio.m3u8": 1, "-180-fragmented.mp4": 2, "-0-fragmented.mp4": 1} {
 		url := web.URL + base + liveID + file
-		streams, warnings, err := judges.FFProbe(t.Context(), url)
+		streams, warnings, err := mediacheck.FFProbe(t.Context(), url)
 		if err != nil || warnings != "" || len(streams) < kinds {
 			t.Errorf("ffprobe on %s: %+v, %q, %v", file, streams, warnings, err)
 		}
-		d, warnings, err := judges.Decode(t.Context(), url, 60)
+		d, warnings, err := mediacheck.Decode(t.Context(), url, 60)
 		if err != nil || warnings != "" {
 			t.Errorf("ffmpeg on %s: %q, %v", file, warnings, err)
 		}
@@ -205,7 +205,7 @@ func TestSeveralBroadcasts(t *testing.T) {
 	f.takeover().seconds(3).end()
 	s := newServer(t, f.replay(session, secondSession), f.hub, nil)
 	text := get(s, base+liveID+"-main.m3u8").Body.String()
-	v, err := judges.Parse(t.Context(), []judges.Playlist{{Name: "main", Text: text}}, nil)
+	v, err := mediacheck.Parse(t.Context(), []mediacheck.Playlist{{Name: "main", Text: text}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -214,7 +214,7 @@ func TestSeveralBroadcasts(t *testing.T) {
 	}
 	web := httptest.NewServer(s)
 	defer web.Close()
-	if d, warnings, err := judges.Decode(t.Context(), web.URL+base+liveID+"-main.m3u8", 60); err != nil || warnings != "" || d.Video != f.totalFrames-1 {
+	if d, warnings, err := mediacheck.Decode(t.Context(), web.URL+base+liveID+"-main.m3u8", 60); err != nil || warnings != "" || d.Video != f.totalFrames-1 {
 		t.Errorf("ffmpeg decoded %+v, %q, %v", d, warnings, err)
 	}
 	// Losing one session does not affect the other.
@@ -333,7 +333,7 @@ func TestToken(t *testing.T) {
 	// The whole replay plays.
 	web := httptest.NewServer(s)
 	defer web.Close()
-	if d, warnings, err := judges.Decode(t.Context(), web.URL+base+liveID+"-main.m3u8?"+tokenQuery, 60); err != nil || warnings != "" || d.Video != f.totalFrames-1 {
+	if d, warnings, err := mediacheck.Decode(t.Context(), web.URL+base+liveID+"-main.m3u8?"+tokenQuery, 60); err != nil || warnings != "" || d.Video != f.totalFrames-1 {
 		t.Errorf("ffmpeg decoded %+v, %q, %v", d, warnings, err)
 	}
 }

@@ -19,7 +19,7 @@ import (
 
 	"shoal/internal/live/m3u8"
 	"shoal/internal/network/forward"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/relay/hls"
 )
 
@@ -331,15 +331,15 @@ func TestPlayersWithoutSteering(t *testing.T) {
 	running.begin().seconds(10)
 	dvr := newServer(t, running.onAir(time.Hour), running.hub, nil)
 	dvr.Steer(func() []hls.Pathway { return all })
-	lists := []judges.Playlist{
+	lists := []mediacheck.Playlist{
 		{Name: "the replay", Text: get(s, base+MasterFile(liveID)).Body.String()},
 		{Name: "the rewind", Text: get(dvr, base+PastFile).Body.String()},
 	}
-	v, err := judges.Parse(t.Context(), lists, nil)
+	v, err := mediacheck.Parse(t.Context(), lists, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for parser, results := range map[string][]judges.PlaylistResult{"hls-parser": v.HLSParser, "m3u8-parser": v.M3U8Parser} {
+	for parser, results := range map[string][]mediacheck.PlaylistResult{"hls-parser": v.HLSParser, "m3u8-parser": v.M3U8Parser} {
 		for i, r := range results {
 			if len(r.Errors) > 0 || r.Variants != 2*len(all) {
 				t.Errorf("%s on %s playlist: %+v\n%s", parser, lists[i].Name, r, lists[i].Text)
@@ -347,11 +347,11 @@ func TestPlayersWithoutSteering(t *testing.T) {
 		}
 	}
 	url := a.URL + base + MasterFile(liveID)
-	streams, _, err := judges.FFProbe(t.Context(), url) // ffprobe warns about the dead node
+	streams, _, err := mediacheck.FFProbe(t.Context(), url) // ffprobe warns about the dead node
 	if err != nil || len(streams) < 2 || streams[0].Codec != "h264" || streams[1].Codec != "aac" {
 		t.Errorf("ffprobe: %+v, %v", streams, err)
 	}
-	d, _, err := judges.Decode(t.Context(), url, 60)
+	d, _, err := mediacheck.Decode(t.Context(), url, 60)
 	if err != nil || d.Video < f.totalFrames-1 || d.Audio < 14*46 {
 		t.Errorf("ffmpeg decoded %+v, want %d frames (%v)", d, f.totalFrames-1, err)
 	}

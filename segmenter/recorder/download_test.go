@@ -18,7 +18,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
 	"shoal/internal/testkit/clips"
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 )
 
 // download writes the whole of a recording's MP4 into a file.
@@ -46,13 +46,13 @@ func download(t testing.TB, dir string, id media.RenditionID) (path string, m *r
 }
 
 // checkDecodes measures a recording's download with ffprobe and decodes it with ffmpeg.
-func checkDecodes(t *testing.T, dir string, want time.Duration) judges.Decoded {
+func checkDecodes(t *testing.T, dir string, want time.Duration) mediacheck.Decoded {
 	t.Helper()
 	path, _ := download(t, dir, media.Main)
 	if got := probeDuration(t, path); got < want-200*time.Millisecond || got > want+200*time.Millisecond {
 		t.Errorf("ffprobe duration = %v, want %v", got, want)
 	}
-	d, warnings, err := judges.Decode(t.Context(), path, math.Ceil(want.Seconds())+10)
+	d, warnings, err := mediacheck.Decode(t.Context(), path, math.Ceil(want.Seconds())+10)
 	if err != nil || warnings != "" {
 		t.Errorf("ffmpeg: %s, %v", warnings, err)
 	}
@@ -131,7 +131,7 @@ func TestDownload(t *testing.T) {
 		t.Errorf("ffmpeg decoded %+v", d)
 	}
 	path, m := download(t, dir, media.Main)
-	streams, warnings, err := judges.FFProbe(t.Context(), path)
+	streams, warnings, err := mediacheck.FFProbe(t.Context(), path)
 	if err != nil || warnings != "" || len(streams) != 2 {
 		t.Errorf("ffprobe: %+v, %q, %v", streams, warnings, err)
 	}
@@ -140,7 +140,7 @@ func TestDownload(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := bytes.Index(b, []byte("moof")) - 4
-	v, err := judges.Parse(t.Context(), nil, []judges.FragmentedMP4{{Name: "download", Init: b[:at], Media: b[at:]}})
+	v, err := mediacheck.Parse(t.Context(), nil, []mediacheck.FragmentedMP4{{Name: "download", Init: b[:at], Media: b[at:]}})
 	if err != nil {
 		t.Fatal(err)
 	}

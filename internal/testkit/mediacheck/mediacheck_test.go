@@ -1,4 +1,4 @@
-package judges_test
+package mediacheck_test
 
 import (
 	"bytes"
@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -40,30 +40,30 @@ func TestParsers(t *testing.T) {
 	tests := []struct {
 		name      string
 		text      string
-		want      judges.PlaylistResult // expected from both parsers
-		partsLeft int                   // parts that hls-parser read, if its error was ignored
-		hls, m3u8 string                // substrings of the expected errors; "" for none
+		want      mediacheck.PlaylistResult // expected from both parsers
+		partsLeft int                       // parts that hls-parser read, if its error was ignored
+		hls, m3u8 string                    // substrings of the expected errors; "" for none
 	}{
-		{"multivariant", master, judges.PlaylistResult{Variants: 1}, 0, "", ""},
-		{"live", media(2), judges.PlaylistResult{Segments: 3, Parts: 5, PartTarget: 0.21, TargetDuration: 2, LowLatency: true}, 0, "", ""},
-		{"many short segments", media(6), judges.PlaylistResult{Segments: 7, Parts: 13, PartTarget: 0.21, TargetDuration: 2, LowLatency: true}, 5, "", ""},
+		{"multivariant", master, mediacheck.PlaylistResult{Variants: 1}, 0, "", ""},
+		{"live", media(2), mediacheck.PlaylistResult{Segments: 3, Parts: 5, PartTarget: 0.21, TargetDuration: 2, LowLatency: true}, 0, "", ""},
+		{"many short segments", media(6), mediacheck.PlaylistResult{Segments: 7, Parts: 13, PartTarget: 0.21, TargetDuration: 2, LowLatency: true}, 5, "", ""},
 		{
 			"many short segments and another mistake", strings.Replace(media(6), "DURATION=0.2,URI=\"5.1", "DURATION=0.3,URI=\"5.1", 1),
-			judges.PlaylistResult{},
+			mediacheck.PlaylistResult{},
 			0, "maximum duration of any Partial Segment", "",
 		},
-		{"nothing", "", judges.PlaylistResult{}, 0, "EXTM3U", ""},
-		{"no target", strings.Replace(media(1), "#EXT-X-TARGETDURATION:2\n", "", 1), judges.PlaylistResult{}, 0, "TARGETDURATION", ""},
-		{"no address", strings.Replace(media(1), ",URI=\"0.1.mp4\"", "", 1), judges.PlaylistResult{}, 0, "URI attribute is mandatory", "lacks required attribute(s): URI"},
-		{"no hint", strings.Split(media(1), "#EXT-X-PRELOAD")[0], judges.PlaylistResult{}, 0, "EXT-X-PRELOAD-HINT", ""},
-		{"no hold-back", strings.Replace(media(1), "PART-HOLD-BACK=0.63,", "", 1), judges.PlaylistResult{}, 0, "PART-HOLD-BACK", "PART-HOLD-BACK"},
+		{"nothing", "", mediacheck.PlaylistResult{}, 0, "EXTM3U", ""},
+		{"no target", strings.Replace(media(1), "#EXT-X-TARGETDURATION:2\n", "", 1), mediacheck.PlaylistResult{}, 0, "TARGETDURATION", ""},
+		{"no address", strings.Replace(media(1), ",URI=\"0.1.mp4\"", "", 1), mediacheck.PlaylistResult{}, 0, "URI attribute is mandatory", "lacks required attribute(s): URI"},
+		{"no hint", strings.Split(media(1), "#EXT-X-PRELOAD")[0], mediacheck.PlaylistResult{}, 0, "EXT-X-PRELOAD-HINT", ""},
+		{"no hold-back", strings.Replace(media(1), "PART-HOLD-BACK=0.63,", "", 1), mediacheck.PlaylistResult{}, 0, "PART-HOLD-BACK", "PART-HOLD-BACK"},
 	}
-	var all []judges.Playlist
+	var all []mediacheck.Playlist
 	for _, tt := range tests {
-		all = append(all, judges.Playlist{Name: tt.name, Text: tt.text})
+		all = append(all, mediacheck.Playlist{Name: tt.name, Text: tt.text})
 	}
 	testenv.Program(t, "node")
-	v, err := judges.Parse(t.Context(), all, nil)
+	v, err := mediacheck.Parse(t.Context(), all, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestParsers(t *testing.T) {
 	}
 }
 
-func checkResult(t *testing.T, parser string, got judges.PlaylistResult, wantErr string, want judges.PlaylistResult) {
+func checkResult(t *testing.T, parser string, got mediacheck.PlaylistResult, wantErr string, want mediacheck.PlaylistResult) {
 	t.Helper()
 	switch errs := strings.Join(got.Errors, "; "); {
 	case wantErr != "" && !strings.Contains(errs, wantErr):
@@ -94,7 +94,7 @@ func checkResult(t *testing.T, parser string, got judges.PlaylistResult, wantErr
 }
 
 // movie encodes one second of fragmented MP4 and splits it into init segment and media.
-func movie(t *testing.T) judges.FragmentedMP4 {
+func movie(t *testing.T) mediacheck.FragmentedMP4 {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "movie.mp4")
 	cmd := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), "-v", "error", "-f", "lavfi", "-i", "testsrc2=size=160x90:rate=25", "-f", "lavfi", "-i", "sine=r=48000",
@@ -108,15 +108,15 @@ func movie(t *testing.T) judges.FragmentedMP4 {
 		t.Fatal(err)
 	}
 	at := bytes.Index(b, []byte("moof")) - 4
-	return judges.FragmentedMP4{Name: "movie", Init: b[:at], Media: b[at:]}
+	return mediacheck.FragmentedMP4{Name: "movie", Init: b[:at], Media: b[at:]}
 }
 
 func TestMP4Box(t *testing.T) {
 	good := movie(t)
 	// Repeat the media, so that decode times decrease.
-	twice := judges.FragmentedMP4{Name: "twice", Init: good.Init, Media: append(bytes.Clone(good.Media), good.Media...)}
-	noInit := judges.FragmentedMP4{Name: "no init", Init: good.Init[:24], Media: good.Media}
-	v, err := judges.Parse(t.Context(), nil, []judges.FragmentedMP4{good, twice, noInit})
+	twice := mediacheck.FragmentedMP4{Name: "twice", Init: good.Init, Media: append(bytes.Clone(good.Media), good.Media...)}
+	noInit := mediacheck.FragmentedMP4{Name: "no init", Init: good.Init[:24], Media: good.Media}
+	v, err := mediacheck.Parse(t.Context(), nil, []mediacheck.FragmentedMP4{good, twice, noInit})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,11 +146,11 @@ func TestFFmpeg(t *testing.T) {
 	if err := os.WriteFile(path, append(bytes.Clone(m.Init), m.Media...), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	streams, warnings, err := judges.FFProbe(t.Context(), path)
-	if err != nil || warnings != "" || len(streams) != 2 || streams[0] != (judges.Stream{Codec: "h264", Kind: "video", Width: 160, Height: 90}) || streams[1].SampleRate != "48000" {
+	streams, warnings, err := mediacheck.FFProbe(t.Context(), path)
+	if err != nil || warnings != "" || len(streams) != 2 || streams[0] != (mediacheck.Stream{Codec: "h264", Kind: "video", Width: 160, Height: 90}) || streams[1].SampleRate != "48000" {
 		t.Errorf("ffprobe: %+v, %q, %v", streams, warnings, err)
 	}
-	if d, warnings, err := judges.Decode(t.Context(), path, 0.5); err != nil || warnings != "" || d.Video < 12 || d.Video > 14 || d.Audio < 23 {
+	if d, warnings, err := mediacheck.Decode(t.Context(), path, 0.5); err != nil || warnings != "" || d.Video < 12 || d.Video > 14 || d.Audio < 23 {
 		t.Errorf("ffmpeg decoded %+v, %q, %v", d, warnings, err)
 	}
 	// Corrupt some frames.
@@ -162,10 +162,10 @@ func TestFFmpeg(t *testing.T) {
 	if err := os.WriteFile(path, broken, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if d, warnings, err := judges.Decode(t.Context(), path, 1); err == nil && warnings == "" {
+	if d, warnings, err := mediacheck.Decode(t.Context(), path, 1); err == nil && warnings == "" {
 		t.Errorf("a corrupt file decoded without a warning: %+v", d)
 	}
-	if _, _, err := judges.FFProbe(t.Context(), filepath.Join(dir, "missing.mp4")); err == nil {
+	if _, _, err := mediacheck.FFProbe(t.Context(), filepath.Join(dir, "missing.mp4")); err == nil {
 		t.Error("a missing movie has streams")
 	}
 }

@@ -1,4 +1,4 @@
-package judges
+package mediacheck
 
 import (
 	"bytes"
@@ -119,5 +119,5 @@ func Parse(ctx context.Context, playlists []Playlist, movies []FragmentedMP4) (*
 
 // sourceDir returns this package's source directory.
 func sourceDir() string {
-	return testenv.Path("internal/testkit/judges")
+	return testenv.Path("internal/testkit/mediacheck")
 }

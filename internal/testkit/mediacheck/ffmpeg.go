@@ -1,4 +1,4 @@
-package judges
+package mediacheck
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-// Package judges checks Shoal's playlists and media with third-party software: ffmpeg, and the
+// Package mediacheck checks Shoal's playlists and media with third-party software: ffmpeg, and the
 // Node.js parsers that players are built on (hls-parser, m3u8-parser and mp4box). package-lock.json
 // pins the parsers, and "npm ci" in this directory installs them. Each check runs one process. It
 // returns the parsed result together with the tool's warnings and errors. One known false alarm is
@@ -10,4 +10,4 @@
 //
 // Those players are prebuilt bundles that need none of their declared npm dependencies, so
 // package.json replaces each dependency with an empty package, the directory "none".
-package judges
+package mediacheck

@@ -1,4 +1,4 @@
-package judges
+package mediacheck
 
 import (
 	_ "embed" // the page
