@@ -32,7 +32,7 @@ func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	}
 	m.sweep.settled.forget(session) // if the files remain, Sweep tries again
 	m.Rescan()
-	if m.opts.Store.IsGrowing(session) || m.hasViewers(session) || m.isNeeded(session) {
+	if m.opts.Store.IsGrowing(session) || m.hasViewers(session) || m.isNeeded(session) || m.mayHaveCorruptTail(session, status.EndSegment) {
 		return false, nil
 	}
 	if runs, err := m.runsWithTail(ctx, session, status.EndSegment); err != nil || len(runs) > 0 {
@@ -73,6 +73,36 @@ func (m *Manager) runsWithTail(ctx context.Context, session string, end uint64) 
 		return runs, err
 	}
 	return nil, nil
+}
+
+// mayHaveCorruptTail reports whether a recording that rolled over has a corrupt index, which could
+// hide the start of the next session.
+func (m *Manager) mayHaveCorruptTail(session string, end uint64) bool {
+	if end == catalog.NoEndSegment {
+		return false
+	}
+	rec, err := m.opts.Store.Open(session)
+	if err != nil {
+		return false // runsWithTail reports read errors
+	}
+	_, damaged, _ := rec.Listings()
+	return damaged > 0
+}
+
+// eraseDiscarded deletes a discarded recording, but keeps what belongs to later sessions.
+func (m *Manager) eraseDiscarded(ctx context.Context, session string, end uint64) error {
+	runs, err := m.runsWithTail(ctx, session, end)
+	if err != nil {
+		return err
+	}
+	if err := m.moveTail(ctx, session, runs, end); err != nil {
+		return err
+	}
+	if m.mayHaveCorruptTail(session, end) {
+		_, err := m.opts.Store.SetAside(session, broadcast.NextSession(session))
+		return err
+	}
+	return m.opts.Store.EraseRecording(session)
 }
 
 // DiscardAttempt deletes the output of an attempt to process an upload. It returns ErrInUse for the

@@ -61,7 +61,7 @@ func (m *Manager) Merge(ctx context.Context, src, dst string) error {
 	return err
 }
 
-// purgeDamaged deletes the parts that Merge has set aside, once their recording is discarded.
+// purgeDamaged deletes the parts that were set aside, once their recording is discarded.
 func (m *Manager) purgeDamaged(ctx context.Context) {
 	for _, session := range m.opts.Store.DamagedSessions() {
 		status, err := m.Status(ctx, session)

@@ -103,14 +103,7 @@ func (p *pass) settle(ctx context.Context, session string) error {
 		status.State == catalog.RecordingUploading && status.UploadNode == p.opts.Self:
 		return errLater
 	case status.State == catalog.RecordingDiscarded:
-		runs, err := p.runsWithTail(ctx, session, status.EndSegment)
-		if err != nil {
-			return err
-		}
-		if err := p.moveTail(ctx, session, runs, status.EndSegment); err != nil {
-			return err
-		}
-		return p.opts.Store.EraseRecording(session)
+		return p.eraseDiscarded(ctx, session, status.EndSegment)
 	case status.State == catalog.RecordingSaved:
 		if status.Untracked {
 			if err := p.recoverRollover(ctx, session, &status); err != nil {

@@ -80,6 +80,30 @@ func TestUnreadableTailIsKept(t *testing.T) {
 	}
 }
 
+func TestCorruptTailIsSetAside(t *testing.T) {
+	c := newCluster(t, "a")
+	ctx, n, b := t.Context(), c.nodes["a"], c.begin()
+	next := broadcast{broadcasts.NextSession(b.session), b.video}
+	c.record(n, b.session, 7, 0, 5)
+	dir := must(n.store.Recording(b.session))(t)
+	path := filepath.Join(dir, "main-7-init0.idx")
+	index := must(os.ReadFile(path))(t)
+	index[len(index)-400] ^= 1
+	if err := os.WriteFile(path, index, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	replay := must(c.catalog.RollOver(ctx, catalog.Rollover{
+		Session: b.session, Next: next.session, Segment: 702, At: c.state.Now(), Recording: catalog.Recording{Duration: 4 * time.Second},
+	}))(t)
+	c.end(next, 6*time.Second)
+	c.delete(n, broadcast{b.session, replay.UUID})
+	err := n.Lifecycle.Sweep(ctx)
+	kept := must(filepath.Glob(filepath.Join(filepath.Dir(dir), ".damaged", next.session, "*/*/main-7-*.mp4")))(t)
+	if err != nil || len(kept) != 1 || n.store.Size(b.session) > 0 {
+		t.Errorf("kept %v, and the deleted session has %d bytes (%v); want one file and none", kept, n.store.Size(b.session), err)
+	}
+}
+
 func TestDamagedPartIsDeletedWithReplay(t *testing.T) {
 	c := newCluster(t, "a")
 	n, b := c.nodes["a"], c.begin()
