@@ -125,10 +125,13 @@ func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
 		return nil, err
 	}
 	a.markInitialized()
-	if a.promoted = c.Promote; c.Promote {
-		if err := os.Remove(filepath.Join(opts.Data, promoteFile)); err != nil {
+	if c.Promote {
+		if err := os.Rename(filepath.Join(opts.Data, promoteFile), filepath.Join(opts.Data, promotedFile)); err != nil {
 			return nil, fmt.Errorf("complete forced promotion: %w", err)
 		}
+	}
+	if _, err := os.Stat(filepath.Join(opts.Data, promotedFile)); err == nil {
+		a.promoted = true
 	}
 	a.id, a.members = a.node.Status().ID, members.New(a.node, a.node)
 	a.voterChoice = siteconfig.Cached[string](siteconfig.New(a.node, a.node), voterSetting)

@@ -143,10 +143,16 @@ func TestForcedPromotion(t *testing.T) {
 	eventually(t, "the quorum is lost", func() bool { return !standby.Node().Quorum() })
 	must(t, standby.PromoteAlone())
 	stopStandby()
-	for range 2 { // the second start must not promote again
+	for i, setUpErr := range []error{errors.New("power cut"), nil, nil} { // later starts must not promote again
 		a, stop := start(t, "second", data, loopback)
 		if got := a.Node().Generation(); !a.Node().Leads() || got != generation+1 {
 			t.Errorf("leader: %v, generation %d; want the leader of generation %d", a.Node().Leads(), got, generation+1)
+		}
+		if got, want := a.Promoted(), i < 2; got != want {
+			t.Errorf("start %d: Promoted() = %v, want %v", i, got, want)
+		}
+		if _, err := a.AwaitState(t.Context(), func(context.Context) error { return setUpErr }); !errors.Is(err, setUpErr) {
+			t.Errorf("start %d: AwaitState returned %v, want %v", i, err, setUpErr)
 		}
 		stop()
 	}

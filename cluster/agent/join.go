@@ -30,6 +30,8 @@ import (
 const (
 	joiningDir  = "joining"
 	promoteFile = "promote"
+	// promotedFile replaces promoteFile until the set-up that follows the promotion has succeeded.
+	promotedFile = "promoted"
 	// discardFile, in joiningDir, means that the recordings belong to the catalog that the join discards.
 	discardFile = "discard-recordings"
 )
@@ -140,7 +142,8 @@ func (a *Agent) stageJoin(token ca.Token, hasData bool, request func(*ecdsa.Priv
 // Joined reports whether this node has joined a cluster that another node created.
 func (a *Agent) Joined() bool { return a.Credentials().Joined }
 
-// Promoted reports whether this start completed a forced promotion (see PromoteAlone).
+// Promoted reports whether this start completes a forced promotion (see PromoteAlone). That is true of
+// every start until AwaitState has succeeded once.
 func (a *Agent) Promoted() bool { return a.promoted }
 
 // Issued reports whether the given join token was issued by this node's cluster.

@@ -3,10 +3,13 @@ package agent
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"time"
 
 	"shoal/cluster"
 	"shoal/cluster/state"
+	"shoal/internal/sys/atomicfile"
 	"shoal/internal/sys/retry"
 )
 
@@ -32,6 +35,9 @@ func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) erro
 	ready := err == nil
 	if ready {
 		err = setUp(ctx)
+	}
+	if err == nil && a.promoted {
+		return false, errors.Join(os.Remove(filepath.Join(a.opts.Data, promotedFile)), atomicfile.Sync(a.opts.Data))
 	}
 	// Set-up can be deferred only on a working cluster member that has a copy of the state.
 	if err == nil || ctx.Err() != nil || a.node.Err() != nil || !a.hasLocalState() {

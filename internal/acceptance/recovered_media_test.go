@@ -38,6 +38,7 @@ func TestMediaRecovery(t *testing.T) {
 		"older backup":         (*diskSite).testOlderBackup,
 		"backup taken on air":  (*diskSite).testBackupOnAir,
 		"join with old disk":   (*diskSite).testJoinWithOldDisk,
+		"promotion on air":     (*diskSite).testPromotionOnAir,
 		"deleted without disk": (*diskSite).testDeletedWithoutDisk,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -256,4 +257,25 @@ func (s *diskSite) testDeletedWithoutDisk() {
 	s.disk.Plug(s.mountPoint())
 	s.waitFor("the deletion of the files", func() bool { return s.onDisk() == 0 })
 	s.checkPrivateVideos(0, 0)
+}
+
+// testPromotionOnAir loses the only voter during a one-time stream, which then continues with its key.
+func (s *diskSite) testPromotionOnAir() {
+	voter := node.Start(s.T, node.Options{})
+	s.node.Join(longContext(s.T), voter, "media")
+	s.site = logInAsRoot(s.T, s.node)
+	v, in := s.createLive("Concert", map[string]any{"absenceTimeout": 600})
+	in.URL = s.node.Server()
+	_, stop := s.record(in)
+	stop()
+	voter.Kill()
+	fatalIf(s.T, node.Await(longContext(s.T), "the promotion", func() error { return s.node.PromoteAlone(longContext(s.T)) }))
+	s.site = logInAsRoot(s.T, s.node)
+	s.checkPrivateVideos(1, s.onDisk())
+
+	in.URL = s.node.Server()
+	synced, stop := s.record(in)
+	stop()
+	s.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
+	s.checkPublicReplay(v.UUID, synced)
 }

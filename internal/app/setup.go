@@ -60,7 +60,7 @@ func (n *database) createDefaults(ctx context.Context) error {
 		return err
 	}
 	if n.agent.Promoted() {
-		if err := n.catalog.UntrackOpenSessions(ctx); err != nil && !errors.Is(err, state.ErrNotYet) {
+		if err := n.catalog.EndPromotedSessions(ctx); err != nil && !errors.Is(err, state.ErrNotYet) {
 			return err
 		}
 	}

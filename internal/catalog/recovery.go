@@ -11,6 +11,7 @@ import (
 const (
 	recoveredReplayError = "The replay was recovered after a disk or server failure, and may be incomplete."
 	restoredSessionError = "The server was restored from a backup that was made during this broadcast."
+	promotedSessionError = "A standby server was promoted during this broadcast."
 )
 
 // FoundRecording describes media that no video uses.
@@ -171,25 +172,23 @@ func (c *Catalog) RecoveredVideos(ctx context.Context) ([]string, error) {
 	})
 }
 
-// untrackSessions is the Raft command behind UntrackOpenSessions.
-type untrackSessions struct{}
+// endPromotedSessions is the Raft command behind EndPromotedSessions.
+type endPromotedSessions struct{}
 
-func (untrackSessions) Kind() string { return "catalog.session.untrack/1" }
+func (endPromotedSessions) Kind() string { return "catalog.session.end-promoted/1" }
 
-// UntrackOpenSessions records that the running broadcasts may have rolled over without this catalog's
-// knowledge, as after the forced promotion of a lagging node. Later recordings that turn up are then
-// not merged into their replays. It returns state.ErrNotYet during a rolling upgrade.
-func (c *Catalog) UntrackOpenSessions(ctx context.Context) error {
-	_, err := c.proposer.Propose(ctx, untrackSessions{})
+// EndPromotedSessions is like EndRestoredSessions, for the forced promotion of a node that may lag.
+// One-time streams wait for their encoders again, because the event may still be running. It returns
+// state.ErrNotYet during a rolling upgrade.
+func (c *Catalog) EndPromotedSessions(ctx context.Context) error {
+	_, err := c.proposer.Propose(ctx, endPromotedSessions{})
 	return err
 }
 
-func (untrackSessions) Apply(tx *state.Tx) (any, error) {
-	if err := requireStep(tx, lifecycleStep); err != nil {
-		return nil, err
-	}
-	_, err := tx.Exec(`INSERT INTO untracked_session (session) SELECT uuid FROM session WHERE end_at = 0 ON CONFLICT DO NOTHING`)
-	return nil, err
+func (endPromotedSessions) Apply(tx *state.Tx) (any, error) {
+	return nil, endUntracked(tx, func(s Session) state.Command {
+		return endEmptySession{endSessionV2{endSession: endSession{UUID: s.UUID, At: state.Millis(s.Start), Error: promotedSessionError}}}
+	})
 }
 
 // endRestoredSessions is the Raft command behind EndRestoredSessions.
@@ -206,20 +205,32 @@ func (c *Catalog) EndRestoredSessions(ctx context.Context) error {
 }
 
 func (endRestoredSessions) Apply(tx *state.Tx) (any, error) {
-	if _, err := (untrackSessions{}).Apply(tx); err != nil {
-		return nil, err
+	return nil, endUntracked(tx, func(s Session) state.Command {
+		return endSession{UUID: s.UUID, At: state.Millis(s.Start), Error: restoredSessionError}
+	})
+}
+
+// endUntracked marks each open session as untracked, ends it with the command that end returns, and
+// forgets its audience. Such a session must not resume: its next rollover would take the UUID, and so
+// the media, of one that this catalog has missed.
+func endUntracked(tx *state.Tx, end func(Session) state.Command) error {
+	if err := requireStep(tx, lifecycleStep); err != nil {
+		return err
 	}
 	open, err := list(context.Background(), tx, "the open broadcasts", scanSession, `SELECT `+sessionColumns+openSessions+` ORDER BY s.id`)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, s := range open {
-		if _, err := (endSession{UUID: s.UUID, At: state.Millis(s.Start), Error: restoredSessionError}).Apply(tx); err != nil {
-			return nil, err
+		if _, err := tx.Exec(`INSERT INTO untracked_session (session) VALUES (?) ON CONFLICT DO NOTHING`, s.UUID); err != nil {
+			return err
+		}
+		if _, err := end(s).Apply(tx); err != nil {
+			return err
 		}
 		if _, err := tx.Exec(`DELETE FROM pending_replay WHERE session = ?`, s.UUID); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return nil, nil
+	return nil
 }

@@ -108,15 +108,17 @@ func recoveryScript(t *testing.T, s *fsmtest.State) {
 	wantState("deleted replay", late, RecordingDiscarded)
 	wantState("not to be saved", endWithoutMedia(t, c, stream(false)), RecordingDiscarded)
 
-	onAir := begin(t, c, stream(true), s.Now()).UUID
+	event := stream(true)
+	beforePromotion := begin(t, c, event, s.Now()).UUID
+	check(nil, c.EndPromotedSessions(ctx))
+	onAir := begin(t, c, event, s.Now()).UUID
 	wantState("on air", onAir, RecordingOpen)
-	check(nil, c.UntrackOpenSessions(ctx))
+	check(nil, c.EndRestoredSessions(ctx))
 	var tracked []string
 	check(nil, c.EachTrackedSession(ctx, func(session string) { tracked = append(tracked, session) }))
-	if slices.Contains(tracked, onAir) || !slices.Contains(tracked, late) {
-		t.Errorf("tracked sessions = %v, want %s but not %s", tracked, late, onAir)
+	if slices.Contains(tracked, beforePromotion) || slices.Contains(tracked, onAir) || !slices.Contains(tracked, late) {
+		t.Errorf("tracked sessions = %v, want %s but not %s or %s", tracked, late, beforePromotion, onAir)
 	}
-	check(nil, c.EndRestoredSessions(ctx))
 	upload := NewUpload{Session: newUUID(), Node: "old card", ChannelID: channel, Name: "Upload"}
 	check(c.CreateUpload(ctx, upload))
 	restored, uploaded := recoverSession(t, c, onAir), recoverSession(t, c, upload.Session)

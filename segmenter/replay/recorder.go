@@ -75,29 +75,7 @@ func (r Recorder) Record(ctx context.Context, stream *live.Stream, liveInfo *bro
 	if err != nil {
 		return nil, errors.Join(err, r.Store.MarkFinished(session))
 	}
-	active := &activeRecording{rec, r, session}
-	if r.hasForgottenRollover(ctx, session) {
-		r.Log.Warn("recording cannot roll over after the forced promotion; end the broadcast and start it again", "live", liveInfo.Name)
-		return &unsplitRecording{active, active}, nil
-	}
-	return active, nil
-}
-
-// unsplitRecording is a recording that never rolls over, because it is not a broadcast.Truncater.
-type unsplitRecording struct {
-	broadcast.Recording
-	broadcast.EpochLimiter
-}
-
-// hasForgottenRollover reports whether the UUID after an untracked session is already in use. Another
-// rollover would add that recording to the new session, whose audience may be wider.
-func (r Recorder) hasForgottenRollover(ctx context.Context, session string) bool {
-	if status, err := r.Replicas.Lifecycle.Status(ctx, session); err == nil && !status.Untracked {
-		return false
-	}
-	next := broadcast.NextSession(session)
-	status, _ := r.Replicas.Lifecycle.Status(ctx, next) // after an error, the files decide
-	return status.State != catalog.RecordingUnknown || r.Store.Size(next) > 0
+	return &activeRecording{rec, r, session}, nil
 }
 
 // logFaults returns a callback that logs when the recording of the named stream fails or recovers.

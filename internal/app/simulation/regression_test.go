@@ -44,7 +44,11 @@ func TestForgottenRollover(t *testing.T) {
 // TestPromotionMissesRollover promotes a catalog that lacks a rollover, after which the stream was made
 // private. The broadcast then ends, or continues for longer than a replay.
 func TestPromotionMissesRollover(t *testing.T) {
-	for name, resumes := range map[string]bool{"ends": false, "resumes": true} {
+	for name, tt := range map[string]struct{ resumes, unplugged bool }{
+		"ends":                     {},
+		"resumes":                  {resumes: true},
+		"resumes without the disk": {resumes: true, unplugged: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := &scenario{cluster: newCluster(t, "a")}
@@ -61,13 +65,17 @@ func TestPromotionMissesRollover(t *testing.T) {
 				n.kill()
 				s.must(n.db.Close())
 				n.db, n.applied, s.log = s.newDatabase(), 0, lagging
-				s.must(catalog.New(operator{s.cluster}, n.db).UntrackOpenSessions(t.Context()))
-				s.heal()
-				if resumes {
+				s.must(catalog.New(operator{s.cluster}, n.db).EndPromotedSessions(t.Context()))
+				if tt.unplugged {
+					n.unplug()
+				}
+				n.start()
+				if tt.resumes {
 					s.connect(n)
 					time.Sleep(2 * replayLength)
 					s.scanDisks()
 				}
+				n.plug()
 				s.quiesce()
 				s.verify()
 				if open, err := n.process.catalog.OpenSessions(t.Context()); err != nil || len(open) > 0 {

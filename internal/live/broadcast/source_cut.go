@@ -79,7 +79,7 @@ func (a *actor) restartRecording(ctx context.Context, cuts SourceCuts, s *Sessio
 	a.mu.Lock()
 	r, settings, session, uncommitted := a.recording, a.settings, a.broadcastUUID, a.uncommitted
 	a.mu.Unlock()
-	if _, canSplit := r.(Truncater); !canSplit || uncommitted || settings.Keep > 0 {
+	if r == nil || uncommitted || settings.Keep > 0 {
 		return nil, nil
 	}
 	recorded, _ := r.Finish(ctx) // the recorder logs its faults
