@@ -53,6 +53,8 @@ func TestViewerNetworkFaults(t *testing.T) {
 	}
 	network := testnet.New(t, testenv.Seed(t, 1))
 	server, viewer := network.Host(t, "node"), network.Host(t, "viewer")
+	server.UseCUBIC(t)
+	viewer.UseCUBIC(t)
 	good := testnet.Rule{Delay: 10 * time.Millisecond}
 	// WebTransport needs an HTTPS page, and a port that the viewer can reach.
 	plain, secure := server.Addr.String()+":8080", server.Addr.String()+":8443"

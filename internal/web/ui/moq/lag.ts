@@ -1,5 +1,5 @@
 // Lag notices that a connection is too slow for a video track, before much of a backlog has built up.
-// It judges only while data arrives: silence is an outage, or the encoder's fault. Times are in s.
+// Silence after punctual video does not count: it is an outage, or the encoder's fault. Times are in s.
 
 /** The earliest arrival is remembered for between one and two such periods. */
 const period = 8;
@@ -13,6 +13,7 @@ export class Lag {
   /** The most by which a frame's time was ahead of the clock, in this period and the previous one. */
   private lead = { current: -Infinity, previous: -Infinity, since: -Infinity };
   private frameTime = -Infinity;
+  private arrivedAt = 0;
   private late: { since: number; by: number; bytes: number; comparedAt: number } | undefined;
 
   constructor(private readonly jitter: number) {}
@@ -21,6 +22,7 @@ export class Lag {
     if (now - this.lead.since > period) this.lead = { current: -Infinity, previous: this.lead.current, since: now };
     this.lead.current = Math.max(this.lead.current, time - now);
     this.frameTime = time;
+    this.arrivedAt = now;
     if (!(this.lateness(now) > this.jitter + allowance)) this.late = undefined;
   }
 
@@ -37,6 +39,11 @@ export class Lag {
     }
     if (by > this.jitter + allowance) this.late = { since: now, by, bytes: 0, comparedAt: now };
     return undefined;
+  }
+
+  /** Whether the latest frame came late, and video is now further behind than retransmissions explain. */
+  congested(now: number, roundTrip: number): boolean {
+    return this.lateness(this.arrivedAt) > this.jitter && this.lateness(now) > this.jitter + allowance + 3 * roundTrip;
   }
 
   /** How far the latest frame is behind the live edge; NaN before the first. */

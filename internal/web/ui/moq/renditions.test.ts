@@ -128,3 +128,23 @@ test("a withheld track is replaced, and returns without the usual wait", () => {
   run(2);
   assert.deepEqual(changes, ["main 0", "low 2", "main 44"]);
 });
+
+for (const { name, rate, congested } of [
+  { name: "silence after late video counts as a congested link", rate: 6e5, congested: true },
+  { name: "silence after punctual video is only a pause", rate: 1e8, congested: false },
+]) {
+  test(name, () => {
+    const { renditions, link, changes, run } = stream();
+    run(5);
+    link.rate = rate;
+    run(0.25);
+    assert.equal(renditions.congested(0.02), false);
+    link.rate = 0;
+    run(0.25);
+    assert.equal(renditions.congested(0.02), congested);
+    assert.equal(renditions.congested(0.2), false, "a retransmission takes as long");
+    assert.deepEqual(changes, ["main 0"]);
+    renditions.check(0);
+    assert.equal(renditions.congested(0.02), false, "the new track has no late frame");
+  });
+}

@@ -54,6 +54,11 @@ export class Renditions implements Qualities {
     return this.available.length === 0;
   }
 
+  /** Whether the current track seems to be queueing on a link with this round-trip time. */
+  congested(roundTrip: number): boolean {
+    return this.lag.congested(this.now(), roundTrip);
+  }
+
   choose(height: number): void {
     this.chosen = height;
     this.next = this.chosenTrack ?? this.current;

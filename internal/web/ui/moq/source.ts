@@ -167,7 +167,7 @@ export class PushSource implements Source {
     });
     await this.route.open();
     void ready.then(() => this.route.ping()); // after the first layout, and before media can delay the reply
-    this.video.addEventListener("waiting", () => this.onWaiting(), { signal: this.suspended.signal });
+    this.video.addEventListener("waiting", () => this.probeLink(), { signal: this.suspended.signal });
     this.video.addEventListener("loadedmetadata", () => this.onAppended(), { signal: this.suspended.signal });
     this.route.feed.subscribe(catalogTrack, {
       frame: (frame) => void ready.then(() => this.onCatalog(frame)).catch(this.fail),
@@ -298,7 +298,7 @@ export class PushSource implements Source {
    * Lowers the quality if a stall is the link's fault, and not the encoder's. TCP may deliver nothing for a second
    * after the bandwidth has dropped, and all that the server sends meanwhile must arrive before the new track.
    */
-  private async onWaiting(): Promise<void> {
+  private async probeLink(): Promise<void> {
     const { video, qualities } = this;
     if (!qualities || qualities.heights.length < 2 || video.seeking || video.played.length === 0) return;
     const [before, wait] = [qualities.received, this.route.link.roundTrip + queueing];
@@ -322,6 +322,9 @@ export class PushSource implements Source {
     if (this.idleFor > outage) this.watchdog.reset(); // the stalls before it were not this transport's fault
     if (count > 0) this.listener.loaded(this.bytes, interval);
     this.qualities?.check();
+    // Waiting for the buffer to run out would let the old quality's backlog grow. A venue's video is often late.
+    const congested = !this.reserve && this.qualities?.congested(this.route.link.roundTrip);
+    if (congested && this.way === "websocket") void this.probeLink();
     const failure = this.watchdog.check(!paused && currentTime === this.playhead);
     this.bytes = 0;
     this.playhead = currentTime;
