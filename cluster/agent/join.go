@@ -31,7 +31,7 @@ const (
 	joiningDir  = "joining"
 	promoteFile = "promote"
 	// promotedFile replaces promoteFile until the set-up that follows the promotion has succeeded.
-	promotedFile = "promoted"
+	promotedFile = "cluster/promoted"
 	// discardFile, in joiningDir, means that the recordings belong to the catalog that the join discards.
 	discardFile = "discard-recordings"
 )

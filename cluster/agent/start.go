@@ -37,7 +37,8 @@ func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) erro
 		err = setUp(ctx)
 	}
 	if err == nil && a.promoted {
-		return false, errors.Join(os.Remove(filepath.Join(a.opts.Data, promotedFile)), atomicfile.Sync(a.opts.Data))
+		marker := filepath.Join(a.opts.Data, promotedFile)
+		return false, errors.Join(os.Remove(marker), atomicfile.Sync(filepath.Dir(marker)))
 	}
 	// Set-up can be deferred only on a working cluster member that has a copy of the state.
 	if err == nil || ctx.Err() != nil || a.node.Err() != nil || !a.hasLocalState() {

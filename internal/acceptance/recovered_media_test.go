@@ -259,7 +259,8 @@ func (s *diskSite) testDeletedWithoutDisk() {
 	s.checkPrivateVideos(0, 0)
 }
 
-// testPromotionOnAir loses the only voter during a one-time stream, which then continues with its key.
+// testPromotionOnAir loses the only voter during a break. The one-time stream then continues with its
+// key, but not before Go live.
 func (s *diskSite) testPromotionOnAir() {
 	voter := node.Start(s.T, node.Options{})
 	s.node.Join(longContext(s.T), voter, "media")
@@ -267,6 +268,7 @@ func (s *diskSite) testPromotionOnAir() {
 	v, in := s.createLive("Concert", map[string]any{"absenceTimeout": 600})
 	in.URL = s.node.Server()
 	_, stop := s.record(in)
+	s.pause(v.UUID)
 	stop()
 	voter.Kill()
 	fatalIf(s.T, node.Await(longContext(s.T), "the promotion", func() error { return s.node.PromoteAlone(longContext(s.T)) }))
@@ -274,6 +276,10 @@ func (s *diskSite) testPromotionOnAir() {
 	s.checkPrivateVideos(1, s.onDisk())
 
 	in.URL = s.node.Server()
+	stop = transmit(s.T, in.address(), radioClip(s.T, "sine"), 1)
+	s.awaitEvent(v.UUID, "a rehearsal", isRehearsing)
+	s.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/release", nil, nil)
+	stop()
 	synced, stop := s.record(in)
 	stop()
 	s.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"shoal/federation/rest"
 	"shoal/internal/catalog"
 	"shoal/internal/config"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/sys/retry"
 )
 
@@ -60,7 +62,11 @@ func (n *database) createDefaults(ctx context.Context) error {
 		return err
 	}
 	if n.agent.Promoted() {
-		if err := n.catalog.EndPromotedSessions(ctx); err != nil && !errors.Is(err, state.ErrNotYet) {
+		finished, err := broadcast.PendingEnds(filepath.Join(n.cfg.Data, "cluster"))
+		if err != nil {
+			return err
+		}
+		if err := n.catalog.EndPromotedSessions(ctx, finished); err != nil && !errors.Is(err, state.ErrNotYet) {
 			return err
 		}
 	}

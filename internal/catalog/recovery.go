@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"shoal/cluster/state"
@@ -173,21 +174,34 @@ func (c *Catalog) RecoveredVideos(ctx context.Context) ([]string, error) {
 }
 
 // endPromotedSessions is the Raft command behind EndPromotedSessions.
-type endPromotedSessions struct{}
+type endPromotedSessions struct {
+	Finished []string `json:"finished,omitempty"`
+}
 
 func (endPromotedSessions) Kind() string { return "catalog.session.end-promoted/1" }
 
 // EndPromotedSessions is like EndRestoredSessions, for the forced promotion of a node that may lag.
-// One-time streams wait for their encoders again, because the event may still be running. It returns
-// state.ErrNotYet during a rolling upgrade.
-func (c *Catalog) EndPromotedSessions(ctx context.Context) error {
-	_, err := c.proposer.Propose(ctx, endPromotedSessions{})
+// The event may still be running, so a one-time stream waits for its encoder again, unless its session
+// is among those that finished without quorum. It returns state.ErrNotYet during a rolling upgrade.
+func (c *Catalog) EndPromotedSessions(ctx context.Context, finished []string) error {
+	_, err := c.proposer.Propose(ctx, endPromotedSessions{finished})
 	return err
 }
 
-func (endPromotedSessions) Apply(tx *state.Tx) (any, error) {
-	return nil, endUntracked(tx, func(s Session) state.Command {
-		return endEmptySession{endSessionV2{endSession: endSession{UUID: s.UUID, At: state.Millis(s.Start), Error: promotedSessionError}}}
+func (cmd endPromotedSessions) Apply(tx *state.Tx) (any, error) {
+	return nil, endUntracked(tx, func(s Session) error {
+		end := endSession{UUID: s.UUID, At: max(state.Millis(s.Start), tx.Now().UnixMilli()), Error: promotedSessionError}
+		if slices.Contains(cmd.Finished, s.UUID) {
+			_, err := end.Apply(tx)
+			return err
+		}
+		if _, err := (endEmptySession{endSessionV2{endSession: end}}).Apply(tx); err != nil {
+			return err
+		}
+		if ok, err := hasEvents(context.Background(), tx); err != nil || !ok {
+			return err
+		}
+		return RehearseAfterBreak(tx, s.UUID)
 	})
 }
 
@@ -205,15 +219,16 @@ func (c *Catalog) EndRestoredSessions(ctx context.Context) error {
 }
 
 func (endRestoredSessions) Apply(tx *state.Tx) (any, error) {
-	return nil, endUntracked(tx, func(s Session) state.Command {
-		return endSession{UUID: s.UUID, At: state.Millis(s.Start), Error: restoredSessionError}
+	return nil, endUntracked(tx, func(s Session) error {
+		_, err := endSession{UUID: s.UUID, At: state.Millis(s.Start), Error: restoredSessionError}.Apply(tx)
+		return err
 	})
 }
 
-// endUntracked marks each open session as untracked, ends it with the command that end returns, and
-// forgets its audience. Such a session must not resume: its next rollover would take the UUID, and so
-// the media, of one that this catalog has missed.
-func endUntracked(tx *state.Tx, end func(Session) state.Command) error {
+// endUntracked marks each open session as untracked, calls end for it, and forgets its audience. Such
+// a session must not resume: its next rollover would take the UUID, and so the media, of one that this
+// catalog has missed.
+func endUntracked(tx *state.Tx, end func(Session) error) error {
 	if err := requireStep(tx, lifecycleStep); err != nil {
 		return err
 	}
@@ -225,7 +240,7 @@ func endUntracked(tx *state.Tx, end func(Session) state.Command) error {
 		if _, err := tx.Exec(`INSERT INTO untracked_session (session) VALUES (?) ON CONFLICT DO NOTHING`, s.UUID); err != nil {
 			return err
 		}
-		if _, err := end(s).Apply(tx); err != nil {
+		if err := end(s); err != nil {
 			return err
 		}
 		if _, err := tx.Exec(`DELETE FROM pending_replay WHERE session = ?`, s.UUID); err != nil {

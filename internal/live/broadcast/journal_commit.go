@@ -191,6 +191,21 @@ func (l *Lives) IsUncommitted(session string) bool {
 	return ok
 }
 
+// PendingEnds lists the sessions whose end waits in the journal in the given Options.Folder. It omits
+// those that carried no media.
+func PendingEnds(folder string) (sessions []string, err error) {
+	j := newJournal(folder)
+	if err := j.load(); err != nil {
+		return nil, err
+	}
+	for _, entry := range j.list() {
+		if entry.Over && !entry.Outcome.Empty {
+			sessions = append(sessions, entry.Session)
+		}
+	}
+	return sessions, nil
+}
+
 // EndPending reports whether one of a stream's broadcasts has ended here and waits to be committed.
 func (l *Lives) EndPending(id media.LiveID) bool {
 	_, ok := l.pendingEnd(id)

@@ -56,23 +56,32 @@ func (m *Manager) hasViewers(session string) bool {
 // runsWithTail returns the runs of a discarded recording if they continue into a later session that is
 // not discarded. After an error, the recording may have the only copy of that session's start.
 func (m *Manager) runsWithTail(ctx context.Context, session string, end uint64) ([]recording.Listing, error) {
-	for next := session; end != catalog.NoEndSegment; {
+	next, start, err := m.nextKept(ctx, session, end)
+	if next == "" {
+		return nil, err
+	}
+	runs, err := m.Listings(session)
+	if len(recording.Slice(runs, start, catalog.NoEndSegment)) == 0 {
+		return nil, err
+	}
+	return runs, err
+}
+
+// nextKept returns the first later session of a broadcast that is not discarded, and its first segment.
+// It returns "" if there is none.
+func (m *Manager) nextKept(ctx context.Context, session string, end uint64) (next string, start uint64, err error) {
+	for next = session; end != catalog.NoEndSegment; {
 		next = broadcast.NextSession(next)
 		status, err := m.Status(ctx, next)
 		if err != nil {
-			return nil, err
+			return "", 0, err
 		}
-		if status.State == catalog.RecordingDiscarded {
-			end = status.EndSegment
-			continue
+		if status.State != catalog.RecordingDiscarded {
+			return next, end, nil
 		}
-		runs, err := m.Listings(session)
-		if len(recording.Slice(runs, end, catalog.NoEndSegment)) == 0 {
-			return nil, err
-		}
-		return runs, err
+		end = status.EndSegment
 	}
-	return nil, nil
+	return "", 0, nil
 }
 
 // mayHaveCorruptTail reports whether a recording that rolled over has a corrupt index, which could
@@ -98,8 +107,12 @@ func (m *Manager) eraseDiscarded(ctx context.Context, session string, end uint64
 	if err := m.moveTail(ctx, session, runs, end); err != nil {
 		return err
 	}
-	if m.mayHaveCorruptTail(session, end) {
-		_, err := m.opts.Store.SetAside(session, broadcast.NextSession(session))
+	next, _, err := m.nextKept(ctx, session, end)
+	if err != nil {
+		return err
+	}
+	if next != "" && m.mayHaveCorruptTail(session, end) {
+		_, err := m.opts.Store.SetAside(session, next)
 		return err
 	}
 	return m.opts.Store.EraseRecording(session)

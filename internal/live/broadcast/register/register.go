@@ -304,12 +304,15 @@ func (r *Register) FindOverlapping(ctx context.Context, l *broadcast.Live, from,
 		if s.End.IsZero() || s.Replay == "" || l.Permanent && (s.Start.After(to) || s.End.Before(from)) {
 			continue
 		}
-		_, err := r.catalog.Video(ctx, s.Replay)
+		status, err := r.catalog.RecordingStatus(ctx, s.UUID)
+		if err == nil {
+			_, err = r.catalog.Video(ctx, s.Replay)
+		}
 		switch {
 		case errors.Is(err, catalog.ErrNotFound): // the replay was deleted
 		case err != nil:
 			return "", fmt.Errorf("look up a replay: %w", err)
-		default:
+		case !status.Untracked:
 			return s.UUID, nil
 		}
 	}

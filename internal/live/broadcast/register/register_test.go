@@ -268,3 +268,18 @@ func TestRecordingsThatNobodyNeeds(t *testing.T) {
 		t.Errorf("discarded %v, want %v", h.discarded, want)
 	}
 }
+
+func TestUntrackedSessionIsNoMergeTarget(t *testing.T) {
+	h, ctx := newFixture(t), t.Context()
+	l := h.key(h.live(catalog.NewLive{SaveReplay: true}))
+	found := catalog.FoundRecording{Recording: catalog.Recording{Session: h.begin(l).Session, Duration: time.Minute}}
+	if err := h.cat.EndPromotedSessions(ctx, nil); err != nil {
+		t.Fatal(err)
+	}
+	if v, err := h.cat.RecoverRecording(ctx, found); v == nil {
+		t.Fatalf("RecoverRecording = nil, %v", err)
+	}
+	if got, err := h.FindOverlapping(ctx, &l, at, at.Add(time.Hour)); got != "" || err != nil {
+		t.Errorf("FindOverlapping = %q, %v; want no session", got, err)
+	}
+}
