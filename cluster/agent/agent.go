@@ -131,7 +131,7 @@ func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
 		}
 	}
 	if _, err := os.Stat(filepath.Join(opts.Data, promotedFile)); err == nil {
-		a.promoted = !a.Several() // an older release may have left the file behind
+		a.promoted = true
 	}
 	a.id, a.members = a.node.Status().ID, members.New(a.node, a.node)
 	a.voterChoice = siteconfig.Cached[string](siteconfig.New(a.node, a.node), voterSetting)

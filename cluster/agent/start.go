@@ -59,7 +59,7 @@ func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) erro
 // hasLocalState reports whether the node is a cluster member that may serve its copy of the state
 // without quorum. A copy that damage has set back could show videos that are private by now.
 func (a *Agent) hasLocalState() bool {
-	return a.Several() && a.node.Index() > 0 && !a.node.Status().Stale
+	return a.Several() && !a.promoted && a.node.Index() > 0 && !a.node.Status().Stale
 }
 
 // enforceStateTimeout limits the wait in AwaitState. It calls cancel if the node has no quorum
