@@ -171,6 +171,7 @@ func (n *streams) buildBroadcasts() {
 			if s.LanguageOf != "" {
 				return
 			}
+			n.talkStarter.Track(s.ID, s.Session)
 			n.gallery.Want(string(s.ID))
 			n.titles.Begin(s.ID, s.Session, s.FromRehearsal)
 			n.playLog.Connected(s.ID)

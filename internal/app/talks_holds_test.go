@@ -28,6 +28,53 @@ func (r *talkRoom) runTalks() (stop func()) {
 	return func() { cancel(); <-done }
 }
 
+// expectRescued waits for recovery, which must create one video with only the given talk.
+func (r *talkRoom) expectRescued(talk string) talkReplay {
+	r.Helper()
+	time.Sleep(70 * time.Second)
+	videos, err := r.node.RecordingParts().Catalog.RecoveredVideos(r.Context())
+	if len(videos) != 1 {
+		r.Fatalf("recovered videos: %v (%v), want one", videos, err)
+	}
+	v := talkReplay{UUID: videos[0]}
+	if got := titlesIn(r.original(v)); len(got) != 1 || got[0] != talk {
+		r.Errorf("the recovered video has %v, want only %s", got, talk)
+	}
+	return v
+}
+
+// TestRescueShortTalk ends the broadcast before the rollover that follows an unrecorded talk.
+func TestRescueShortTalk(t *testing.T) {
+	runRadio(t, func(_ *testing.T, node *radio) {
+		r := newTalkRoom(node)
+		defer r.runTalks()()
+		r.say("doors", 5)
+		r.press("secret")
+		r.say("secret", 8)
+		r.press("three")
+		r.say("three", 3)
+		r.end()
+		r.expectRescued("three")
+	})
+}
+
+// TestRescueShortBroadcast runs a whole broadcast between two attempts to release a hold.
+func TestRescueShortBroadcast(t *testing.T) {
+	runRadio(t, func(_ *testing.T, node *radio) {
+		r := newTalkRoom(node)
+		r.say("doors", 5)
+		r.press("secret")
+		r.say("secret", 9)
+		r.postpone("three")
+		r.end()
+		r.source = r.connect(r.key, true)
+		r.say("three", 4)
+		r.end()
+		defer r.runTalks()()
+		r.expectRescued("three")
+	})
+}
+
 func TestHoldAfterUnrecordedTalk(t *testing.T) {
 	runRadio(t, func(t *testing.T, node *radio) {
 		r := newCaptionedRoom(node)
@@ -46,17 +93,10 @@ func TestHoldAfterUnrecordedTalk(t *testing.T) {
 		r.end()
 		time.Sleep(70 * time.Second) // the lifecycle has looked at the disk
 		defer r.runTalks()()
-		time.Sleep(70 * time.Second)
-		videos, err := r.node.RecordingParts().Catalog.RecoveredVideos(t.Context())
-		if len(videos) != 1 {
-			t.Fatalf("recovered videos: %v (%v), want one", videos, err)
-		}
-		if got := titlesIn(r.original(talkReplay{UUID: videos[0]})); len(got) != 1 || got[0] != "three" {
-			t.Errorf("the recovered video has %v, want only the later talk", got)
-		}
+		rescued := r.expectRescued("three")
 		time.Sleep(20 * time.Second)
-		r.call("PUT", "/api/v1/videos/"+videos[0], `{"privacy": 1}`, nil)
-		if got := r.track(talkReplay{UUID: videos[0]}, "en"); strings.Contains(got, "Confidential") || !strings.Contains(got, "Public") {
+		r.call("PUT", "/api/v1/videos/"+rescued.UUID, `{"privacy": 1}`, nil)
+		if got := r.track(rescued, "en"); strings.Contains(got, "Confidential") || !strings.Contains(got, "Public") {
 			t.Errorf("captions of the recovered video: %s", got)
 		}
 	})

@@ -46,6 +46,20 @@ func (s *Starter) Withholds(session string) bool {
 	return false
 }
 
+// Track adds a session to its stream's hold and open rescue, if there are any. Run alone would miss a
+// broadcast that begins and ends while it waits for quorum. Track does not block.
+func (s *Starter) Track(id media.LiveID, session string) {
+	s.modify(func(b *backlog) {
+		if h, held := b.Holds[id]; held {
+			h.Sessions = with(h.Sessions, session)
+			b.Holds[id] = h
+		}
+		if r := b.current(id); r != nil {
+			r.Sessions = with(r.Sessions, session)
+		}
+	})
+}
+
 // with returns a list that includes id, unless id is empty. It does not modify the given list.
 func with(list []string, id string) []string {
 	if id == "" || slices.Contains(list, id) {
@@ -61,6 +75,10 @@ func inUnrecorded(p talks.Program) bool { return p.Now != nil && p.Now.DoNotReco
 func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk talks.Talk) error {
 	id := stream.LiveID()
 	pressed, _ := s.position(id) // without quorum, the lock can take seconds
+	if talk.DoNotRecord {
+		// A broadcast that begins during that wait must not be rescued.
+		s.modify(func(b *backlog) { s.closeRescue(b, id, pressed) })
+	}
 	ctx, unlock := s.lock(context.WithoutCancel(ctx))
 	defer unlock()
 	p, readErr := s.Store.Get(ctx, stream.ID)
@@ -78,7 +96,7 @@ func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk talks.T
 		}
 		held = err != nil
 	}
-	h.Stream, h.Latest, h.Sessions = stream.ID, talk.ID, with(h.Sessions, at.Session)
+	h.Stream, h.Latest = stream.ID, talk.ID
 	if inUnrecorded(p) {
 		h.Unrecorded = with(h.Unrecorded, p.Now.ID)
 	}
@@ -87,12 +105,13 @@ func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk talks.T
 	}
 	err = s.update(func(b *backlog) {
 		if held {
+			h.Sessions = with(b.Holds[id].Sessions, at.Session)
 			b.Holds[id] = h
 		}
 		if talk.DoNotRecord {
 			s.closeRescue(b, id, pressed)
 		} else if len(h.Unrecorded) > 0 {
-			s.openRescue(b, stream, pressed, held && inUnrecorded(p))
+			s.openRescue(b, stream, pressed)
 		}
 	})
 	if !held {
@@ -108,15 +127,12 @@ func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk talks.T
 
 // release hands a hold over to the replicated state. The caller must hold the lock.
 func (s *Starter) release(ctx context.Context, id media.LiveID) error {
+	at, _ := s.position(id)
+	s.Track(id, at.Session)
+	s.logUnsaved(s.save())
 	h, held := s.backlog.Load().Holds[id]
 	if !held {
 		return nil
-	}
-	s.trackRescues(ctx)
-	at, _ := s.position(id)
-	if sessions := with(h.Sessions, at.Session); len(sessions) > len(h.Sessions) {
-		h.Sessions = sessions
-		s.logUnsaved(s.update(func(b *backlog) { b.Holds[id] = h }))
 	}
 	for _, session := range h.Sessions {
 		if s.Lives.IsUncommitted(session) {
@@ -139,7 +155,11 @@ func (s *Starter) release(ctx context.Context, id media.LiveID) error {
 			return err
 		}
 	}
-	return s.update(func(b *backlog) { delete(b.Holds, id) })
+	return s.update(func(b *backlog) {
+		if len(b.Holds[id].Sessions) == len(h.Sessions) { // otherwise the next attempt flags the new session
+			delete(b.Holds, id)
+		}
+	})
 }
 
 // marks returns the talks to start, in order, to bring a program up to date.

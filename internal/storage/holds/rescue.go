@@ -28,9 +28,7 @@ type rescue struct {
 	// FirstRun excludes the runs that start before this segment. After a crash, a run can have more of
 	// the unrecorded talk than its index shows.
 	FirstRun uint64 `json:"firstRun"`
-	// Postponed is set if the end of the talk could not be committed, so minRescue does not apply.
-	Postponed bool   `json:"postponed"`
-	Copy      string `json:"copy"` // UUID of the new recording
+	Copy     string `json:"copy"` // UUID of the new recording
 }
 
 // sources returns the recordings that may have the media, including those of unfinished rollovers.
@@ -58,13 +56,13 @@ func (b *backlog) current(id media.LiveID) *rescue {
 func awaitsEncoder(at talks.Position) bool { return at.Session != "" && at.Next == 0 }
 
 // openRescue keeps a stream's media from the given position on.
-func (s *Starter) openRescue(b *backlog, stream *catalog.Video, at talks.Position, postponed bool) {
+func (s *Starter) openRescue(b *backlog, stream *catalog.Video, at talks.Position) {
 	if b.current(stream.LiveID()) != nil {
 		return
 	}
 	r := rescue{
 		Live: stream.LiveID(), Stream: stream.ID, Sessions: with(nil, at.Session),
-		From: at.AfterUnrecorded(), Postponed: postponed, Copy: uuid.NewString(),
+		From: at.AfterUnrecorded(), Copy: uuid.NewString(),
 	}
 	if awaitsEncoder(at) {
 		r.FirstRun, _ = s.recordedEnd(&r)
@@ -108,17 +106,18 @@ func (s *Starter) recordedEnd(r *rescue) (end uint64, ok bool) {
 // trackRescues adds new sessions to the open rescues, and closes those that are no longer needed. The
 // caller must hold the lock.
 func (s *Starter) trackRescues(ctx context.Context) {
-	for i, r := range s.backlog.Load().Rescues {
+	for _, r := range s.backlog.Load().Rescues {
 		if r.Closed {
 			continue
 		}
 		at, _ := s.position(r.Live)
 		if !s.Held(r.Live) && s.hasCaughtUp(ctx, r.Stream, at.Session) {
 			s.logUnsaved(s.update(func(b *backlog) { s.closeRescue(b, r.Live, at) }))
-		} else if sessions := with(r.Sessions, at.Session); len(sessions) > len(r.Sessions) {
-			s.logUnsaved(s.update(func(b *backlog) { b.Rescues[i].Sessions = sessions }))
+		} else {
+			s.Track(r.Live, at.Session)
 		}
 	}
+	s.logUnsaved(s.save())
 }
 
 // hasCaughtUp reports whether a session's new media is kept without a rescue, or must not be kept.

@@ -15,11 +15,7 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-const (
-	// minRescue keeps the few seconds between a mark and its rollover from becoming a video.
-	minRescue        = 10 * time.Second
-	rescueRetryDelay = time.Minute
-)
+const rescueRetryDelay = time.Minute
 
 var errNoSpace = errors.New("not enough disk space")
 
@@ -62,12 +58,11 @@ func (s *Starter) copyRescue(ctx context.Context, r *rescue) error {
 		return err // nil if an earlier process has made the copy
 	}
 	excerpts, err := s.hiddenExcerpts(ctx, r)
-	var length time.Duration
 	var bytes int64
 	for _, e := range excerpts {
-		length, bytes = length+e.Duration, bytes+e.Bytes
+		bytes += e.Bytes
 	}
-	if err = cmp.Or(err, s.Files.Err()); err != nil || length == 0 || length < minRescue && !r.Postponed {
+	if err = cmp.Or(err, s.Files.Err()); err != nil || len(excerpts) == 0 {
 		return err
 	}
 	if free, ok := s.Files.Free(); !ok || free < bytes {

@@ -13,6 +13,7 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -44,8 +45,9 @@ type Starter struct {
 	// CopyCaptions gives a new recording the sources' live captions for the segments in [from, to).
 	CopyCaptions func(ctx context.Context, sources []string, target string, from, to uint64) error
 
-	busy    chan struct{} // held while a talk is started or the backlog changes
+	busy    chan struct{} // held while a talk is started or the backlog is saved
 	backlog atomic.Pointer[backlog]
+	saved   *backlog // as of the last attempt to save; guarded by busy
 }
 
 // backlog is the content of the file. It is immutable once it is stored.
@@ -73,11 +75,30 @@ func (s *Starter) Load() error {
 // update changes the backlog. The change takes effect even if it cannot be saved. The caller must
 // hold the lock.
 func (s *Starter) update(change func(*backlog)) error {
-	old := s.backlog.Load()
-	b := &backlog{Holds: map[media.LiveID]hold{}, Rescues: slices.Clone(old.Rescues)}
-	maps.Copy(b.Holds, old.Holds)
-	change(b)
-	s.backlog.Store(b)
+	s.modify(change)
+	s.saved = nil // an earlier attempt may have failed
+	return s.save()
+}
+
+// modify changes the backlog in memory. It needs no lock, and may call change more than once.
+func (s *Starter) modify(change func(*backlog)) {
+	for {
+		old := s.backlog.Load()
+		b := &backlog{Holds: map[media.LiveID]hold{}, Rescues: slices.Clone(old.Rescues)}
+		maps.Copy(b.Holds, old.Holds)
+		if change(b); s.backlog.CompareAndSwap(old, b) {
+			return
+		}
+	}
+}
+
+// save writes the backlog if it has changed. The caller must hold the lock.
+func (s *Starter) save() error {
+	b := s.backlog.Load()
+	if reflect.DeepEqual(b, s.saved) {
+		return nil
+	}
+	s.saved = b
 	if len(b.Holds) > 0 || len(b.Rescues) > 0 {
 		text, _ := json.Marshal(b) // strings and integers cannot fail
 		return damage.WriteFile(s.Path, text)
