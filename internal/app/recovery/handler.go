@@ -176,7 +176,8 @@ func (h *handler) finishRestore() {
 	h.Restart()
 }
 
-// setAside moves the state, its thumbnails and the damaged file into a new directory.
+// setAside moves the state, its thumbnails and the damaged file into a new directory. Package holds
+// looks for its file there.
 func (h *handler) setAside() error {
 	t := h.Store.target
 	kept, err := os.MkdirTemp(t.Data, "damaged-")

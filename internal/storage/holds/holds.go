@@ -43,7 +43,7 @@ func (s *Starter) Withholds(session string) bool {
 			return true
 		}
 	}
-	return false
+	return s.lost.Load() && s.Files.Size(session) > 0
 }
 
 // Track adds a session to its stream's hold and open rescue, if there are any. Run alone would miss a
@@ -142,7 +142,7 @@ func (s *Starter) release(ctx context.Context, id media.LiveID) error {
 			return err
 		}
 	}
-	p, err := s.Store.Get(ctx, h.Stream)
+	p, err := s.program(ctx, h.Stream)
 	if err != nil {
 		return err
 	}

@@ -87,6 +87,9 @@ func (s *Starter) hiddenExcerpts(ctx context.Context, r *rescue) (all []excerpt,
 	if s.Held(r.Live) || slices.ContainsFunc(r.Sessions, s.Lives.IsUncommitted) {
 		return nil, lifecycle.ErrInProgress
 	}
+	if _, err := s.program(ctx, r.Stream); err != nil {
+		return nil, err
+	}
 	previous := ""
 	ranges := map[string]excerpt{}
 	for _, session := range r.sources() {

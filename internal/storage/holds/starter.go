@@ -47,7 +47,8 @@ type Starter struct {
 
 	busy    chan struct{} // held while a talk is started or the backlog is saved
 	backlog atomic.Pointer[backlog]
-	saved   *backlog // as of the last attempt to save; guarded by busy
+	saved   *backlog    // as of the last attempt to save; guarded by busy
+	lost    atomic.Bool // the file was damaged, so any local recording may have had a hold
 }
 
 // backlog is the content of the file. It is immutable once it is stored.
@@ -62,6 +63,7 @@ func (s *Starter) Load() error {
 	var b backlog
 	s.busy = make(chan struct{}, 1)
 	s.backlog.Store(&b)
+	s.lost.Store(len(s.lostFiles()) > 0)
 	text, err := os.ReadFile(s.Path)
 	if err == nil {
 		err = json.Unmarshal(text, &b)
@@ -119,9 +121,10 @@ func (s *Starter) lock(ctx context.Context) (_ context.Context, unlock func()) {
 
 // Run releases holds and completes rescues as soon as possible, until ctx ends.
 func (s *Starter) Run(ctx context.Context) {
-	var copying sync.WaitGroup
-	defer copying.Wait()
-	copying.Go(func() { s.runRescues(ctx) })
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { s.replaceLostHolds(ctx) })
+	background.Go(func() { s.runRescues(ctx) })
 	for retry.Sleep(ctx, time.Second) == nil {
 		for id := range s.backlog.Load().Holds {
 			turn, unlock := s.lock(ctx)

@@ -1,0 +1,94 @@
+package holds
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"shoal/internal/catalog/talks"
+	"shoal/internal/sys/retry"
+)
+
+const (
+	lostHoldsTimeout    = time.Minute
+	lostHoldsRetryDelay = 3 * time.Second
+)
+
+var errNoCatalog = errors.New("waiting for the catalog")
+
+// program returns a stream's program. A node that was reset has none until it joins its cluster again,
+// and must keep its backlog until then.
+func (s *Starter) program(ctx context.Context, stream int64) (talks.Program, error) {
+	if p, err := s.Store.Get(ctx, stream); err != nil || len(p.Talks) > 0 {
+		return p, err
+	}
+	if !s.Lifecycle.CanRecover(ctx) {
+		return talks.Program{}, errNoCatalog
+	}
+	return s.Store.Get(ctx, stream) // the catalog may have just caught up
+}
+
+// lostFiles lists the damaged copies of the file that the recovery page has set aside.
+func (s *Starter) lostFiles() []string {
+	dir := filepath.Dir(s.Path)
+	found, _ := fs.Glob(os.DirFS(dir), "damaged-*/"+filepath.Base(s.Path)+"*") // the pattern is valid
+	for i, name := range found {
+		found[i] = filepath.Join(dir, name)
+	}
+	return found
+}
+
+// replaceLostHolds calls holdAll until it succeeds, if the file was lost.
+func (s *Starter) replaceLostHolds(ctx context.Context) {
+	if s.lost.Load() {
+		s.Log.Warn("postponed talks were lost; withholding local recordings until the replays of rooms with an unrecorded talk are private")
+	}
+	for s.lost.Load() && retry.Sleep(ctx, lostHoldsRetryDelay) == nil {
+		if err := s.holdAll(ctx); err != nil {
+			s.Log.Debug("local recordings are still withheld", "reason", err)
+		} else {
+			s.lost.Store(false)
+		}
+	}
+}
+
+// holdAll flags every local recording that a lost hold may have covered.
+func (s *Starter) holdAll(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, lostHoldsTimeout)
+	defer cancel()
+	if !s.Lifecycle.CanRecover(ctx) {
+		return errNoCatalog
+	}
+	growing, err1 := s.Files.InProgress()
+	finished, err2 := s.Files.Sessions()
+	if err := cmp.Or(err1, err2, s.Files.Err()); err != nil {
+		return err
+	}
+	for _, session := range append(growing, finished...) {
+		if err := s.holdIfAtRisk(ctx, session); err != nil {
+			return err
+		}
+	}
+	for _, path := range s.lostFiles() {
+		s.logUnsaved(os.Rename(path, filepath.Join(filepath.Dir(path), "replaced-"+filepath.Base(path))))
+	}
+	return nil
+}
+
+// holdIfAtRisk flags a session if its stream's program has an unrecorded talk.
+func (s *Starter) holdIfAtRisk(ctx context.Context, session string) error {
+	talk, err := s.Store.Session(ctx, session)
+	if err != nil || talk == nil {
+		return err
+	}
+	p, err := s.Store.Get(ctx, talk.Stream)
+	if err != nil || !slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return t.DoNotRecord }) {
+		return err
+	}
+	return s.Store.Hold(ctx, session)
+}
