@@ -79,6 +79,8 @@ type scenario struct {
 	rand    *rand.Rand
 	encoder *encoder
 	backup  [][]byte
+	// unnumbered keeps the encoder's frames out of the ledger.
+	unnumbered bool
 }
 
 func (s *scenario) run(steps int) {
@@ -211,7 +213,11 @@ func (s *scenario) connect(n *node) {
 		for dts := int64(0); err == nil; dts += 1024 {
 			var stream catalog.Video
 			if stream, err = p.catalog.Video(context.Background(), s.stream.UUID); err == nil {
-				err = session.Unit(media.Unit{Track: 1, DTS: dts, PTS: dts, Key: true, Payload: s.ledger.newFrame(&stream)})
+				payload := []byte("filler")
+				if !s.unnumbered {
+					payload = s.ledger.newFrame(&stream)
+				}
+				err = session.Unit(media.Unit{Track: 1, DTS: dts, PTS: dts, Key: true, Payload: payload})
 			}
 			select {
 			case <-time.After(128 * time.Millisecond):

@@ -40,11 +40,44 @@ func TestTalksWithoutQuorum(t *testing.T) {
 	}
 }
 
+// TestTalksInUncommittedBroadcast starts a broadcast without quorum. Before it is committed, the talk
+// changes, or a spare encoder gives the other nodes a session that it could be merged into.
+func TestTalksInUncommittedBroadcast(t *testing.T) {
+	const held = "one isolate connect 10s secret 10s "
+	for name, script := range map[string]string{
+		"target has ended":          held + "spare 10s stop-spare two 10s stop 5s",
+		"target is open":            held + "two 10s stop spare 5s heal 10s stop-spare",
+		"venue is superseded":       held + "two 10s spare 5s heal 10s stop-spare",
+		"talk is removed":           held + "spare 10s stop-spare two 10s stop 5s remove-secrets",
+		"node restarts":             held + "spare 10s stop-spare two 10s stop 5s restart",
+		"joins after the talk":      held + "two 10s spare 5s lose-spare heal 50s",
+		"joins during the talk":     held + "spare 5s lose-spare heal 15s two 50s",
+		"joins and stops":           held + "two 10s spare 5s lose-spare heal 5s stop",
+		"talk needed no hold":       "secret isolate connect 10s two-elsewhere spare 10s stop-spare stop 5s heal 10s two",
+		"talk ends elsewhere":       "secret isolate connect 10s stop 5s two-elsewhere heal 10s two",
+		"talk starts before commit": "one isolate connect 20s heal secret 20s two 20s",
+		"talk ends before commit":   "secret isolate connect 20s heal two 20s",
+		"both end before commit":    "secret isolate connect 20s stop 5s heal two 20s",
+		"no other session":          held + "two 20s heal 20s",
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRoom(t)
+				r.mayKeepPrivately = true
+				r.play(script)
+				r.verifyTalks()
+			})
+		})
+	}
+}
+
 // room is a stream with a program.
 type room struct {
 	*scenario
 	venue   *node
 	presses []press
+	// mayKeepPrivately allows an unrecorded talk in a private video.
+	mayKeepPrivately bool
 }
 
 type press struct {
@@ -65,7 +98,15 @@ func newRoom(t *testing.T) *room {
 }
 
 func (r *room) play(script string) {
+	other, spare := r.nodes[0], &scenario{cluster: r.cluster, unnumbered: true}
 	faults := map[string]func(){
+		"spare":      func() { spare.connect(other) },
+		"stop-spare": func() { spare.disconnect(broadcast.CleanStop) },
+		"lose-spare": func() { spare.disconnect(broadcast.Lost) },
+		"remove-secrets": func() {
+			r.must(other.process.starter.Store.Save(r.t.Context(), r.stream.ID, 1, []talks.Talk{talkNamed("one"), talkNamed("two")}))
+		},
+		"two-elsewhere":  func() { r.must(other.process.starter.Start(r.t.Context(), &r.stream, talkNamed("two"))) },
 		"isolate":        func() { r.change(func() { r.isolated = r.venue }) },
 		"isolate-at-cut": func() { r.change(func() { r.isolateAt = "catalog.session.rollover/1" }) },
 		"heal":           r.heal,
@@ -88,9 +129,10 @@ func (r *room) play(script string) {
 	r.scanDisks() // for the last segment
 }
 
-// servedFrames counts the videos that have each frame.
-func (r *room) servedFrames() map[uint32]int {
-	ctx, p, served := r.t.Context(), r.venue.process, map[uint32]int{}
+// servedFrames counts the videos that have each frame, and reports whether one of them is published.
+func (r *room) servedFrames() (served map[uint32]int, published map[uint32]bool) {
+	ctx, p := r.t.Context(), r.venue.process
+	served, published = map[uint32]int{}, map[uint32]bool{}
 	recordings, err := p.catalog.Recordings(ctx, "", 1000)
 	r.must(err)
 	for _, rec := range recordings {
@@ -105,17 +147,19 @@ func (r *room) servedFrames() map[uint32]int {
 			for _, number := range frameNumbers(f.Data) {
 				if hidden == nil || r.ledger.frames[number].segment < *hidden {
 					served[number]++
+					published[number] = published[number] || v.Privacy != catalog.Private
 				}
 			}
 		}
 	}
-	return served
+	return served, published
 }
 
 // verifyTalks checks that no video has an unrecorded talk, and that the other talks are complete, apart
 // from a few seconds at each change.
 func (r *room) verifyTalks() {
-	served, problems := r.servedFrames(), map[string][]time.Time{}
+	served, published := r.servedFrames()
+	problems := map[string][]time.Time{}
 	for i, f := range r.ledger.frames {
 		talk := r.presses[0].talk
 		for _, p := range r.presses {
@@ -125,7 +169,8 @@ func (r *room) verifyTalks() {
 		}
 		atChange := slices.ContainsFunc(r.presses, func(p press) bool { return p.at.Sub(f.sentAt).Abs() < 5*time.Second })
 		n := served[uint32(i)]
-		if n > 1 || talk.DoNotRecord && n > 0 || !talk.DoNotRecord && n == 0 && len(f.sessions) > 0 && !atChange {
+		exposed := published[uint32(i)] || n > 0 && !r.mayKeepPrivately
+		if n > 1 || talk.DoNotRecord && exposed || !talk.DoNotRecord && n == 0 && len(f.sessions) > 0 && !atChange {
 			problem := fmt.Sprintf("of talk %s are in %d videos", talk.ID, n)
 			problems[problem] = append(problems[problem], f.sentAt)
 		}

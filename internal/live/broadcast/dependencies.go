@@ -25,6 +25,8 @@ type Live struct {
 	Limits Limits
 	// ReplayPrivacy is the catalog.Privacy that a replay would get, or 0 if it is unknown.
 	ReplayPrivacy int `json:",omitempty"`
+	// InUnrecordedTalk is set if the broadcast began during a talk that must not be recorded.
+	InUnrecordedTalk bool `json:",omitempty"`
 	// Provisional is set if the stream was created without quorum, so the cluster may reject it.
 	Provisional bool `json:",omitempty"`
 	// Free exempts the stream from the limits on concurrent streams, because the node's operator
@@ -80,7 +82,8 @@ type Register interface {
 // stream's settings.
 type ReplayGuard interface {
 	// ReplayConflicts reports whether the given session, or a new one if session is "", has a more
-	// public replay than l, or differs from l in whether it saves one.
+	// public replay than l, or differs from l in whether it saves one. It also reports whether
+	// using that session could publish an unrecorded talk, or discard other media with one.
 	ReplayConflicts(ctx context.Context, l *Live, session string) (bool, error)
 }
 

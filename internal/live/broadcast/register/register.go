@@ -111,7 +111,11 @@ func (r *Register) ByKey(ctx context.Context, key string) (broadcast.Live, error
 	if err != nil {
 		return broadcast.Live{}, err
 	}
-	l.Presenter = presenter
+	program, err := r.program(ctx, v.ID)
+	if err != nil {
+		return broadcast.Live{}, fmt.Errorf("read the program: %w", err)
+	}
+	l.Presenter, l.InUnrecordedTalk = presenter, inUnrecorded(program)
 	if v.State == catalog.LiveEnded {
 		return broadcast.Live{}, errEnded
 	}
@@ -245,6 +249,9 @@ func (r *Register) discardDeleted(ctx context.Context, session string) error {
 func (r *Register) ReplayConflicts(ctx context.Context, l *broadcast.Live, session string) (bool, error) {
 	if l.ReplayPrivacy == 0 || !l.Permanent {
 		return false, nil
+	}
+	if conflict, err := r.talksConflict(ctx, l, session); conflict || err != nil {
+		return conflict, err
 	}
 	s, err := r.catalog.Session(ctx, session)
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {

@@ -2,8 +2,12 @@ package register
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/talks"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
@@ -35,3 +39,28 @@ func (r *Register) withheld(ctx context.Context, session string, recorded broadc
 	}
 	return r.Shows.Finish(ctx, session, recorded)
 }
+
+// talksConflict is the part of ReplayConflicts that concerns unrecorded talks.
+func (r *Register) talksConflict(ctx context.Context, l *broadcast.Live, session string) (bool, error) {
+	stream, err := r.catalog.Video(ctx, string(l.ID))
+	if r.Talks == nil || errors.Is(err, catalog.ErrNotFound) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	p, err := r.program(ctx, stream.ID)
+	if session == "" { // a new session is assigned to the current talk
+		return inUnrecorded(p) != l.InUnrecordedTalk, err
+	}
+	// Neither holds nor marks follow media into another session.
+	return l.InUnrecordedTalk || r.Held(l.ID) || slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return t.DoNotRecord }), err
+}
+
+func (r *Register) program(ctx context.Context, stream int64) (talks.Program, error) {
+	if r.Talks == nil {
+		return talks.Program{}, nil
+	}
+	return r.Talks.Get(ctx, stream)
+}
+
+func inUnrecorded(p talks.Program) bool { return p.Now != nil && p.Now.DoNotRecord }
