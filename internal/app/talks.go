@@ -23,7 +23,7 @@ func (n *streams) attachTalks() {
 // loadTalkStarter must run before broadcasts are recovered, because one may end at once.
 func (n *streams) loadTalkStarter() error {
 	n.talkStarter = &holds.Starter{
-		Store: n.register.Talks, Lives: n.lives, Hub: n.hub, Files: n.store, Lifecycle: n.replicas.Lifecycle,
+		Store: n.register.Talks, Lives: n.lives, Hub: n.hub, Files: n.store, Lifecycle: n.replicas.Lifecycle, IsPristine: n.catalog.IsPristine,
 		Path: filepath.Join(n.cfg.Data, postponedTalksFile), Log: n.log, CopyCaptions: n.captions.CopyAfterUnrecorded,
 	}
 	err := n.talkStarter.Load()

@@ -47,6 +47,12 @@ func TestHoldSurvivesReset(t *testing.T) {
 				r.cfg = reset
 				r.start()
 				run()
+				// Setup alone leaves the catalog pristine, so a join still keeps the recordings.
+				clusterToken := r.token
+				r.login()
+				r.call("PUT", "/api/v1/shoal/setup", `{"instanceName": "Venue"}`, nil)
+				r.token = clusterToken
+				run()
 				r.stop()
 
 				move(filepath.Join(reset.Data, dir), filepath.Join(cluster.Data, dir))

@@ -119,6 +119,7 @@ func (n *node) start() {
 	}
 	p.starter = &holds.Starter{
 		Store: talks.New(p, n.db), Lives: p.lives, Hub: hub, Files: store, Lifecycle: p.replicas.Lifecycle, Path: filepath.Join(n.data, "talks.json"), Log: log,
+		IsPristine:   p.catalog.IsPristine,
 		CopyCaptions: func(context.Context, []string, string, uint64, uint64) error { return nil },
 	}
 	c.must(p.starter.Load())

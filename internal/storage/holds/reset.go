@@ -21,13 +21,23 @@ const (
 
 var errNoCatalog = errors.New("waiting for the catalog")
 
+// hasCatalog reports whether the catalog is up to date and owns the local recordings. A node with a
+// pristine catalog takes its recordings along when it joins a cluster, even after its own setup.
+func (s *Starter) hasCatalog(ctx context.Context) bool {
+	if !s.Lifecycle.CanRecover(ctx) {
+		return false
+	}
+	pristine, err := s.IsPristine(ctx)
+	return err == nil && !pristine
+}
+
 // program returns a stream's program. A node that was reset has none until it joins its cluster again,
 // and must keep its backlog until then.
 func (s *Starter) program(ctx context.Context, stream int64) (talks.Program, error) {
 	if p, err := s.Store.Get(ctx, stream); err != nil || len(p.Talks) > 0 {
 		return p, err
 	}
-	if !s.Lifecycle.CanRecover(ctx) {
+	if !s.hasCatalog(ctx) {
 		return talks.Program{}, errNoCatalog
 	}
 	return s.Store.Get(ctx, stream) // the catalog may have just caught up
@@ -61,7 +71,7 @@ func (s *Starter) replaceLostHolds(ctx context.Context) {
 func (s *Starter) holdAll(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, lostHoldsTimeout)
 	defer cancel()
-	if !s.Lifecycle.CanRecover(ctx) {
+	if !s.hasCatalog(ctx) {
 		return errNoCatalog
 	}
 	growing, err1 := s.Files.InProgress()

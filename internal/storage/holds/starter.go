@@ -42,6 +42,8 @@ type Starter struct {
 	Lifecycle *lifecycle.Manager
 	Path      string
 	Log       *slog.Logger
+	// IsPristine is catalog.Catalog.IsPristine.
+	IsPristine func(context.Context) (bool, error)
 	// CopyCaptions gives a new recording the sources' live captions for the segments in [from, to).
 	CopyCaptions func(ctx context.Context, sources []string, target string, from, to uint64) error
 
