@@ -99,7 +99,7 @@ func (p *pass) settle(ctx context.Context, session string) error {
 	switch {
 	case err != nil:
 		return err
-	case p.opts.Store.IsGrowing(session), status.State == catalog.RecordingOpen, p.hasViewers(session), p.isNeeded(session),
+	case p.opts.Store.IsGrowing(session), status.State == catalog.RecordingOpen, p.hasViewers(session), p.IsNeeded(session),
 		status.State == catalog.RecordingUploading && status.UploadNode == p.opts.Self:
 		return errLater
 	case status.State == catalog.RecordingDiscarded:
