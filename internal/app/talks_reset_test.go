@@ -13,7 +13,14 @@ import (
 // when a node is reset and joins its cluster again.
 func TestHoldSurvivesReset(t *testing.T) {
 	const file = "postponed-talks.json"
-	for name, dir := range map[string]string{"file is intact": "", "file was damaged": "damaged-1"} {
+	for name, tt := range map[string]struct {
+		dir       string
+		ownStream bool
+	}{
+		"file is intact":        {},
+		"file was damaged":      {dir: "damaged-1"},
+		"node has had a stream": {ownStream: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			runRadio(t, func(t *testing.T, node *radio) {
 				r := newTalkRoom(node)
@@ -35,7 +42,7 @@ func TestHoldSurvivesReset(t *testing.T) {
 				r.postpone("secret")
 				r.stop()
 				cluster, reset := r.cfg, apptest.Config(t)
-				move(cluster.Data, filepath.Join(reset.Data, dir))
+				move(cluster.Data, filepath.Join(reset.Data, tt.dir))
 				r.start()
 				r.source = r.connect(r.key, true)
 				r.say("secret", 7)
@@ -51,11 +58,17 @@ func TestHoldSurvivesReset(t *testing.T) {
 				clusterToken := r.token
 				r.login()
 				r.call("PUT", "/api/v1/shoal/setup", `{"instanceName": "Venue"}`, nil)
+				if tt.ownStream {
+					r.call("POST", "/api/v1/videos/live", `{"name": "Sound check", "channelId": 1, "privacy": 3}`, nil)
+				}
 				r.token = clusterToken
 				run()
 				r.stop()
 
-				move(filepath.Join(reset.Data, dir), filepath.Join(cluster.Data, dir))
+				move(filepath.Join(reset.Data, tt.dir), filepath.Join(cluster.Data, tt.dir))
+				discarded := filepath.Join(cluster.Data, "discarded-1")
+				r.must(os.Mkdir(discarded, 0o700))
+				r.must(os.Rename(filepath.Join(reset.Data, "cluster"), filepath.Join(discarded, "cluster")))
 				r.cfg = cluster
 				r.start()
 				if got := titlesIn(r.fetch(replay, replay+"-master.m3u8")); got != nil {

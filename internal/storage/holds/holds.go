@@ -155,6 +155,7 @@ func (s *Starter) release(ctx context.Context, id media.LiveID) error {
 			return err
 		}
 	}
+	s.markReleased()
 	return s.update(func(b *backlog) {
 		if len(b.Holds[id].Sessions) == len(h.Sessions) { // otherwise the next attempt flags the new session
 			delete(b.Holds, id)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog/talks"
+	"shoal/internal/sys/atomicfile"
 	"shoal/internal/sys/retry"
 )
 
@@ -43,10 +44,21 @@ func (s *Starter) program(ctx context.Context, stream int64) (talks.Program, err
 	return s.Store.Get(ctx, stream) // the catalog may have just caught up
 }
 
-// lostFiles lists the damaged copies of the file that the recovery page has set aside.
+// releasedFile, in the directory of the replicated state, means that holds were released to that state.
+const releasedFile = "cluster/released-holds"
+
+// markReleased lets lostFiles notice if a join replaces the catalog that has taken over a hold.
+func (s *Starter) markReleased() {
+	s.logUnsaved(atomicfile.Write(filepath.Join(filepath.Dir(s.Path), releasedFile), nil, 0o600))
+}
+
+// lostFiles lists the traces of lost holds: damaged copies of the file that the recovery page has set
+// aside, and the releasedFile of a state that a join has set aside.
 func (s *Starter) lostFiles() []string {
 	dir := filepath.Dir(s.Path)
-	found, _ := fs.Glob(os.DirFS(dir), "damaged-*/"+filepath.Base(s.Path)+"*") // the pattern is valid
+	found, _ := fs.Glob(os.DirFS(dir), "damaged-*/"+filepath.Base(s.Path)+"*") // the patterns are valid
+	released, _ := fs.Glob(os.DirFS(dir), "discarded-*/"+releasedFile)
+	found = append(found, released...)
 	for i, name := range found {
 		found[i] = filepath.Join(dir, name)
 	}
@@ -84,6 +96,7 @@ func (s *Starter) holdAll(ctx context.Context) error {
 			return err
 		}
 	}
+	s.markReleased()
 	for _, path := range s.lostFiles() {
 		s.logUnsaved(os.Rename(path, filepath.Join(filepath.Dir(path), "replaced-"+filepath.Base(path))))
 	}
