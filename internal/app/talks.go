@@ -24,7 +24,7 @@ func (n *streams) attachTalks() {
 func (n *streams) loadTalkStarter() error {
 	n.talkStarter = &holds.Starter{
 		Store: n.register.Talks, Lives: n.lives, Hub: n.hub, Files: n.store, Lifecycle: n.replicas.Lifecycle, IsPristine: n.catalog.IsPristine,
-		Path: filepath.Join(n.cfg.Data, postponedTalksFile), Log: n.log, CopyCaptions: n.captions.CopyAfterUnrecorded,
+		Node: n.cluster.Status().ID, Path: filepath.Join(n.cfg.Data, postponedTalksFile), Log: n.log, CopyCaptions: n.captions.CopyAfterUnrecorded,
 	}
 	err := n.talkStarter.Load()
 	n.register.Held, n.library.Held = n.talkStarter.Held, n.talkStarter.Held

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,8 +29,8 @@ func (r *talkRoom) runTalks() (stop func()) {
 	return func() { cancel(); <-done }
 }
 
-// expectRescued waits for recovery, which must create one video with only the given talk.
-func (r *talkRoom) expectRescued(talk string) talkReplay {
+// expectRescued waits for recovery, which must create one video with only the given talks.
+func (r *talkRoom) expectRescued(talks ...string) talkReplay {
 	r.Helper()
 	time.Sleep(70 * time.Second)
 	videos, err := r.node.RecordingParts().Catalog.RecoveredVideos(r.Context())
@@ -37,8 +38,8 @@ func (r *talkRoom) expectRescued(talk string) talkReplay {
 		r.Fatalf("recovered videos: %v (%v), want one", videos, err)
 	}
 	v := talkReplay{UUID: videos[0]}
-	if got := titlesIn(r.original(v)); len(got) != 1 || got[0] != talk {
-		r.Errorf("the recovered video has %v, want only %s", got, talk)
+	if got := titlesIn(r.original(v)); !slices.Equal(got, talks) {
+		r.Errorf("the recovered video has %v, want only %s", got, talks)
 	}
 	return v
 }

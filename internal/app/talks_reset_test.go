@@ -9,10 +9,18 @@ import (
 	"shoal/internal/app/apptest"
 )
 
+// moveHolds moves both copies of the postponed talks to another directory.
+func (r *talkRoom) moveHolds(from, to string) {
+	r.must(os.MkdirAll(to, 0o700))
+	copies, _ := filepath.Glob(filepath.Join(from, "postponed-talks.json*"))
+	for _, path := range copies {
+		r.must(os.Rename(path, filepath.Join(to, filepath.Base(path))))
+	}
+}
+
 // TestHoldSurvivesReset takes a hold through a new node to a catalog that has published the replay, as
 // when a node is reset and joins its cluster again.
 func TestHoldSurvivesReset(t *testing.T) {
-	const file = "postponed-talks.json"
 	for name, tt := range map[string]struct {
 		dir       string
 		ownStream bool
@@ -24,13 +32,6 @@ func TestHoldSurvivesReset(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			runRadio(t, func(t *testing.T, node *radio) {
 				r := newTalkRoom(node)
-				move := func(from, to string) {
-					r.must(os.MkdirAll(to, 0o700))
-					copies, _ := filepath.Glob(filepath.Join(from, file+"*"))
-					for _, path := range copies {
-						r.must(os.Rename(path, filepath.Join(to, filepath.Base(path))))
-					}
-				}
 				run := func() {
 					defer r.runTalks()()
 					time.Sleep(5 * time.Second)
@@ -42,7 +43,7 @@ func TestHoldSurvivesReset(t *testing.T) {
 				r.postpone("secret")
 				r.stop()
 				cluster, reset := r.cfg, apptest.Config(t)
-				move(cluster.Data, filepath.Join(reset.Data, tt.dir))
+				r.moveHolds(cluster.Data, filepath.Join(reset.Data, tt.dir))
 				r.start()
 				r.source = r.connect(r.key, true)
 				r.say("secret", 7)
@@ -65,7 +66,7 @@ func TestHoldSurvivesReset(t *testing.T) {
 				run()
 				r.stop()
 
-				move(filepath.Join(reset.Data, tt.dir), filepath.Join(cluster.Data, tt.dir))
+				r.moveHolds(filepath.Join(reset.Data, tt.dir), filepath.Join(cluster.Data, tt.dir))
 				discarded := filepath.Join(cluster.Data, "discarded-1")
 				r.must(os.Mkdir(discarded, 0o700))
 				r.must(os.Rename(filepath.Join(reset.Data, "cluster"), filepath.Join(discarded, "cluster")))
@@ -82,6 +83,42 @@ func TestHoldSurvivesReset(t *testing.T) {
 				r.powerCut(time.Second)
 				run()
 				r.expect("private[doors] Talk one[doors one secret]")
+			})
+		})
+	}
+}
+
+// TestRescueSurvivesDamage loses the only record of where an unrecorded talk ended.
+func TestRescueSurvivesDamage(t *testing.T) {
+	for name, ended := range map[string]bool{"broadcast has ended": true, "broadcast is open": false} {
+		t.Run(name, func(t *testing.T) {
+			runRadio(t, func(t *testing.T, node *radio) {
+				r := newTalkRoom(node)
+				r.say("doors", 5)
+				r.press("secret")
+				r.say("secret", 15)
+				r.postpone("three")
+				r.source = r.connect(r.key, true)
+				r.say("three", 10)
+				if ended {
+					r.end()
+				}
+				r.powerCut(time.Second)
+				r.moveHolds(r.cfg.Data, filepath.Join(r.cfg.Data, "damaged-1"))
+				r.powerCut(time.Second)
+				if !ended {
+					stop := r.runTalks()
+					time.Sleep(5 * time.Second)
+					stop()
+					r.powerCut(time.Second)
+					r.end()
+				}
+				time.Sleep(70 * time.Second) // the lifecycle has looked at the disk
+				defer r.runTalks()()
+				v := r.expectRescued("doors", "secret", "three") // the unrecorded talk starts with the segment in progress
+				if got := titlesIn(r.fetch(v.UUID, v.UUID+"-master.m3u8")); got != nil {
+					t.Errorf("guests get %v of the recovered video", got)
+				}
 			})
 		})
 	}

@@ -26,14 +26,16 @@ type Session struct {
 	Title  string
 	// RollsOver reports that the stream saves replays, even if this talk gets none.
 	RollsOver bool
+	// SavesReplay is catalog.Session.SaveReplay.
+	SavesReplay bool
 }
 
 // Session returns a session's talk, or nil if its stream had no program.
 func (s *Store) Session(ctx context.Context, session string) (*Session, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) (*Session, error) {
 		var found Session
-		if err := q.QueryRowContext(ctx, `SELECT s.video_id, coalesce(m.talk, ''), coalesce(m.title, ''), `+rollsOver+sessionTables+` WHERE s.uuid = ?`, session).
-			Scan(&found.Stream, &found.Talk, &found.Title, &found.RollsOver); err != nil {
+		if err := q.QueryRowContext(ctx, `SELECT s.video_id, coalesce(m.talk, ''), coalesce(m.title, ''), s.save_replay, `+rollsOver+sessionTables+` WHERE s.uuid = ?`, session).
+			Scan(&found.Stream, &found.Talk, &found.Title, &found.SavesReplay, &found.RollsOver); err != nil {
 			return nil, state.RowError(err, "talk of a session", nil)
 		}
 		return &found, nil

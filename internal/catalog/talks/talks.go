@@ -33,6 +33,9 @@ type Program struct {
 	Next *Talk // nil after the last talk
 }
 
+// InUnrecordedTalk reports whether the current talk must not be recorded.
+func (p *Program) InUnrecordedTalk() bool { return p.Now != nil && p.Now.DoNotRecord }
+
 func (p *Program) index(id string) int {
 	return slices.IndexFunc(p.Talks, func(t Talk) bool { return t.ID == id })
 }

@@ -68,8 +68,6 @@ func with(list []string, id string) []string {
 	return append(slices.Clip(list), id)
 }
 
-func inUnrecorded(p talks.Program) bool { return p.Now != nil && p.Now.DoNotRecord }
-
 // Start starts a talk, or finishes the current one if talk is zero. If that fails for an unrecorded
 // talk or after one, Run starts it later.
 func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk talks.Talk) error {
@@ -91,13 +89,13 @@ func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk talks.T
 		if err == nil {
 			err = s.Store.Start(ctx, stream.ID, talk.ID, at)
 		}
-		if err != nil && !talk.DoNotRecord && !inUnrecorded(p) {
+		if err != nil && !talk.DoNotRecord && !p.InUnrecordedTalk() {
 			return err
 		}
 		held = err != nil
 	}
 	h.Stream, h.Latest = stream.ID, talk.ID
-	if inUnrecorded(p) {
+	if p.InUnrecordedTalk() {
 		h.Unrecorded = with(h.Unrecorded, p.Now.ID)
 	}
 	if talk.DoNotRecord {
@@ -165,14 +163,14 @@ func (s *Starter) release(ctx context.Context, id media.LiveID) error {
 
 // marks returns the talks to start, in order, to bring a program up to date.
 func (h *hold) marks(p talks.Program) (marks []string) {
-	if len(p.Talks) == 0 || inUnrecorded(p) && !slices.Contains(h.Unrecorded, p.Now.ID) {
+	if len(p.Talks) == 0 || p.InUnrecordedTalk() && !slices.Contains(h.Unrecorded, p.Now.ID) {
 		return nil // an unrecorded talk that was started on another node must continue
 	}
 	exists := func(id string) bool {
 		return slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return t.ID == id })
 	}
 	// Marking an unrecorded talk, even if it is over, keeps it out of rewind on all nodes.
-	if i := slices.IndexFunc(h.Unrecorded, exists); i >= 0 && !inUnrecorded(p) {
+	if i := slices.IndexFunc(h.Unrecorded, exists); i >= 0 && !p.InUnrecordedTalk() {
 		marks = append(marks, h.Unrecorded[i])
 	}
 	if !exists(h.Latest) {

@@ -41,6 +41,11 @@ func (r *rescue) sources() (all []string) {
 
 // Needs reports whether a recording may have media that has yet to be rescued.
 func (s *Starter) Needs(session string) bool {
+	if s.lost.Load() {
+		if hidden, err := s.Store.HiddenFrom(context.Background(), session); err != nil || hidden != nil {
+			return true
+		}
+	}
 	return slices.ContainsFunc(s.backlog.Load().Rescues, func(r rescue) bool { return slices.Contains(r.sources(), session) })
 }
 
@@ -124,5 +129,5 @@ func (s *Starter) trackRescues(ctx context.Context) {
 func (s *Starter) hasCaughtUp(ctx context.Context, stream int64, session string) bool {
 	hidden, err1 := s.Store.HiddenFrom(ctx, session)
 	p, err2 := s.Store.Get(ctx, stream)
-	return err1 == nil && err2 == nil && (hidden == nil || inUnrecorded(p))
+	return err1 == nil && err2 == nil && (hidden == nil || p.InUnrecordedTalk())
 }

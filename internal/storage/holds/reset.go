@@ -3,6 +3,7 @@ package holds
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"io/fs"
 	"os"
@@ -10,6 +11,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
+	"shoal/internal/catalog"
 	"shoal/internal/catalog/talks"
 	"shoal/internal/sys/atomicfile"
 	"shoal/internal/sys/retry"
@@ -65,13 +69,13 @@ func (s *Starter) lostFiles() []string {
 	return found
 }
 
-// replaceLostHolds calls holdAll until it succeeds, if the file was lost.
+// replaceLostHolds calls rebuildBacklog until it succeeds, if the file was lost.
 func (s *Starter) replaceLostHolds(ctx context.Context) {
 	if s.lost.Load() {
 		s.Log.Warn("postponed talks were lost; withholding local recordings until the replays of rooms with an unrecorded talk are private")
 	}
 	for s.lost.Load() && retry.Sleep(ctx, lostHoldsRetryDelay) == nil {
-		if err := s.holdAll(ctx); err != nil {
+		if err := s.rebuildBacklog(ctx); err != nil {
 			s.Log.Debug("local recordings are still withheld", "reason", err)
 		} else {
 			s.lost.Store(false)
@@ -79,8 +83,8 @@ func (s *Starter) replaceLostHolds(ctx context.Context) {
 	}
 }
 
-// holdAll flags every local recording that a lost hold may have covered.
-func (s *Starter) holdAll(ctx context.Context) error {
+// rebuildBacklog replaces every hold and rescue that the local recordings may have had.
+func (s *Starter) rebuildBacklog(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, lostHoldsTimeout)
 	defer cancel()
 	if !s.hasCatalog(ctx) {
@@ -92,9 +96,19 @@ func (s *Starter) holdAll(ctx context.Context) error {
 		return err
 	}
 	for _, session := range append(growing, finished...) {
-		if err := s.holdIfAtRisk(ctx, session); err != nil {
+		talk, err := s.Store.Session(ctx, session)
+		if err == nil && talk != nil {
+			err = cmp.Or(s.holdIfAtRisk(ctx, talk.Stream, session), s.rescueHidden(ctx, talk, session))
+		}
+		if err != nil {
 			return err
 		}
+	}
+	_, unlock := s.lock(ctx)
+	defer unlock()
+	if err := s.update(func(*backlog) {}); err != nil {
+		s.logUnsaved(err)
+		return nil // lostFiles remain, so the next start does this again
 	}
 	s.markReleased()
 	for _, path := range s.lostFiles() {
@@ -104,14 +118,37 @@ func (s *Starter) holdAll(ctx context.Context) error {
 }
 
 // holdIfAtRisk flags a session if its stream's program has an unrecorded talk.
-func (s *Starter) holdIfAtRisk(ctx context.Context, session string) error {
-	talk, err := s.Store.Session(ctx, session)
-	if err != nil || talk == nil {
-		return err
-	}
-	p, err := s.Store.Get(ctx, talk.Stream)
+func (s *Starter) holdIfAtRisk(ctx context.Context, stream int64, session string) error {
+	p, err := s.Store.Get(ctx, stream)
 	if err != nil || !slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return t.DoNotRecord }) {
 		return err
 	}
 	return s.Store.Hold(ctx, session)
+}
+
+// rescueHidden adds a rescue for a session's hidden media, up to the start of any other rescue. The end
+// of the unrecorded talk was stored only in the lost file, so the private copy includes that talk.
+func (s *Starter) rescueHidden(ctx context.Context, talk *talks.Session, session string) error {
+	hidden, err1 := s.Store.HiddenFrom(ctx, session)
+	status, err2 := s.Lifecycle.Status(ctx, session)
+	if err := cmp.Or(err1, err2); err != nil || hidden == nil {
+		return err
+	}
+	if talk.SavesReplay && status.State == catalog.RecordingDiscarded {
+		return nil // its replay was deleted
+	}
+	// With a derived UUID, a second attempt makes no second copy. Another node's replica may be shorter.
+	target := uuid.NewHash(sha256.New(), uuid.Nil, []byte(s.Node+"/"+session), 4).String()
+	s.modify(func(b *backlog) {
+		r := rescue{Stream: talk.Stream, Sessions: []string{session}, To: status.EndSegment, Closed: true, Copy: target}
+		for _, other := range b.Rescues {
+			if slices.Contains(other.Sessions, session) {
+				r.To = min(r.To, max(other.From, other.FirstRun))
+			}
+		}
+		if r.To > *hidden {
+			b.Rescues = append(b.Rescues, r)
+		}
+	})
+	return nil
 }

@@ -40,6 +40,7 @@ type Starter struct {
 	Hub       *live.Hub
 	Files     *blob.Store
 	Lifecycle *lifecycle.Manager
+	Node      string // this node's ID
 	Path      string
 	Log       *slog.Logger
 	// IsPristine is catalog.Catalog.IsPristine.
@@ -50,7 +51,7 @@ type Starter struct {
 	busy    chan struct{} // held while a talk is started or the backlog is saved
 	backlog atomic.Pointer[backlog]
 	saved   *backlog    // as of the last attempt to save; guarded by busy
-	lost    atomic.Bool // the file was damaged, so any local recording may have had a hold
+	lost    atomic.Bool // the file was damaged, so any local recording may have had a hold or a rescue
 }
 
 // backlog is the content of the file. It is immutable once it is stored.

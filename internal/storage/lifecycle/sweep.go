@@ -218,7 +218,7 @@ func (p *pass) undoRollover(ctx context.Context, previous, next string) error {
 	switch err := errors.Join(err1, err2); {
 	case err != nil:
 		return err
-	case before.State == catalog.RecordingOpen, after.State != catalog.RecordingUnknown:
+	case before.State == catalog.RecordingOpen, after.State != catalog.RecordingUnknown, p.IsNeeded(previous):
 		return errLater
 	case before.State == catalog.RecordingDiscarded:
 		return p.opts.Store.EraseRecording(next)

@@ -115,7 +115,7 @@ func (r *Register) ByKey(ctx context.Context, key string) (broadcast.Live, error
 	if err != nil {
 		return broadcast.Live{}, fmt.Errorf("read the program: %w", err)
 	}
-	l.Presenter, l.InUnrecordedTalk = presenter, inUnrecorded(program)
+	l.Presenter, l.InUnrecordedTalk = presenter, program.InUnrecordedTalk()
 	if v.State == catalog.LiveEnded {
 		return broadcast.Live{}, errEnded
 	}

@@ -50,7 +50,7 @@ func (r *Register) talksConflict(ctx context.Context, l *broadcast.Live, session
 	}
 	p, err := r.program(ctx, stream.ID)
 	if session == "" { // a new session is assigned to the current talk
-		return inUnrecorded(p) != l.InUnrecordedTalk, err
+		return p.InUnrecordedTalk() != l.InUnrecordedTalk, err
 	}
 	// Neither holds nor marks follow media into another session.
 	return l.InUnrecordedTalk || r.Held(l.ID) || slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return t.DoNotRecord }), err
@@ -62,5 +62,3 @@ func (r *Register) program(ctx context.Context, stream int64) (talks.Program, er
 	}
 	return r.Talks.Get(ctx, stream)
 }
-
-func inUnrecorded(p talks.Program) bool { return p.Now != nil && p.Now.DoNotRecord }
