@@ -39,6 +39,7 @@ func TestMediaRecovery(t *testing.T) {
 		"backup taken on air":  (*diskSite).testBackupOnAir,
 		"join with old disk":   (*diskSite).testJoinWithOldDisk,
 		"promotion on air":     (*diskSite).testPromotionOnAir,
+		"promotion in upgrade": (*diskSite).testPromotionInUpgrade,
 		"deleted without disk": (*diskSite).testDeletedWithoutDisk,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -259,10 +260,21 @@ func (s *diskSite) testDeletedWithoutDisk() {
 	s.checkPrivateVideos(0, 0)
 }
 
-// testPromotionOnAir loses the only voter during a break. The one-time stream then continues with its
-// key, but not before Go live.
-func (s *diskSite) testPromotionOnAir() {
-	voter := node.Start(s.T, node.Options{})
+func (s *diskSite) testPromotionOnAir() { s.promoteOnAir(node.Start(s.T, node.Options{}), func() {}) }
+
+func (s *diskSite) testPromotionInUpgrade() {
+	voter := node.Start(s.T, node.Options{Binary: lastRelease.binary(s.T)})
+	status, err := voter.ClusterStatus(waitContext(s.T))
+	fatalIf(s.T, err)
+	s.promoteOnAir(voter, func() {
+		_, err := s.node.Shoal(longContext(s.T), "cluster", "remove", status.Node)
+		fatalIf(s.T, err)
+	})
+}
+
+// promoteOnAir loses the only voter during a break. The one-time stream then continues with its key,
+// but not before Go live.
+func (s *diskSite) promoteOnAir(voter *node.Node, afterPromotion func()) {
 	s.node.Join(longContext(s.T), voter, "media")
 	s.site = logInAsRoot(s.T, s.node)
 	v, in := s.createLive("Concert", map[string]any{"absenceTimeout": 600})
@@ -272,6 +284,7 @@ func (s *diskSite) testPromotionOnAir() {
 	stop()
 	voter.Kill()
 	fatalIf(s.T, node.Await(longContext(s.T), "the promotion", func() error { return s.node.PromoteAlone(longContext(s.T)) }))
+	afterPromotion()
 	s.site = logInAsRoot(s.T, s.node)
 	s.checkPrivateVideos(1, s.onDisk())
 

@@ -83,7 +83,7 @@ func commands(version string) *state.Registry {
 // the owner recover. Do not list a command that lets visitors or remote instances add data.
 var essentialCommands = []string{
 	// Starting a node and staying reachable.
-	"catalog.secret.create", "catalog.live.provision", "catalog.live.release", "catalog.session.end-promoted", "redate.shift",
+	"catalog.secret.create", "catalog.live.provision", "catalog.live.release", "redate.shift",
 	"members.node.update", "members.node.drain", "members.node.remove",
 	"acme.file.put", "acme.file.remove", "acme.lock.take", "acme.lock.release",
 	// Logging in and withdrawing access.

@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"sync"
@@ -12,7 +11,6 @@ import (
 
 	"shoal/cluster"
 	"shoal/cluster/agent"
-	"shoal/cluster/state"
 	"shoal/federation/rest"
 	"shoal/internal/catalog"
 	"shoal/internal/config"
@@ -20,7 +18,7 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// setUpState waits for the replicated state and creates the initial data (see createDefaults).
+// setUpState waits for the replicated state and calls prepareState.
 // Without quorum, it sets n.setupPending, and finishSetup completes the work later.
 func (n *database) setUpState(ctx context.Context) (err error) {
 	stop, err := n.serveCarrierEarly(ctx)
@@ -29,7 +27,7 @@ func (n *database) setUpState(ctx context.Context) (err error) {
 	}
 	defer stop()
 	ctx = cluster.WithoutDiskTimeout(ctx)
-	if n.setupPending, err = n.agent.AwaitState(ctx, n.createDefaults); !n.setupPending {
+	if n.setupPending, err = n.agent.AwaitState(ctx, n.prepareState); !n.setupPending {
 		return err
 	}
 	// A node that was stopped while it received its first copy of the state may still lack the
@@ -49,6 +47,32 @@ func (n *database) finishSetup(ctx context.Context) {
 	}
 }
 
+// prepareState completes a forced promotion, if there was one, and creates the initial data.
+func (n *database) prepareState(ctx context.Context) error {
+	if n.agent.Promoted() {
+		if err := n.endPromotedSessions(ctx); err != nil {
+			return fmt.Errorf("end broadcasts after promotion: %w", err)
+		}
+	}
+	return n.createDefaults(ctx)
+}
+
+func (n *database) endPromotedSessions(ctx context.Context) error {
+	sessions, err := n.catalog.OpenSessions(ctx)
+	if err != nil {
+		return err
+	}
+	var open []string
+	for _, s := range sessions {
+		open = append(open, s.UUID)
+	}
+	finished, err := broadcast.TakePendingEnds(filepath.Join(n.cfg.Data, "cluster"), open)
+	if err != nil {
+		return err
+	}
+	return n.catalog.EndPromotedSessions(ctx, n.cluster.Now(), finished)
+}
+
 // createDefaults creates the root user and the configured streams.
 func (n *database) createDefaults(ctx context.Context) error {
 	password, err := n.auth.EnsureRoot(ctx, string(n.cfg.RootPassword))
@@ -60,15 +84,6 @@ func (n *database) createDefaults(ctx context.Context) error {
 	}
 	if err := n.assignStreamIDs(ctx); err != nil {
 		return err
-	}
-	if n.agent.Promoted() {
-		finished, err := broadcast.PendingEnds(filepath.Join(n.cfg.Data, "cluster"))
-		if err != nil {
-			return err
-		}
-		if err := n.catalog.EndPromotedSessions(ctx, finished); err != nil && !errors.Is(err, state.ErrNotYet) {
-			return err
-		}
 	}
 	return n.commitConfig(ctx)
 }

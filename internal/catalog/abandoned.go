@@ -165,11 +165,13 @@ func (saved savedStream) resume(tx *state.Tx, session string) (bool, error) {
 	return true, err
 }
 
+const breakOfSession = ` FROM stream_config WHERE name = 'break' AND value->>'session' = ?`
+
 // RehearseAfterBreak is a step of a Raft command that continues a stream after the given session. A
 // break ends with its broadcast, so a stream that was on one continues in rehearsal.
 func RehearseAfterBreak(tx *state.Tx, session string) error {
 	_, err := tx.Exec(`INSERT INTO live_event (video_id, rehearsal, released, absence)
-		SELECT video_id, 1, 0, 0 FROM stream_config WHERE name = 'break' AND value->>'session' = ?
+		SELECT video_id, 1, 0, 0`+breakOfSession+`
 		ON CONFLICT DO UPDATE SET rehearsal = 1, released = 0`, session)
 	return err
 }

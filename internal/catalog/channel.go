@@ -169,7 +169,7 @@ func (deleteChannel) Kind() string { return "catalog.channel.delete/1" }
 // DeleteChannel deletes a channel and its videos. The caller must delete the files that the result
 // lists. It can return ErrNotFound, ErrLastChannel, ErrLiveRunning, ErrDeclared or ErrRemote.
 func (c *Catalog) DeleteChannel(ctx context.Context, name string) (Removed, error) {
-	return state.Do[Removed](ctx, c.proposer, deleteChannel{name})
+	return c.deleteOwner(ctx, deleteChannel{name})
 }
 
 func (cmd deleteChannel) Apply(tx *state.Tx) (any, error) {

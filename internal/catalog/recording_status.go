@@ -36,13 +36,17 @@ CREATE TABLE pending_replay (
 	access INTEGER NOT NULL -- video.access of the stream
 ) STRICT, WITHOUT ROWID;
 CREATE TRIGGER replay_pending AFTER UPDATE OF end_at ON session
-WHEN OLD.end_at = 0 AND NEW.end_at <> 0 AND NEW.save_replay AND NEW.replay = '' BEGIN
+WHEN OLD.end_at = 0 AND NEW.end_at <> 0 AND NEW.save_replay AND NEW.replay = '' AND NEW.error NOT IN ` + untrackedErrors + ` BEGIN
 	INSERT INTO pending_replay SELECT NEW.uuid, CASE NEW.replay_privacy WHEN 0 THEN privacy ELSE NEW.replay_privacy END, access
 		FROM video WHERE id = NEW.video_id;
 END;
 
--- Sessions whose real end this catalog has not seen, because it was restored from an older backup.
+-- Sessions whose real end this catalog has not seen, because it comes from a backup or a lagging node.
 CREATE TABLE untracked_session (session TEXT PRIMARY KEY, end_segment INTEGER) STRICT, WITHOUT ROWID;
+INSERT INTO untracked_session (session) SELECT uuid FROM session WHERE error IN ` + untrackedErrors + `;
+CREATE TRIGGER session_untracked AFTER UPDATE OF end_at ON session WHEN NEW.error IN ` + untrackedErrors + ` BEGIN
+	INSERT INTO untracked_session (session) VALUES (NEW.uuid) ON CONFLICT DO NOTHING;
+END;
 
 -- Recovered videos that the admin has not noticed yet. Changing one of them acknowledges all.
 CREATE TABLE recovered_video (video_id INTEGER PRIMARY KEY) STRICT;
@@ -118,7 +122,11 @@ func recordingStatus(ctx context.Context, q state.Querier, session string) (Reco
 		status.State = RecordingSaved
 		return status, err
 	}
-	switch s, err := sessionBy(ctx, q, `s.uuid = ?`, session); {
+	s, err := sessionBy(ctx, q, `s.uuid = ?`, session)
+	if !migrated {
+		status.Untracked = s.Error == promotedSessionError || s.Error == restoredSessionError
+	}
+	switch {
 	case deleted:
 		status.State = RecordingDiscarded
 	case status.UploadNode != "":

@@ -2,18 +2,13 @@ package catalog
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"shoal/cluster/state"
 )
 
-// Raft commands store these texts, so they must not change.
-const (
-	recoveredReplayError = "The replay was recovered after a disk or server failure, and may be incomplete."
-	restoredSessionError = "The server was restored from a backup that was made during this broadcast."
-	promotedSessionError = "A standby server was promoted during this broadcast."
-)
+// A Raft command stores this text, so it must not change.
+const recoveredReplayError = "The replay was recovered after a disk or server failure, and may be incomplete."
 
 // FoundRecording describes media that no video uses.
 type FoundRecording struct {
@@ -171,81 +166,4 @@ func (c *Catalog) RecoveredVideos(ctx context.Context) ([]string, error) {
 	return state.Get(ctx, state.TableReader(c.reader, "recovered_video"), func(q state.Querier) ([]string, error) {
 		return list(ctx, q, "recovered videos", state.ScanColumn[string], `SELECT v.uuid FROM recovered_video r CROSS JOIN video v ON v.id = r.video_id ORDER BY r.video_id`)
 	})
-}
-
-// endPromotedSessions is the Raft command behind EndPromotedSessions.
-type endPromotedSessions struct {
-	Finished []string `json:"finished,omitempty"`
-}
-
-func (endPromotedSessions) Kind() string { return "catalog.session.end-promoted/1" }
-
-// EndPromotedSessions is like EndRestoredSessions, for the forced promotion of a node that may lag.
-// The event may still be running, so a one-time stream waits for its encoder again, unless its session
-// is among those that finished without quorum. It returns state.ErrNotYet during a rolling upgrade.
-func (c *Catalog) EndPromotedSessions(ctx context.Context, finished []string) error {
-	_, err := c.proposer.Propose(ctx, endPromotedSessions{finished})
-	return err
-}
-
-func (cmd endPromotedSessions) Apply(tx *state.Tx) (any, error) {
-	return nil, endUntracked(tx, func(s Session) error {
-		end := endSession{UUID: s.UUID, At: max(state.Millis(s.Start), tx.Now().UnixMilli()), Error: promotedSessionError}
-		if slices.Contains(cmd.Finished, s.UUID) {
-			_, err := end.Apply(tx)
-			return err
-		}
-		if _, err := (endEmptySession{endSessionV2{endSession: end}}).Apply(tx); err != nil {
-			return err
-		}
-		if ok, err := hasEvents(context.Background(), tx); err != nil || !ok {
-			return err
-		}
-		return RehearseAfterBreak(tx, s.UUID)
-	})
-}
-
-// endRestoredSessions is the Raft command behind EndRestoredSessions.
-type endRestoredSessions struct{}
-
-func (endRestoredSessions) Kind() string { return "catalog.session.end-restored/1" }
-
-// EndRestoredSessions ends the broadcasts that were running when a restored backup was made. They
-// may have been restricted or rolled over since, so their media is recovered as private, and nothing
-// is merged into it.
-func (c *Catalog) EndRestoredSessions(ctx context.Context) error {
-	_, err := c.proposer.Propose(ctx, endRestoredSessions{})
-	return err
-}
-
-func (endRestoredSessions) Apply(tx *state.Tx) (any, error) {
-	return nil, endUntracked(tx, func(s Session) error {
-		_, err := endSession{UUID: s.UUID, At: state.Millis(s.Start), Error: restoredSessionError}.Apply(tx)
-		return err
-	})
-}
-
-// endUntracked marks each open session as untracked, calls end for it, and forgets its audience. Such
-// a session must not resume: its next rollover would take the UUID, and so the media, of one that this
-// catalog has missed.
-func endUntracked(tx *state.Tx, end func(Session) error) error {
-	if err := requireStep(tx, lifecycleStep); err != nil {
-		return err
-	}
-	open, err := list(context.Background(), tx, "the open broadcasts", scanSession, `SELECT `+sessionColumns+openSessions+` ORDER BY s.id`)
-	if err != nil {
-		return err
-	}
-	for _, s := range open {
-		if _, err := tx.Exec(`INSERT INTO untracked_session (session) VALUES (?) ON CONFLICT DO NOTHING`, s.UUID); err != nil {
-			return err
-		}
-		if err := end(s); err != nil {
-			return err
-		}
-		if _, err := tx.Exec(`DELETE FROM pending_replay WHERE session = ?`, s.UUID); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -111,7 +111,7 @@ func recoveryScript(t *testing.T, s *fsmtest.State) {
 	event := stream(true)
 	beforePromotion := begin(t, c, event, s.Now()).UUID
 	finished := begin(t, c, stream(true), s.Now())
-	check(nil, c.EndPromotedSessions(ctx, []string{finished.UUID}))
+	check(nil, c.EndPromotedSessions(ctx, s.Now(), []string{finished.UUID}))
 	if v, err := c.Video(ctx, finished.Video); err != nil || v.State != LiveEnded {
 		t.Errorf("stream that finished before a promotion: state %v, %v; want it ended", v.State, err)
 	}

@@ -22,7 +22,7 @@ func Register(reg *state.Registry) {
 	reg.AddSince(3, endEmptySession{})
 	reg.AddSince(5, rollOver{})
 	reg.AddSince(7, createUserV2{}, createLiveV2{}, updateLiveV2{}, createUploadV2{}, resetSecrets{})
-	reg.AddSince(8, recoverRecording{}, recoverRollover{}, endPromotedSessions{}, endRestoredSessions{})
+	reg.AddSince(8, recoverRecording{}, recoverRollover{})
 	reg.AddSince(8, resetSecretsV2{}, deleteRetiredKey{})
 }
 

@@ -308,7 +308,7 @@ func (deleteUser) Kind() string { return "catalog.user.delete/1" }
 // the files that the result lists. It can return ErrNotFound, ErrLastAdmin, ErrLiveRunning or
 // ErrDeclared.
 func (c *Catalog) DeleteUser(ctx context.Context, id int64) (Removed, error) {
-	return state.Do[Removed](ctx, c.proposer, deleteUser{id})
+	return c.deleteOwner(ctx, deleteUser{id})
 }
 
 func (cmd deleteUser) Apply(tx *state.Tx) (any, error) {

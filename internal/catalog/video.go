@@ -243,7 +243,9 @@ func (deleteVideo) Kind() string { return "catalog.video.delete/1" }
 // and the caller must delete their files. It can return ErrNotFound, ErrLiveRunning, ErrDeclared or
 // ErrRemote.
 func (c *Catalog) DeleteVideo(ctx context.Context, uuid string) (recordings []string, err error) {
-	return state.Do[[]string](ctx, c.proposer, deleteVideo{uuid})
+	deleted := c.watchAwaited(ctx)
+	recordings, err = state.Do[[]string](ctx, c.proposer, deleteVideo{uuid})
+	return append(recordings, deleted()...), err
 }
 
 func (cmd deleteVideo) Apply(tx *state.Tx) (any, error) {

@@ -3,6 +3,7 @@ package broadcast
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -191,16 +192,18 @@ func (l *Lives) IsUncommitted(session string) bool {
 	return ok
 }
 
-// PendingEnds lists the sessions whose end waits in the journal in the given Options.Folder. It omits
-// those that carried no media.
-func PendingEnds(folder string) (sessions []string, err error) {
+// TakePendingEnds returns those of the open sessions that carried media and whose end waits in the
+// journal in the given Options.Folder. The caller must end them. Their entries are removed, because
+// after a rollback, 0.3.0 would end them again and delete each recording that has no replay yet.
+func TakePendingEnds(folder string, open []string) (sessions []string, err error) {
 	j := newJournal(folder)
 	if err := j.load(); err != nil {
 		return nil, err
 	}
-	for _, entry := range j.list() {
-		if entry.Over && !entry.Outcome.Empty {
+	for _, entry := range j.listEnded("") {
+		if !entry.Outcome.Empty && slices.Contains(open, entry.Session) {
 			sessions = append(sessions, entry.Session)
+			_ = j.drop(entry.Session) // a full disk must not stop the node, whose watcher tries again
 		}
 	}
 	return sessions, nil

@@ -273,7 +273,7 @@ func TestUntrackedSessionIsNoMergeTarget(t *testing.T) {
 	h, ctx := newFixture(t), t.Context()
 	l := h.key(h.live(catalog.NewLive{SaveReplay: true}))
 	found := catalog.FoundRecording{Recording: catalog.Recording{Session: h.begin(l).Session, Duration: time.Minute}}
-	if err := h.cat.EndPromotedSessions(ctx, nil); err != nil {
+	if err := h.cat.EndPromotedSessions(ctx, time.Now(), nil); err != nil {
 		t.Fatal(err)
 	}
 	if v, err := h.cat.RecoverRecording(ctx, found); v == nil {

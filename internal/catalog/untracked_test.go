@@ -1,0 +1,46 @@
+package catalog
+
+import (
+	"slices"
+	"testing"
+
+	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
+)
+
+func TestPromotionDuringUpgrade(t *testing.T) {
+	for name, release := range map[string]struct{ commands, schema int }{
+		"format 1": {1, 9}, "format 2": {6, 13}, "format 3": {7, 14},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := fsmtest.NewAt(t, Register, state.Versions{Commands: release.commands, Schemas: map[string]int{"catalog": release.schema}})
+			c, ctx := New(s, s), t.Context()
+			makeUser(t, c, NewUser{Name: "root", Quota: Unlimited, DailyQuota: Unlimited})
+			stream := makeLive(t, c, NewLive{ChannelID: firstChannel(t, c, "root").ID, Name: "Stream", Privacy: Public, Permanent: true, SaveReplay: true})
+			session := begin(t, c, stream.UUID, s.Now()).UUID
+			unwanted := begin(t, c, makeLive(t, c, NewLive{ChannelID: stream.Channel.ID, Name: "Unwanted", SaveReplay: true}).UUID, s.Now())
+			if err := c.EndPromotedSessions(ctx, s.Now(), nil); err != nil {
+				t.Fatal(err)
+			}
+			if got, err := c.DeleteVideo(ctx, unwanted.Video); err != nil || !slices.Equal(got, []string{unwanted.UUID}) {
+				t.Errorf("recordings of a deleted stream = %v, %v; want %s", got, err, unwanted.UUID)
+			}
+			wantUntracked := func(when string) {
+				t.Helper()
+				if got, err := c.RecordingStatus(ctx, session); err != nil || got.State != RecordingAwaited || !got.Untracked {
+					t.Fatalf("%s: status = %+v, %v; want it awaited and untracked", when, got, err)
+				}
+			}
+			wantUntracked("before the migration")
+			for _, raise := range s.Machine().SchemaBehind() {
+				if _, err := s.Propose(ctx, raise); err != nil {
+					t.Fatal(err)
+				}
+			}
+			wantUntracked("after the migration")
+			if v := recoverSession(t, c, session); v.Privacy != Private {
+				t.Errorf("privacy of the replay = %v, want private", v.Privacy)
+			}
+		})
+	}
+}
