@@ -95,7 +95,8 @@ listen:
 limits:
   # Memory budget. 0 means three quarters of the RAM, or of the cgroup limit if that is lower.
   memory_bytes: 0
-  # Bit rate for all viewers together, in bit/s. 0 means the value in Admin > Delivery, or unlimited.
+  # Bit rate for all viewers together, in bit/s. 0 means the value in
+  # Admin > Streaming > Delivery, or unlimited.
   uplink_bit_rate: 0
 
 log:
@@ -195,7 +196,7 @@ cluster:
   url: ""         # URL at which viewers reach this node directly, such as https://node1.example.org
   rtmp: ""        # host:port at which encoders reach this node directly
   # A floating IP is an unused address on the local network that one healthy node holds. Set it on
-  # one node, or under Admin > Nodes.
+  # one node, or under Admin > Machines > Nodes.
   virtual_ip: ""
   virtual_name: "" # its mDNS name; shoal-cluster.local if empty
 

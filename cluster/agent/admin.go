@@ -133,7 +133,7 @@ func (a *Agent) Remove(ctx context.Context, id string) (remaining []string, err 
 		return nil, errors.New("cannot remove the only node")
 	}
 	if chosen, _ := a.ChosenVoter(ctx); chosen == id && a.votes(id) {
-		return nil, errors.New("this node is the only voter: choose another one under Admin > Nodes first")
+		return nil, errors.New("this node is the only voter: choose another one under Admin > Machines > Nodes first")
 	}
 	if err := a.members.Remove(ctx, id); err != nil {
 		return nil, err

@@ -17,9 +17,10 @@ import (
 var relayCommand = command{
 	name: "shoal relay", args: "INVITATION", run: relay,
 	summary: "Lend this machine's upload to another instance's public streams",
-	details: "The instance's administrator creates the invitation under Admin > Nodes. With -, it is read from\n" +
-		"standard input. A relay stores nothing. It serves a status page and the streams to its local\n" +
-		"network at --http (default :8080). Many phones can reach it only if the router forwards its port.",
+	details: "The instance's administrator creates the invitation under Admin > Machines > Nodes. With -, it is\n" +
+		"read from standard input. A relay stores nothing. It serves a status page and the streams to its\n" +
+		"local network at --http (default :8080). Many phones can reach it only if the router\n" +
+		"forwards its port.",
 	example: "shoal relay INVITATION --upload-limit 20 --map-port",
 	flags: []option{
 		{"upload-limit", "MBIT", "the most that the relay sends to the Internet, in Mbit/s (default 10)"},

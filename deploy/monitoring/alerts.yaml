@@ -29,7 +29,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Less than 1 GB is left for recordings
-          description: Delete recordings or set a retention limit under Admin > Storage.
+          description: Delete recordings or set a retention limit under Admin > System > Storage.
       - alert: ShoalDiskFull
         expr: shoal_cluster_disk_full == 1
         labels: {severity: critical}

@@ -41,7 +41,7 @@ func (c *checker) checkDisk() []result {
 	}
 	free, total := float64(stat.Bavail)*float64(stat.Bsize), float64(stat.Blocks)*float64(stat.Bsize)
 	usable := free - max(float64(c.cfg.Storage.Reserve), total*c.cfg.Storage.ReservePercent/100)
-	const advice = "Delete recordings under Admin > Storage, or use a larger disk."
+	const advice = "Delete recordings under Admin > System > Storage, or use a larger disk."
 	switch {
 	// A running node already monitors its free space, so only the write speed is reported.
 	case c.inNode && usable <= 0:

@@ -167,6 +167,6 @@ func (l *Limiter) exhaustedBudget(bitRate int64) string {
 func (l *Limiter) refuse(resource, budget string) {
 	l.refused.WithLabelValues(resource, budget).Inc()
 	l.warnLimiter.Do(func() {
-		l.o.Log.Warn("node is full; see Admin > Delivery", "refused", resource, "budget", budget)
+		l.o.Log.Warn("node is full; see Admin > Streaming > Delivery", "refused", resource, "budget", budget)
 	})
 }
