@@ -72,7 +72,8 @@ func FuzzMessages(f *testing.F) {
 	})
 }
 
-func TestFurther(t *testing.T) {
+// TestMaxPosition checks that the result is at least as far as both positions, in either order.
+func TestMaxPosition(t *testing.T) {
 	a := media.Position{Segment: 9, DiscontinuitySequence: 2, PartTarget: time.Second}
 	b := media.Position{Segment: 7, DiscontinuitySequence: 5, Discontinuity: true, PartTarget: 2 * time.Second, AudioPartTarget: 3}
 	want := media.Position{Segment: 9, DiscontinuitySequence: 5, Discontinuity: true, PartTarget: time.Second, AudioPartTarget: 3}

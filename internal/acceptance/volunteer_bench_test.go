@@ -172,13 +172,13 @@ func (s *relaySite) checkPlaybackSurvives(fault func()) {
 	}
 }
 
-// liar inverts the second half of the data frames that it sends, once lying is set.
-type liar struct {
+// corruptingHost inverts the second half of the data frames that it sends, once lying is set.
+type corruptingHost struct {
 	scheduler.Host
 	lying *atomic.Bool
 }
 
-func (l liar) Send(to wire.PeerID, frame []byte) {
+func (l corruptingHost) Send(to wire.PeerID, frame []byte) {
 	if f, err := wire.ParseFrame(frame); err == nil && f.Kind == wire.Data && l.lying.Load() {
 		f.Payload = bytes.Clone(f.Payload)
 		for i := len(f.Payload) / 2; i < len(f.Payload); i++ {
@@ -204,7 +204,7 @@ func (s *relaySite) startLiar(lying *atomic.Bool) {
 	web := s.relayHost.HTTP()
 	o := meshpeer.RelayOptions{
 		WebRTC: webrtc.NewAPI(webrtc.WithSettingEngine(settings)), Slots: func() int { return wire.MaxRelaySlots },
-		Intercept: func(h scheduler.Host) scheduler.Host { return liar{h, lying} },
+		Intercept: func(h scheduler.Host) scheduler.Host { return corruptingHost{h, lying} },
 		Fetch: func(_ context.Context, part wire.Part) ([]byte, error) {
 			res, err := web.Get(s.node.HLS("stage", part.Name))
 			if err != nil {

@@ -20,8 +20,8 @@ import (
 	"shoal/internal/testkit/clips"
 )
 
-// harbor is a station with private songs of 20 s, on a Tuesday morning.
-type harbor struct {
+// musicStation is a station with private songs of 20 s, on a Tuesday morning.
+type musicStation struct {
 	*radio
 	uuid, api, music string
 	songs            []string
@@ -39,11 +39,11 @@ type onAir struct {
 
 func tuesdayAt(hour int) time.Time { return time.Date(2027, time.March, 2, hour, 0, 0, 0, time.UTC) }
 
-func newHarbor(r *radio, songs ...string) *harbor {
+func newMusicStation(r *radio, songs ...string) *musicStation {
 	r.skipTo(tuesdayAt(9))
 	r.start()
 	r.login()
-	h := &harbor{radio: r}
+	h := &musicStation{radio: r}
 	h.uuid, _ = r.newStream("Harbor Radio", true)
 	h.api = "/api/v1/shoal/lives/" + h.uuid
 	r.call("PUT", h.api+"/station", `{"name": "harbor"}`, nil)
@@ -55,14 +55,14 @@ func newHarbor(r *radio, songs ...string) *harbor {
 }
 
 // schedule returns music all week, and a show at 18:00 with the given fields.
-func (h *harbor) schedule(show, jingles string) string {
+func (h *musicStation) schedule(show, jingles string) string {
 	return fmt.Sprintf(`{"timeZone": "UTC", "includePrivate": true, "jingles": {%s}, "slots": [
 		{"name": "Music", "days": [1, 2, 3, 4, 5, 6, 7], "start": "00:00", "end": "00:00", "playlist": %q},
 		{"name": "Jazz", "days": [2], "start": "18:00", "end": "19:00", "show": true, %s}]}`, jingles, h.music, show)
 }
 
 // after waits, and expects the source, its name and the title to start with want.
-func (h *harbor) after(seconds time.Duration, want string) (got onAir) {
+func (h *musicStation) after(seconds time.Duration, want string) (got onAir) {
 	h.Helper()
 	time.Sleep(seconds * time.Second)
 	h.call("GET", h.api+"/on-air", "", &got)
@@ -72,7 +72,7 @@ func (h *harbor) after(seconds time.Duration, want string) (got onAir) {
 	return got
 }
 
-func (h *harbor) equal(got any, want string) {
+func (h *musicStation) equal(got any, want string) {
 	h.Helper()
 	if fmt.Sprint(got) != want {
 		h.Errorf("got %v, want %s", got, want)
@@ -81,7 +81,7 @@ func (h *harbor) equal(got any, want string) {
 
 func TestPlayout(t *testing.T) {
 	runRadio(t, func(t *testing.T, r *radio) {
-		h := newHarbor(r, "Ada - One", "Bo - Two", "Cy - Three")
+		h := newMusicStation(r, "Ada - One", "Bo - Two", "Cy - Three")
 		jingles, _ := r.newPlaylist("Jingle")
 		episode, _ := r.newPlaylist("Part 1", "Part 2")
 		show := fmt.Sprintf(`"playlist": %q`, episode)
@@ -146,7 +146,7 @@ func TestPlayout(t *testing.T) {
 
 // software is a presenter's program, which reconnects every 2 s.
 type software struct {
-	*harbor
+	*musicStation
 	password string
 	tone     [][]byte
 	muted    atomic.Bool
@@ -154,10 +154,10 @@ type software struct {
 	quit     func()
 }
 
-func (h *harbor) presenter(name string, mp3 []byte) *software {
+func (h *musicStation) presenter(name string, mp3 []byte) *software {
 	var created struct{ Password string }
 	h.call("POST", h.api+"/presenters", fmt.Sprintf(`{"name": %q}`, name), &created)
-	s := &software{harbor: h, password: created.Password}
+	s := &software{musicStation: h, password: created.Password}
 	for r := mpegaudio.NewReader(bytes.NewReader(mp3)); ; {
 		_, frame, err := r.Next()
 		if err != nil {
@@ -204,7 +204,7 @@ const presenterTone = "-f lavfi -i sine=500:r=44100:d=1 -af volume=12dB -ac 2 -b
 func TestSilentPresenter(t *testing.T) {
 	tone := clips.Encode(t, presenterTone)
 	runRadio(t, func(t *testing.T, r *radio) {
-		h := newHarbor(r, "Song")
+		h := newMusicStation(r, "Song")
 		t.Setenv("PATH", filepath.Dir(r.ffmpeg))
 		anna, ben := h.presenter("Anna", tone), h.presenter("Ben", tone)
 		r.call("PUT", h.api+"/schedule", h.schedule(`"playlist": ""`, ""), nil)
@@ -228,10 +228,10 @@ func TestSilentPresenter(t *testing.T) {
 func TestSharedPassword(t *testing.T) {
 	tone := clips.Encode(t, presenterTone)
 	runRadio(t, func(t *testing.T, r *radio) {
-		h := newHarbor(r)
+		h := newMusicStation(r)
 		r.call("PUT", "/api/v1/videos/live/"+h.uuid, `{"takeover": 1}`, nil)
 		first := h.presenter("Anna", tone)
-		second := &software{harbor: h, password: first.password, tone: first.tone}
+		second := &software{musicStation: h, password: first.password, tone: first.tone}
 		first.launch()
 		h.after(3, "presenter/Anna")
 		second.launch()
@@ -245,7 +245,7 @@ func TestSharedPassword(t *testing.T) {
 func TestPresenterPriority(t *testing.T) {
 	tone := clips.Encode(t, presenterTone)
 	runRadio(t, func(t *testing.T, r *radio) {
-		h := newHarbor(r, "Song")
+		h := newMusicStation(r, "Song")
 		anna, ben := h.presenter("Anna", tone), h.presenter("Ben", tone)
 		episode, _ := r.newPlaylist("Episode")
 		r.refuses("PUT", h.api+"/schedule", h.schedule(`"presenters": ["Bert"]`, ""), "not a presenter")

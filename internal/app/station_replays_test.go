@@ -98,7 +98,7 @@ func TestStationPublishesOnlyShows(t *testing.T) {
 // TestEpisodesHoldNoMusic counts the frames of every published episode.
 func TestEpisodesHoldNoMusic(t *testing.T) {
 	runRadio(t, func(t *testing.T, r *radio) {
-		h := newHarbor(r, "Song")
+		h := newMusicStation(r, "Song")
 		story, _ := r.newPlaylist("Part 1", "Part 2")
 		var anna struct{ Password string }
 		r.call("POST", h.api+"/presenters", `{"name": "Anna"}`, &anna)
@@ -168,7 +168,7 @@ func TestEpisodesHoldNoMusic(t *testing.T) {
 // directory stands in for the other node.
 func TestLateMusicStaysOutOfEpisode(t *testing.T) {
 	runRadio(t, func(t *testing.T, r *radio) {
-		h := newHarbor(r, "Song")
+		h := newMusicStation(r, "Song")
 		var anna struct{ Password string }
 		r.call("POST", h.api+"/presenters", `{"name": "Anna"}`, &anna)
 		r.skipTo(tuesdayAt(18))

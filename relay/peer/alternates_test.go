@@ -42,7 +42,7 @@ func (f *feed) beginAlternateOf(partSize int) (parts func(n int)) {
 }
 
 func TestAlternateIsRelayed(t *testing.T) {
-	w := newWorld(t)
+	w := newTestCluster(t)
 	defer w.close()
 	a, b, c := w.node("a", ""), w.node("b", ""), w.node("c", "b")
 	w.own("a")

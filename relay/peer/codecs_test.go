@@ -12,7 +12,7 @@ import (
 )
 
 func TestOldNodeIsRefusedNewCodecs(t *testing.T) {
-	w := newWorld(t)
+	w := newTestCluster(t)
 	defer w.close()
 	source := w.node("source", "")
 	w.own("source")

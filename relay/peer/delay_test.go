@@ -31,7 +31,7 @@ func (unrecordedDelay) ReadSegment(context.Context, media.RenditionID, *media.Ch
 
 // delayedStream is a stream with a lower quality that node "b" plays with a delay.
 type delayedStream struct {
-	*world
+	*testCluster
 	a, b      *node
 	feed      *feed
 	alternate func(parts int)
@@ -39,9 +39,9 @@ type delayedStream struct {
 }
 
 func newDelayedStream(t *testing.T, sourceBytes, followerBytes int64) *delayedStream {
-	w := newWorld(t)
+	w := newTestCluster(t)
 	t.Cleanup(w.close)
-	d := &delayedStream{world: w, a: w.node("a", ""), b: w.node("b", "")}
+	d := &delayedStream{testCluster: w, a: w.node("a", ""), b: w.node("b", "")}
 	d.a.Delays, d.b.Delays = unrecordedDelay{sourceBytes}, unrecordedDelay{followerBytes}
 	w.own("a")
 	d.feed = d.a.begin(t, media.Epoch{N: 1})

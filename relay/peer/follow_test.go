@@ -8,10 +8,10 @@ import (
 
 // After the ingest node fails, a viewer can reach another node just before the encoder does.
 func TestFollowReturnsWhenEncoderArrives(t *testing.T) {
-	for name, fail := range map[string]func(*world, string){"killed": (*world).kill, "silent": (*world).silence} {
+	for name, fail := range map[string]func(*testCluster, string){"killed": (*testCluster).kill, "silent": (*testCluster).silence} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t)
+				w := newTestCluster(t)
 				defer w.close()
 				a, b := w.node("a", ""), w.node("b", "")
 				w.own("a")
@@ -41,7 +41,7 @@ func TestFollowReturnsWhenEncoderArrives(t *testing.T) {
 // The same can happen to a node that requests the stream for its viewers.
 func TestFollowerIsServedWhenEncoderArrives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newTestCluster(t)
 		defer w.close()
 		a, b, c := w.node("a", ""), w.node("b", ""), w.node("c", "b")
 		w.own("a")

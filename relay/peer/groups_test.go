@@ -14,7 +14,7 @@ import (
 
 // A node that joins late, between two keyframes, lists the same merged segments as the origin.
 func TestGroupsOnEveryNode(t *testing.T) {
-	w := newWorld(t)
+	w := newTestCluster(t)
 	defer w.close()
 	a, b := w.node("a", ""), w.node("b", "")
 	w.own("a")

@@ -93,7 +93,7 @@ func TestGuestGetsOnlyPublicMedia(t *testing.T) {
 		"part of a past replay": {fetchFrame, rolledOver, nil, "N"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			w, gate := newWorld(t), &guestGate{}
+			w, gate := newTestCluster(t), &guestGate{}
 			defer w.close()
 			a := w.node("a", "")
 			w.own("a")
@@ -118,7 +118,7 @@ func TestGuestGetsOnlyPublicMedia(t *testing.T) {
 // A window can span two epochs, of which only the first is withheld.
 func TestGuestCannotFetchAnEarlierBroadcast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, gate := newWorld(t), &guestGate{}
+		w, gate := newTestCluster(t), &guestGate{}
 		defer w.close()
 		a := w.node("a", "")
 		w.own("a")
@@ -145,7 +145,7 @@ func TestGuestIsRejectedWithAReason(t *testing.T) {
 		string(followFrame) + "\x00\x00\x00\x02C\x00": "unexpected frame",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t)
+			w := newTestCluster(t)
 			defer w.close()
 			a := w.node("a", "")
 			w.own("a")
@@ -163,7 +163,7 @@ func FuzzServeGuest(f *testing.F) {
 	f.Add(fetchFrame)
 	f.Fuzz(func(t *testing.T, sent []byte) {
 		synctest.Test(t, func(t *testing.T) {
-			w, gate := newWorld(t), &guestGate{}
+			w, gate := newTestCluster(t), &guestGate{}
 			defer w.close()
 			a := w.node("a", "")
 			w.own("a")

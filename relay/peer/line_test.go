@@ -76,7 +76,7 @@ func (l *slowLine) wrap(c net.Conn) net.Conn {
 
 // venue is a board that sends 3 Mbit/s and a 360p rendition of 0.6 Mbit/s to a server.
 type venue struct {
-	*world
+	*testCluster
 	line          slowLine
 	board, server *node
 	feed          *feed
@@ -86,7 +86,7 @@ type venue struct {
 
 func testVenue(t *testing.T, test func(*testing.T, *venue)) {
 	synctest.Test(t, func(t *testing.T) {
-		v := &venue{world: newWorld(t), line: slowLine{rate: 10e6}}
+		v := &venue{testCluster: newTestCluster(t), line: slowLine{rate: 10e6}}
 		defer time.Sleep(time.Minute) // for the line to drain
 		defer v.close()
 		v.board, v.server, v.wrap = v.node("board", ""), v.node("server", ""), v.line.wrap

@@ -18,7 +18,7 @@ const testParentTimeout = 600 * time.Millisecond
 
 // family is a source "a", a relay "parent" and its child. It is the child's Parents and Network.
 type family struct {
-	*world
+	*testCluster
 	source, child *node
 	feed          *feed
 	fromSource    atomic.Int64                 // bytes that the child has read
@@ -58,7 +58,7 @@ func (c observedConn) Read(p []byte) (int, error) {
 }
 
 func (f *family) Open(ctx context.Context, node, service string) (net.Conn, error) {
-	c, err := from{f.world, "child"}.Open(ctx, node, service)
+	c, err := from{f.testCluster, "child"}.Open(ctx, node, service)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (f *family) Open(ctx context.Context, node, service string) (net.Conn, erro
 }
 
 func newFamily(t *testing.T) *family {
-	f := &family{world: newWorld(t)}
+	f := &family{testCluster: newTestCluster(t)}
 	f.source, f.child = f.node("a", ""), f.node("child", "")
 	f.node("parent", "")
 	f.own("a")

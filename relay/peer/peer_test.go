@@ -28,14 +28,14 @@ var one, two = media.Epoch{N: 1}, media.Epoch{N: 2}
 func TestFollowersMatchSource(t *testing.T) {
 	for name, tcp := range map[string]bool{"pipes": false, "TCP": true} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
+			w := newTestCluster(t)
 			w.tcp = tcp
 			checkFollowersMatch(t, w)
 		})
 	}
 }
 
-func checkFollowersMatch(t *testing.T, w *world) {
+func checkFollowersMatch(t *testing.T, w *testCluster) {
 	t.Helper()
 	defer w.close()
 	a, b, c := w.node("a", ""), w.node("b", ""), w.node("c", "b")
@@ -82,7 +82,7 @@ func checkFollowersMatch(t *testing.T, w *world) {
 
 // TestEarlierMediaIsFetched requests media from before a node followed, and compares every byte.
 func TestEarlierMediaIsFetched(t *testing.T) {
-	w := newWorld(t)
+	w := newTestCluster(t)
 	defer w.close()
 	a, b, c := w.node("a", ""), w.node("b", ""), w.node("c", "b")
 	w.own("a")
@@ -151,7 +151,7 @@ func TestEarlierMediaIsFetched(t *testing.T) {
 
 // TestUnavailableMedia checks that the request fails instead of blocking.
 func TestUnavailableMedia(t *testing.T) {
-	w := newWorld(t)
+	w := newTestCluster(t)
 	defer w.close()
 	a, b := w.node("a", ""), w.node("b", "")
 	w.own("a")
@@ -171,7 +171,7 @@ func TestUnavailableMedia(t *testing.T) {
 // another node.
 func TestOwnerFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newTestCluster(t)
 		a, b, c := w.node("a", ""), w.node("b", ""), w.node("c", "")
 		w.own("a")
 		f := a.begin(t, one)
@@ -220,7 +220,7 @@ func TestOwnerFailover(t *testing.T) {
 // TestSilentSource checks that a connected but silent source is replaced in about a second.
 func TestSilentSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newTestCluster(t)
 		a, b := w.node("a", ""), w.node("b", "", "x")
 		w.own("a")
 		f := a.begin(t, one)
@@ -264,7 +264,7 @@ func TestSilentSource(t *testing.T) {
 // when the source does not respond.
 func TestFetchHedgesUnresponsiveSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newTestCluster(t)
 		a, b, x := w.node("a", ""), w.node("b", "", "y", "x"), w.node("x", "a")
 		w.node("y", "a") // does not have the stream
 		w.own("a")
@@ -323,7 +323,7 @@ func (q *silentConn) Read(p []byte) (int, error) {
 
 // TestNumbersNeverGoBack covers a new owner whose numbers start below those that a node has listed.
 func TestNumbersNeverGoBack(t *testing.T) {
-	w := newWorld(t)
+	w := newTestCluster(t)
 	defer w.close()
 	a, b, c := w.node("a", ""), w.node("b", ""), w.node("c", "")
 	w.own("a")
@@ -352,7 +352,7 @@ func TestNumbersNeverGoBack(t *testing.T) {
 }
 
 func TestReconnectLeavesNoGap(t *testing.T) {
-	w := newWorld(t)
+	w := newTestCluster(t)
 	defer w.close()
 	a, b := w.node("a", ""), w.node("b", "")
 	w.own("a")
@@ -378,7 +378,7 @@ func TestReconnectLeavesNoGap(t *testing.T) {
 
 func TestNoSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newTestCluster(t)
 		a := w.node("a", "")
 		began := time.Now()
 		if _, err := a.Follow(t.Context(), id); !errors.Is(err, ErrNowhere) || time.Since(began) > 0 {
@@ -411,7 +411,7 @@ func TestNoSource(t *testing.T) {
 func TestRelayLoop(t *testing.T) {
 	for _, sources := range [][]string{{"c", "b"}, {"c", "d", "b"}} {
 		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t)
+			w := newTestCluster(t)
 			w.own("a")
 			names := []string{"b", "c", "d"}
 			var all []*node
@@ -450,7 +450,7 @@ func TestRelayLoop(t *testing.T) {
 }
 
 func TestRequestPathLoop(t *testing.T) {
-	w := newWorld(t)
+	w := newTestCluster(t)
 	defer w.close()
 	a, b := w.node("a", ""), w.node("b", "")
 	w.own("a")
@@ -476,7 +476,7 @@ func TestRequestPathLoop(t *testing.T) {
 // and fetches all its media.
 func TestIdleStreamIsDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newTestCluster(t)
 		a, b, c := w.node("a", ""), w.node("b", ""), w.node("c", "b")
 		w.own("a")
 		f := a.begin(t, one)
@@ -523,7 +523,7 @@ func TestIdleStreamIsDropped(t *testing.T) {
 // TestEndedStreamIsDropped checks that requests do not keep an ended stream forever.
 func TestEndedStreamIsDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newTestCluster(t)
 		a, b := w.node("a", ""), w.node("b", "")
 		w.own("a")
 		f := a.begin(t, one)
@@ -553,7 +553,7 @@ func TestEndedStreamIsDropped(t *testing.T) {
 // TestFormerOwnerFollows covers viewers on the node that the encoder has left.
 func TestFormerOwnerFollows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newTestCluster(t)
 		a, b := w.node("a", ""), w.node("b", "")
 		w.own("a")
 		f := a.begin(t, one)
@@ -588,7 +588,7 @@ func TestRandomFaults(t *testing.T) {
 
 func runRandomFaults(t *testing.T, seed uint64) {
 	rnd := rand.New(rand.NewPCG(seed, 7))
-	w := newWorld(t)
+	w := newTestCluster(t)
 	defer w.close()
 	names := []string{"a", "b", "c", "d"}
 	all := map[string]*node{}
@@ -714,7 +714,7 @@ func TestFetchPriority(t *testing.T) {
 func BenchmarkHop(b *testing.B) {
 	for _, tcp := range []bool{false, true} {
 		b.Run(map[bool]string{false: "pipe", true: "tcp"}[tcp], func(b *testing.B) {
-			w := newWorld(b)
+			w := newTestCluster(b)
 			w.tcp = tcp
 			defer w.close()
 			benchmarkHop(b, w)
@@ -722,7 +722,7 @@ func BenchmarkHop(b *testing.B) {
 	}
 }
 
-func benchmarkHop(b *testing.B, w *world) {
+func benchmarkHop(b *testing.B, w *testCluster) {
 	a, o := w.node("a", ""), w.node("b", "")
 	w.own("a")
 	f := a.begin(b, one)

@@ -27,7 +27,7 @@ func TestFirstViewerStartsAtLatestKeyframe(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t)
+				w := newTestCluster(t)
 				defer w.close()
 				a, b := w.node("a", ""), w.node("b", "")
 				w.own("a")
@@ -61,7 +61,7 @@ func TestFirstViewerStartsAtLatestKeyframe(t *testing.T) {
 
 func TestPreloadDoesNotWaitForSilentSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newTestCluster(t)
 		defer w.close()
 		a, b := w.node("a", ""), w.node("b", "")
 		w.own("a")
@@ -80,7 +80,7 @@ func TestViewerResumesAtNewEpochsKeyframe(t *testing.T) {
 	for name, missed := range map[string]int{"in the open part": 3, "in an earlier part": 12} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t)
+				w := newTestCluster(t)
 				defer w.close()
 				a, b, c := w.node("a", ""), w.node("b", ""), w.node("c", "")
 				w.own("a")

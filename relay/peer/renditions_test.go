@@ -43,7 +43,7 @@ func (f *feed) ladderFrames(n int) {
 }
 
 func TestThreeRenditions(t *testing.T) {
-	w := newWorld(t)
+	w := newTestCluster(t)
 	defer w.close()
 	a, b := w.node("a", ""), w.node("b", "")
 	w.own("a")

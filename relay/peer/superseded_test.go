@@ -20,7 +20,7 @@ func (c carrierConn) Superseded() bool { return c.superseded.Load() }
 
 func TestSwitchOfCarrierLosesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newTestCluster(t)
 		defer w.close()
 		var superseded atomic.Bool
 		var opened atomic.Int32

@@ -131,7 +131,7 @@ func TestRouterWaitsForOlderNodes(t *testing.T) {
 // A parent that has lost power accepts requests and never answers, so it must not be tried first.
 func TestSilentParentIsReplacedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newTestCluster(t)
 		defer w.close()
 		a, _, child := w.node("a", ""), w.node("parent", ""), w.node("child", "parent", "a")
 		w.own("a")
@@ -152,7 +152,7 @@ func TestSilentParentIsReplacedAtOnce(t *testing.T) {
 func TestSourceIsKeptUntilTheNewParentHasTheStream(t *testing.T) {
 	for _, silent := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t)
+			w := newTestCluster(t)
 			defer w.close()
 			a, _, child := w.node("a", ""), w.node("parent", ""), w.node("child", "", "a")
 			w.own("a")

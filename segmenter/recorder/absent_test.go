@@ -9,9 +9,9 @@ import (
 	"shoal/internal/media"
 )
 
-// TestAbsent records a replicated stream whose index arrives before its media. Media that arrives
-// in time is recorded, and the rest is skipped.
-func TestAbsent(t *testing.T) {
+// TestIndexArrivesBeforeMedia records a replicated stream whose index arrives before its media.
+// Media that arrives in time is recorded, and the rest is skipped.
+func TestIndexArrivesBeforeMedia(t *testing.T) {
 	for name, fill := range map[string]bool{"filled in": true, "never": false} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

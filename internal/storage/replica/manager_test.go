@@ -154,8 +154,8 @@ func TestMergePartialCopies(t *testing.T) {
 	}
 }
 
-// TestTorn checks that a copy left by a crash is repaired and then completed.
-func TestTorn(t *testing.T) {
+// TestRepairReplicaAfterCrash checks that a copy left by a crash is repaired and then completed.
+func TestRepairReplicaAfterCrash(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	b := c.begin()
 	for _, id := range []string{"a", "b"} {

@@ -425,9 +425,9 @@ func TestProcessing(t *testing.T) {
 	}
 }
 
-// TestUneven checks that a file that would stall players is transcoded, and refused if that does
-// not help.
-func TestUneven(t *testing.T) {
+// TestDiscontinuousUpload checks that a file that would stall players is transcoded, and refused
+// if that does not help.
+func TestDiscontinuousUpload(t *testing.T) {
 	t.Parallel()
 	const copied, transcoded = "-c:a aac -f mp4 -movflags empty_moov", "-c:a libmp3lame -f mp3"
 	uneven := &DiscontinuityError{End: time.Second}

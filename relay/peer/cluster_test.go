@@ -30,8 +30,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const id = media.LiveID("7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11")
 
-// world is a cluster of nodes in one process.
-type world struct {
+// testCluster is a cluster of nodes in one process.
+type testCluster struct {
 	t       testing.TB
 	mu      sync.Mutex
 	owner   string
@@ -51,18 +51,18 @@ type node struct {
 	web *hls.Server
 }
 
-func newWorld(t testing.TB) *world {
-	return &world{t: t, nodes: map[string]*node{}, conns: map[string][]net.Conn{}, wrap: func(c net.Conn) net.Conn { return c }}
+func newTestCluster(t testing.TB) *testCluster {
+	return &testCluster{t: t, nodes: map[string]*node{}, conns: map[string][]net.Conn{}, wrap: func(c net.Conn) net.Conn { return c }}
 }
 
-func (w *world) own(name string) {
+func (w *testCluster) own(name string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.owner = name
 }
 
 // node adds a node. It relays from source, or from the owner if that is "", and then from others.
-func (w *world) node(name, source string, others ...string) *node {
+func (w *testCluster) node(name, source string, others ...string) *node {
 	w.t.Helper()
 	reg := prometheus.NewRegistry()
 	r := New(Options{
@@ -89,7 +89,7 @@ func (w *world) node(name, source string, others ...string) *node {
 }
 
 // cut breaks all connections to a source.
-func (w *world) cut(name string) {
+func (w *testCluster) cut(name string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, c := range w.conns[name] {
@@ -99,7 +99,7 @@ func (w *world) cut(name string) {
 }
 
 // silence discards everything that a source sends from now on.
-func (w *world) silence(name string) {
+func (w *testCluster) silence(name string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.mute = map[string]bool{name: true}
@@ -108,14 +108,14 @@ func (w *world) silence(name string) {
 // sourceConn is a source's end of a connection.
 type sourceConn struct {
 	net.Conn
-	world *world
-	name  string
+	testCluster *testCluster
+	name        string
 }
 
 func (c sourceConn) Write(p []byte) (int, error) {
-	c.world.mu.Lock()
-	mute := c.world.mute[c.name]
-	c.world.mu.Unlock()
+	c.testCluster.mu.Lock()
+	mute := c.testCluster.mute[c.name]
+	c.testCluster.mu.Unlock()
 	if mute {
 		return len(p), nil
 	}
@@ -123,7 +123,7 @@ func (c sourceConn) Write(p []byte) (int, error) {
 }
 
 // kill ends a node.
-func (w *world) kill(name string) {
+func (w *testCluster) kill(name string) {
 	w.mu.Lock()
 	n := w.nodes[name]
 	delete(w.nodes, name)
@@ -132,7 +132,7 @@ func (w *world) kill(name string) {
 	n.Close()
 }
 
-func (w *world) close() {
+func (w *testCluster) close() {
 	w.mu.Lock()
 	all := []*node{}
 	for _, n := range w.nodes {
@@ -147,7 +147,7 @@ func (w *world) close() {
 }
 
 type from struct {
-	*world
+	*testCluster
 	name string
 }
 
@@ -164,7 +164,7 @@ func (f from) Open(_ context.Context, node, service string) (net.Conn, error) {
 		a, b = pair(f.t)
 	}
 	f.conns[node] = append(f.conns[node], a, b)
-	f.all.Go(func() { n.Serve(f.name, sourceConn{b, f.world, node}) })
+	f.all.Go(func() { n.Serve(f.name, sourceConn{b, f.testCluster, node}) })
 	return f.wrap(a), nil
 }
 
