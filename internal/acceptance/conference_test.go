@@ -98,6 +98,17 @@ func (p adminTab) enterProgram() {
 	p.awaitText("#talk-program", "Closing")
 }
 
+// moveCutEarlier moves the start of a replay on the studio's Talks tab.
+func (p adminTab) moveCutEarlier(replay string) {
+	p.press("#cut-" + replay)
+	p.press("#cut-earlier")
+	p.awaitText("#cut-offset", " earlier")
+	p.Wait(waitTimeout, `document.querySelector("#cut-form video").readyState >= 2`)
+	p.checkLayout("conference-cut")
+	p.press("#cut-form [type=submit]")
+	p.awaitText("#cut-form .outcome.good", "")
+}
+
 // TestConferenceInBrowser runs a conference from a new node: four rooms, a crew member, an imported
 // program, three published talks and an unrecorded one, captions and a second language.
 //
@@ -176,13 +187,7 @@ func TestConferenceInBrowser(t *testing.T) {
 	published := slices.Delete(titles, 2, 3)
 	replays := h.awaitTalks(hall, published...)
 	before := h.decodeTalks(replays)
-	crew.press("#cut-" + replays[1].UUID)
-	crew.press("#cut-earlier")
-	crew.awaitText("#cut-offset", " earlier")
-	crew.Wait(waitTimeout, `document.querySelector("#cut-form video").readyState >= 2`)
-	crew.checkLayout("conference-cut")
-	crew.press("#cut-form [type=submit]")
-	crew.awaitText("#cut-form .outcome.good", "")
+	crew.moveCutEarlier(replays[1].UUID)
 	moved := h.awaitTalks(hall, published...)
 	if after := h.decodeTalks(moved); after != before || moved[1].Duration < replays[1].Duration+0.5 {
 		t.Errorf("before the move: %v with %+v; after: %v with %+v", replays, before, moved, after)
@@ -197,29 +202,10 @@ func TestConferenceInBrowser(t *testing.T) {
 	guest.Goto(h.node.URL("/"))
 	guest.awaitText("main", published[2])
 	guest.checkLayout("conference-home")
-}
-
-// TestTalkPages imports a program and runs its first talk from the studio, while a guest follows.
-func TestTalkPages(t *testing.T) {
-	parallel(t, 20*time.Second)
-	h := newSite(t, node.Options{})
-	v, in := h.createLive("Main hall", nil)
-	b := browser.Start(t)
-	crew, guest := adminTab{b.Open(t, laptopWindow), t}, adminTab{b.Open(t, laptopWindow), t}
-	crew.Goto(h.node.URL("/login"))
-	crew.logIn()
-	crew.Goto(h.node.URL("/studio/" + v.UUID))
-	crew.enterProgram()
-	const title = "Opening & welcome"
-	crew.press("#next-talk")
-	crew.awaitText("#talk-bar .talk-now", title)
-	h.publishUntilEnd(v.UUID, in, h.tinyClip("-r 5 -g 5").Loop())
-	h.awaitRecorded(v.UUID, 1)
-	guest.Goto(h.node.URL("/w/" + v.UUID))
-	guest.awaitText("#talks .talk-now", title)
-	guest.awaitText("#talks .talk-next", "What the <video> element can do")
-	crew.press("#finish-talk")
-	h.awaitTalks(v.UUID, title)
+	var recovered struct{ Total int }
+	if h.mustCall(http.MethodGet, "/api/v1/users/me/videos?search=Recovered", nil, &recovered); recovered.Total > 0 {
+		t.Errorf("%d recovered recordings, want none without a fault", recovered.Total)
+	}
 }
 
 // TestTalkIsComplete checks that the video after a cut is not reported as missing from the talk before.
