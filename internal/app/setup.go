@@ -66,11 +66,9 @@ func (n *database) endPromotedSessions(ctx context.Context) error {
 	for _, s := range sessions {
 		open = append(open, s.UUID)
 	}
-	finished, err := broadcast.TakePendingEnds(filepath.Join(n.cfg.Data, "cluster"), open)
-	if err != nil {
-		return err
-	}
-	return n.catalog.EndPromotedSessions(ctx, n.cluster.Now(), finished)
+	return broadcast.CommitPendingEnds(filepath.Join(n.cfg.Data, "cluster"), open, func(finished []string) error {
+		return n.catalog.EndPromotedSessions(ctx, n.cluster.Now(), finished)
+	})
 }
 
 // createDefaults creates the root user and the configured streams.

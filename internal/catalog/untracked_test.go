@@ -19,11 +19,19 @@ func TestPromotionDuringUpgrade(t *testing.T) {
 			stream := makeLive(t, c, NewLive{ChannelID: firstChannel(t, c, "root").ID, Name: "Stream", Privacy: Public, Permanent: true, SaveReplay: true})
 			session := begin(t, c, stream.UUID, s.Now()).UUID
 			unwanted := begin(t, c, makeLive(t, c, NewLive{ChannelID: stream.Channel.ID, Name: "Unwanted", SaveReplay: true}).UUID, s.Now())
+			bob := makeUser(t, c, NewUser{Name: "bob", Role: RegularUser, Quota: Unlimited, DailyQuota: Unlimited})
+			oneTime := begin(t, c, makeLive(t, c, NewLive{ChannelID: firstChannel(t, c, "bob").ID, Name: "Event", SaveReplay: true}).UUID, s.Now())
 			if err := c.EndPromotedSessions(ctx, s.Now(), nil); err != nil {
 				t.Fatal(err)
 			}
 			if got, err := c.DeleteVideo(ctx, unwanted.Video); err != nil || !slices.Equal(got, []string{unwanted.UUID}) {
 				t.Errorf("recordings of a deleted stream = %v, %v; want %s", got, err, unwanted.UUID)
+			}
+			if v, err := c.Video(ctx, oneTime.Video); err != nil || (v.State == WaitingForLive) != (release.commands >= 3) {
+				t.Errorf("state of a one-time stream = %v, %v; want it waiting from command set 3 on", v.State, err)
+			}
+			if got, err := c.DeleteUser(ctx, bob.ID); err != nil || !slices.Equal(got.Recordings, []string{oneTime.UUID}) {
+				t.Errorf("recordings of a deleted user = %v, %v; want %s", got.Recordings, err, oneTime.UUID)
 			}
 			wantUntracked := func(when string) {
 				t.Helper()

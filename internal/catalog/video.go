@@ -243,9 +243,14 @@ func (deleteVideo) Kind() string { return "catalog.video.delete/1" }
 // and the caller must delete their files. It can return ErrNotFound, ErrLiveRunning, ErrDeclared or
 // ErrRemote.
 func (c *Catalog) DeleteVideo(ctx context.Context, uuid string) (recordings []string, err error) {
+	// Deleting a replay keeps the awaited broadcasts of its stream, which the user has yet to see.
+	v, readErr := c.Video(ctx, uuid)
 	deleted := c.watchAwaited(ctx)
 	recordings, err = state.Do[[]string](ctx, c.proposer, deleteVideo{uuid})
-	return append(recordings, deleted()...), err
+	if readErr == nil && v.IsLive {
+		recordings = append(recordings, deleted()...)
+	}
+	return recordings, err
 }
 
 func (cmd deleteVideo) Apply(tx *state.Tx) (any, error) {

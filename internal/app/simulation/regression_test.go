@@ -65,6 +65,7 @@ func TestPromotionMissesRollover(t *testing.T) {
 				n.kill()
 				s.must(n.db.Close())
 				n.db, n.applied, s.log = s.newDatabase(), 0, lagging
+				s.apply(n)
 				s.must(catalog.New(operator{s.cluster}, n.db).EndPromotedSessions(t.Context(), time.Now(), nil))
 				if tt.unplugged {
 					n.unplug()

@@ -192,21 +192,27 @@ func (l *Lives) IsUncommitted(session string) bool {
 	return ok
 }
 
-// TakePendingEnds returns those of the open sessions that carried media and whose end waits in the
-// journal in the given Options.Folder. The caller must end them. Their entries are removed, because
-// after a rollback, 0.3.0 would end them again and delete each recording that has no replay yet.
-func TakePendingEnds(folder string, open []string) (sessions []string, err error) {
+// CommitPendingEnds calls end with those of the open sessions that carried media and whose end waits
+// in the journal in the given Options.Folder. If end succeeds, it removes their entries. After a
+// rollback, 0.3.0 would otherwise end them again, and delete each recording that has no replay yet.
+func CommitPendingEnds(folder string, open []string, end func(sessions []string) error) error {
 	j := newJournal(folder)
 	if err := j.load(); err != nil {
-		return nil, err
+		return err
 	}
+	var sessions []string
 	for _, entry := range j.listEnded("") {
 		if !entry.Outcome.Empty && slices.Contains(open, entry.Session) {
 			sessions = append(sessions, entry.Session)
-			_ = j.drop(entry.Session) // a full disk must not stop the node, whose watcher tries again
 		}
 	}
-	return sessions, nil
+	if err := end(sessions); err != nil {
+		return err
+	}
+	for _, session := range sessions {
+		_ = j.drop(session) // a full disk must not stop the node; the watcher drops the entry later
+	}
+	return nil
 }
 
 // EndPending reports whether one of a stream's broadcasts has ended here and waits to be committed.

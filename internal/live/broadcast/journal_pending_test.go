@@ -1,11 +1,12 @@
 package broadcast
 
 import (
+	"errors"
 	"slices"
 	"testing"
 )
 
-func TestTakePendingEnds(t *testing.T) {
+func TestCommitPendingEnds(t *testing.T) {
 	folder := t.TempDir()
 	j := newJournal(folder)
 	for session, entry := range map[string]journalEntry{
@@ -19,10 +20,14 @@ func TestTakePendingEnds(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got, err := TakePendingEnds(folder, []string{"open", "empty", "ended"}); err != nil || !slices.Equal(got, []string{"ended"}) {
-		t.Errorf("TakePendingEnds = %q, %v; want [ended]", got, err)
+	for _, result := range []error{errors.New("no quorum"), nil} {
+		var got []string
+		err := CommitPendingEnds(folder, []string{"open", "empty", "ended"}, func(sessions []string) error { got = sessions; return result })
+		if !errors.Is(err, result) || !slices.Equal(got, []string{"ended"}) {
+			t.Errorf("ended %q with error %v; want [ended] and %v", got, err, result)
+		}
 	}
 	if err := j.load(); err != nil || j.ended("ended") || len(j.list()) != 3 {
-		t.Errorf("journal = %+v, %v; want all entries but the one taken", j.list(), err)
+		t.Errorf("journal = %+v, %v; want all entries but the committed one", j.list(), err)
 	}
 }

@@ -137,7 +137,8 @@ func (s *Starter) rescueHidden(ctx context.Context, talk *talks.Session, session
 	if talk.SavesReplay && status.State == catalog.RecordingDiscarded {
 		return nil // its replay was deleted
 	}
-	// With a derived UUID, a second attempt makes no second copy. Another node's replica may be shorter.
+	// With a derived UUID, a second attempt makes no second copy. Each node makes its own,
+	// because their replicas may differ in length.
 	target := uuid.NewHash(sha256.New(), uuid.Nil, []byte(s.Node+"/"+session), 4).String()
 	s.modify(func(b *backlog) {
 		r := rescue{Stream: talk.Stream, Sessions: []string{session}, To: status.EndSegment, Closed: true, Copy: target}
