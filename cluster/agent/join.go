@@ -24,6 +24,7 @@ import (
 	"shoal/cluster/transport"
 	"shoal/internal/network/control"
 	"shoal/internal/sys/atomicfile"
+	"shoal/internal/sys/damage"
 )
 
 // These entries in the data directory record a join or a promotion for the next Open to complete.
@@ -241,7 +242,7 @@ func completeJoin(dataDir string) (promote bool, err error) {
 		return promote, nil
 	}
 	// Old data is moved aside, never deleted. After a crash, the next start resumes here.
-	discarded := filepath.Join(dataDir, "discarded-"+strings.ReplaceAll(time.Now().UTC().Format("20060102-150405.000"), ".", "-"))
+	discarded := filepath.Join(dataDir, damage.DiscardedDirPrefix+strings.ReplaceAll(time.Now().UTC().Format("20060102-150405.000"), ".", "-"))
 	if err := os.Mkdir(discarded, 0o700); err != nil {
 		return false, fmt.Errorf("move old data aside: %w", err)
 	}

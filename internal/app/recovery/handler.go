@@ -180,7 +180,7 @@ func (h *handler) finishRestore() {
 // looks for its file there.
 func (h *handler) setAside() error {
 	t := h.Store.target
-	kept, err := os.MkdirTemp(t.Data, "damaged-")
+	kept, err := os.MkdirTemp(t.Data, damage.DamagedDirPrefix)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/talks"
 	"shoal/internal/sys/atomicfile"
+	"shoal/internal/sys/damage"
 	"shoal/internal/sys/retry"
 )
 
@@ -60,8 +61,8 @@ func (s *Starter) markReleased() {
 // aside, and the releasedFile of a state that a join has set aside.
 func (s *Starter) lostFiles() []string {
 	dir := filepath.Dir(s.Path)
-	found, _ := fs.Glob(os.DirFS(dir), "damaged-*/"+filepath.Base(s.Path)+"*") // the patterns are valid
-	released, _ := fs.Glob(os.DirFS(dir), "discarded-*/"+releasedFile)
+	found, _ := fs.Glob(os.DirFS(dir), damage.DamagedDirPrefix+"*/"+filepath.Base(s.Path)+"*") // the patterns are valid
+	released, _ := fs.Glob(os.DirFS(dir), damage.DiscardedDirPrefix+"*/"+releasedFile)
 	found = append(found, released...)
 	for i, name := range found {
 		found[i] = filepath.Join(dir, name)
