@@ -3,7 +3,6 @@ package broadcast
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
@@ -190,29 +189,6 @@ func (l *Lives) Pending() int { return len(l.journal.list()) }
 func (l *Lives) IsUncommitted(session string) bool {
 	_, ok := l.journal.get(session)
 	return ok
-}
-
-// CommitPendingEnds calls end with those of the open sessions that carried media and whose end waits
-// in the journal in the given Options.Folder. If end succeeds, it removes their entries. After a
-// rollback, 0.3.0 would otherwise end them again, and delete each recording that has no replay yet.
-func CommitPendingEnds(folder string, open []string, end func(sessions []string) error) error {
-	j := newJournal(folder)
-	if err := j.load(); err != nil {
-		return err
-	}
-	var sessions []string
-	for _, entry := range j.listEnded("") {
-		if !entry.Outcome.Empty && slices.Contains(open, entry.Session) {
-			sessions = append(sessions, entry.Session)
-		}
-	}
-	if err := end(sessions); err != nil {
-		return err
-	}
-	for _, session := range sessions {
-		_ = j.drop(session) // a full disk must not stop the node; the watcher drops the entry later
-	}
-	return nil
 }
 
 // EndPending reports whether one of a stream's broadcasts has ended here and waits to be committed.

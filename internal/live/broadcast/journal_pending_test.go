@@ -22,12 +22,15 @@ func TestCommitPendingEnds(t *testing.T) {
 	}
 	for _, result := range []error{errors.New("no quorum"), nil} {
 		var got []string
-		err := CommitPendingEnds(folder, []string{"open", "empty", "ended"}, func(sessions []string) error { got = sessions; return result })
+		err := CommitPendingEnds(folder, []string{"open", "empty", "ended"}, func(sessions []string) error {
+			if err := j.load(); err != nil || j.ended("ended") || len(j.list()) != 3 {
+				t.Errorf("journal = %+v, %v; want all entries but the one being ended", j.list(), err)
+			}
+			got = sessions
+			return result
+		})
 		if !errors.Is(err, result) || !slices.Equal(got, []string{"ended"}) {
 			t.Errorf("ended %q with error %v; want [ended] and %v", got, err, result)
 		}
-	}
-	if err := j.load(); err != nil || j.ended("ended") || len(j.list()) != 3 {
-		t.Errorf("journal = %+v, %v; want all entries but the committed one", j.list(), err)
 	}
 }

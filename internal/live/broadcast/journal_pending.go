@@ -1,0 +1,36 @@
+package broadcast
+
+import (
+	"slices"
+
+	"shoal/internal/sys/damage"
+)
+
+// CommitPendingEnds calls end with those of the open sessions that carried media and whose end waits
+// in the journal in the given Options.Folder. It can be called again after an error or a crash.
+//
+// Their entries first move to a file that 0.3.0 does not read. After a rollback, that release would
+// otherwise end the sessions again, and delete each recording that has no replay yet.
+func CommitPendingEnds(folder string, open []string, end func(sessions []string) error) error {
+	j, moved := newJournal(folder), newJournal(folder)
+	moved.path += ".ending"
+	if err := j.load(); err != nil {
+		return err
+	}
+	// Neither damage to that file nor a full disk may stop the node. Without the file, a finished
+	// stream waits for its encoder again. The watcher drops any entry that remains in the journal.
+	_ = moved.load()
+	var sessions []string
+	for _, entry := range append(moved.list(), j.listEnded("")...) {
+		if !entry.Outcome.Empty && slices.Contains(open, entry.Session) {
+			sessions = append(sessions, entry.Session)
+			_ = moved.put(entry)
+			_ = j.drop(entry.Session)
+		}
+	}
+	if err := end(sessions); err != nil {
+		return err
+	}
+	_ = damage.RemoveFile(moved.path) // its sessions are no longer open, so a leftover is ignored
+	return nil
+}
