@@ -123,3 +123,31 @@ func TestRescueSurvivesDamage(t *testing.T) {
 		})
 	}
 }
+
+// TestLostRescueRespectsDeletion loses the rescue of a replay whose recording continues into an
+// unrecorded talk.
+func TestLostRescueRespectsDeletion(t *testing.T) {
+	for name, want := range map[string]int{"replay is kept": 1, "replay is deleted": 0} {
+		t.Run(name, func(t *testing.T) {
+			runRadio(t, func(t *testing.T, node *radio) {
+				r := newTalkRoom(node)
+				r.say("doors", 7)
+				r.press("secret")
+				r.postpone("three") // before the rollover
+				r.source = r.connect(r.key, true)
+				r.say("three", 1)
+				r.end()
+				r.moveHolds(r.cfg.Data, filepath.Join(r.cfg.Data, "damaged-1"))
+				r.powerCut(time.Second)
+				if want == 0 {
+					r.call("DELETE", "/api/v1/videos/"+r.replays()[0].UUID, "", nil)
+				}
+				defer r.runTalks()()
+				time.Sleep(70 * time.Second)
+				if videos, err := r.node.RecordingParts().Catalog.RecoveredVideos(t.Context()); err != nil || len(videos) != want {
+					t.Errorf("recovered videos = %v, %v; want %d", videos, err, want)
+				}
+			})
+		})
+	}
+}
