@@ -243,7 +243,8 @@ func (deleteVideo) Kind() string { return "catalog.video.delete/1" }
 // and the caller must delete their files. It can return ErrNotFound, ErrLiveRunning, ErrDeclared or
 // ErrRemote.
 func (c *Catalog) DeleteVideo(ctx context.Context, uuid string) (recordings []string, err error) {
-	// Deleting a replay keeps the awaited broadcasts of its stream, which the user has yet to see.
+	// During an upgrade, earlier parts of a one-time stream may still await recovery. Deleting its
+	// replay keeps them, because the user has not seen them.
 	v, readErr := c.Video(ctx, uuid)
 	deleted := c.watchAwaited(ctx)
 	recordings, err = state.Do[[]string](ctx, c.proposer, deleteVideo{uuid})
