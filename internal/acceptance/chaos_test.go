@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/live/encoder"
-	"shoal/internal/live/encoder/rtmp"
+	"shoal/internal/network/rtmp"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"

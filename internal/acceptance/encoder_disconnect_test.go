@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/live/encoder"
-	"shoal/internal/live/encoder/rtmp"
+	"shoal/internal/network/rtmp"
 	"shoal/internal/testkit/hlscheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder/rtmp"
+	"shoal/internal/network/rtmp"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )

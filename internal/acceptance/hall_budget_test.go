@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"shoal/internal/live/encoder"
-	"shoal/internal/live/encoder/rtmp"
+	"shoal/internal/network/rtmp"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/moqclient"
 	"shoal/internal/testkit/node"

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/live/encoder"
-	"shoal/internal/live/encoder/rtmp"
+	"shoal/internal/network/rtmp"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 )

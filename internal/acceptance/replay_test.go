@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"shoal/internal/live/encoder"
-	"shoal/internal/live/encoder/rtmp"
+	"shoal/internal/network/rtmp"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"

@@ -6,8 +6,8 @@ import (
 
 	"shoal/cluster/members"
 	"shoal/internal/live"
-	"shoal/internal/live/uplink"
 	"shoal/internal/network/forward"
+	"shoal/internal/network/uplink"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/gallery"
 	"shoal/internal/storage/objects"

@@ -11,8 +11,8 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
-	"shoal/internal/live/uplink"
 	"shoal/internal/media"
+	"shoal/internal/network/uplink"
 )
 
 // This file relays alternates, which are the lower-quality renditions of a stream. Each alternate

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"shoal/internal/live"
-	"shoal/internal/live/uplink"
 	"shoal/internal/media"
+	"shoal/internal/network/uplink"
 	"shoal/internal/sys/retry"
 )
 

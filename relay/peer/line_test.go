@@ -17,8 +17,8 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
-	"shoal/internal/live/uplink"
 	"shoal/internal/media"
+	"shoal/internal/network/uplink"
 )
 
 // slowLine simulates a line with one large queue for all connections, and a round trip of 80 ms.

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"shoal/internal/live/uplink"
 	"shoal/internal/media"
+	"shoal/internal/network/uplink"
 	"shoal/internal/sys/retry"
 )
 

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/time/rate"
 
 	"shoal/internal/live"
-	"shoal/internal/live/uplink"
 	"shoal/internal/media"
+	"shoal/internal/network/uplink"
 )
 
 const (

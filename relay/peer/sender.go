@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"shoal/internal/live"
-	"shoal/internal/live/uplink"
 	"shoal/internal/media"
+	"shoal/internal/network/uplink"
 )
 
 // sender sends a stream to one follower.

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"shoal/internal/live/encoder/rtmp"
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
+	"shoal/internal/network/rtmp"
 )
 
 // Failure reasons. The studio (the web UI) translates them.

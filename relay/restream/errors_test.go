@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/live/encoder/rtmp"
+	"shoal/internal/network/rtmp"
 )
 
 func TestRedactEscapedKey(t *testing.T) {

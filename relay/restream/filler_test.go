@@ -12,9 +12,9 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/live/encoder"
-	"shoal/internal/live/encoder/rtmp"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/network/rtmp"
 	"shoal/internal/testkit/clips"
 )
 

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"shoal/internal/live"
-	"shoal/internal/live/encoder/rtmp"
 	"shoal/internal/media"
 	"shoal/internal/media/amf0"
 	"shoal/internal/media/codec"
+	"shoal/internal/network/rtmp"
 )
 
 // flvFormat describes how FLV tags carry a codec (FLV 10.1, annex E.4; Enhanced RTMP v2).

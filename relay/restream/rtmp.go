@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"shoal/internal/live"
-	"shoal/internal/live/encoder/rtmp"
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/network/fetch"
+	"shoal/internal/network/rtmp"
 	"shoal/relay"
 )
 

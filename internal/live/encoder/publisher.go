@@ -6,8 +6,8 @@ import (
 	"iter"
 	"time"
 
-	"shoal/internal/live/encoder/rtmp"
 	"shoal/internal/media/amf0"
+	"shoal/internal/network/rtmp"
 )
 
 // Publisher sends a sequence of packets to an RTMP server in real time. Its fields must be set

@@ -3,7 +3,7 @@ package encoder
 import (
 	"time"
 
-	"shoal/internal/live/encoder/rtmp"
+	"shoal/internal/network/rtmp"
 )
 
 // Type is the type of an FLV tag.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/live/uplink"
+	"shoal/internal/network/uplink"
 	"shoal/internal/storage/objects"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/live/uplink"
+	"shoal/internal/network/uplink"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/lifecycle"
 )

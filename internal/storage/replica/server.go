@@ -10,7 +10,7 @@ import (
 	"os"
 	"time"
 
-	"shoal/internal/live/uplink"
+	"shoal/internal/network/uplink"
 	"shoal/internal/storage/blob"
 )
 

@@ -6,7 +6,7 @@ import { latencyMode } from "./margin.ts";
 import type { Phase } from "./phase.ts";
 import type { Mode, Source } from "./source.ts";
 
-/** Media is late by up to this much before the venue gives up a quality (see internal/live/uplink). */
+/** Media is late by up to this much before the venue gives up a quality (see internal/network/uplink). */
 const holdBack = 6;
 /** hls.js loads another quality from the start of the segment, which playback must not have reached by then. */
 const segmentLength = 2;

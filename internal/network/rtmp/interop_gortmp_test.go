@@ -16,7 +16,7 @@ import (
 	gortmpserver "github.com/yutopp/go-rtmp"
 	"github.com/yutopp/go-rtmp/message"
 
-	"shoal/internal/live/encoder/rtmp"
+	"shoal/internal/network/rtmp"
 )
 
 // TestAgainstGoRTMP is like TestAgainstGortmplib for go-rtmp, which drops the connection on

@@ -14,7 +14,7 @@ import (
 	"github.com/bluenviron/gortmplib"
 	gortmp "github.com/bluenviron/gortmplib/pkg/message"
 
-	"shoal/internal/live/encoder/rtmp"
+	"shoal/internal/network/rtmp"
 )
 
 // receivedMessage is a media message as a server received it.
