@@ -14,8 +14,8 @@ import (
 
 	"shoal/internal/app"
 	"shoal/internal/config"
-	"shoal/internal/live/encoder"
 	"shoal/internal/network/listen"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/obs"
 	"shoal/internal/sys/retry"
 )

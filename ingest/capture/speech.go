@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"shoal/ingest"
-	"shoal/internal/live/encoder"
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/simulate/encoder"
 )
 
 // At a constant bit rate all Opus packets have the same size, so the output needs no container,

@@ -9,8 +9,8 @@ import (
 
 	"shoal/ingest/flv"
 	"shoal/ingest/normalize"
-	"shoal/internal/live/encoder"
 	"shoal/internal/media"
+	"shoal/internal/simulate/encoder"
 )
 
 // UnevenError reports a file that must be transcoded before it plays smoothly: its timestamps jump,

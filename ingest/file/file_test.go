@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"shoal/ingest/normalize"
-	"shoal/internal/live/encoder"
 	"shoal/internal/media"
+	"shoal/internal/simulate/encoder"
 )
 
 type unitCounter int

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"shoal/ingest"
-	flvfile "shoal/internal/live/encoder"
 	"shoal/internal/media"
+	flvfile "shoal/internal/simulate/encoder"
 )
 
 func fixtureTags(t testing.TB, name string) (tags []flvfile.Tag) {

@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/ffmpeg"
 	"shoal/internal/sys/sandbox"
 )

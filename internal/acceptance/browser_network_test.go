@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/node"
 )
 

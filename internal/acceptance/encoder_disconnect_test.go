@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
 	"shoal/internal/network/rtmp"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/hlscheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
 	"shoal/internal/network/rtmp"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/node"
 )
 

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
 	"shoal/internal/network/rtmp"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/moqclient"
 	"shoal/internal/testkit/node"

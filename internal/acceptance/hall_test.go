@@ -21,7 +21,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )

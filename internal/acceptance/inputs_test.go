@@ -5,7 +5,7 @@ package acceptance
 import (
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/testenv"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/proc"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
 	"shoal/internal/network/rtmp"
+	"shoal/internal/simulate/encoder"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 )

@@ -19,8 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
-	benchviewer "shoal/internal/live/viewer"
+	"shoal/internal/simulate/encoder"
+	benchviewer "shoal/internal/simulate/viewer"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
-	benchviewer "shoal/internal/live/viewer"
+	"shoal/internal/simulate/encoder"
+	benchviewer "shoal/internal/simulate/viewer"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/node"

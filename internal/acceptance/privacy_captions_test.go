@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/relay/volunteer/link"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
 )
 

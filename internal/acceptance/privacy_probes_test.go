@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"shoal/internal/live/encoder/stamp"
+	"shoal/internal/simulate/stamp"
 	"shoal/internal/testkit/node"
 )
 

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
-	"shoal/internal/live/encoder/stamp"
+	"shoal/internal/simulate/encoder"
+	"shoal/internal/simulate/stamp"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 )
 
 // rehearse runs a public stream through a rehearsal, Go live, a break and its end, on one connection.

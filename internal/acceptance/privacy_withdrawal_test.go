@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/moqclient"
 	"shoal/internal/testkit/testenv"
 	"shoal/internal/testkit/whepclient"

@@ -18,8 +18,8 @@ import (
 
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 
-	"shoal/internal/live/encoder"
 	"shoal/internal/media"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/proc"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/foreign"

@@ -19,7 +19,7 @@ import (
 
 	ratelimit "golang.org/x/time/rate"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )

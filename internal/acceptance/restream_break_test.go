@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"

@@ -19,8 +19,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"shoal/internal/live/encoder"
-	benchviewer "shoal/internal/live/viewer"
+	"shoal/internal/simulate/encoder"
+	benchviewer "shoal/internal/simulate/viewer"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/testenv"

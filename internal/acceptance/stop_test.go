@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
 	"shoal/internal/media"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/storage/recording"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
-	"shoal/internal/live/encoder/stamp"
+	"shoal/internal/simulate/encoder"
+	"shoal/internal/simulate/stamp"
 	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/foreign"
 	testnet "shoal/internal/testkit/net"

@@ -7,7 +7,7 @@ package acceptance
 import (
 	"testing"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )

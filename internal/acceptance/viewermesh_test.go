@@ -13,7 +13,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	testnet "shoal/internal/testkit/net"

@@ -19,7 +19,7 @@ import (
 
 	"github.com/pion/webrtc/v4"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"

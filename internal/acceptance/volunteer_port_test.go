@@ -17,7 +17,7 @@ import (
 	"github.com/pion/transport/v5/stdnet"
 	"github.com/pion/webrtc/v4"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/proc"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/Eyevinn/mp4ff/mp4"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/moqclient"
 	"shoal/internal/testkit/testenv"

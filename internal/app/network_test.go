@@ -17,7 +17,7 @@ import (
 
 	"shoal/internal/app/apptest"
 	"shoal/internal/app/netconfig"
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
 )
 

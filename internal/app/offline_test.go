@@ -14,7 +14,7 @@ import (
 
 	"shoal/federation/rest/shape"
 	"shoal/internal/app/apptest"
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/testenv"
 )
 

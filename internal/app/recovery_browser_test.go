@@ -13,7 +13,7 @@ import (
 
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/storage/recording"
 	"shoal/internal/testkit/browser"
 )

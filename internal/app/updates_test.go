@@ -21,8 +21,8 @@ import (
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/config"
-	"shoal/internal/live/encoder"
 	"shoal/internal/network/control"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/updatetest"
 )

@@ -21,7 +21,7 @@ import (
 	"github.com/pion/webrtc/v4/pkg/media/oggwriter"
 
 	"shoal/internal/app/apptest"
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 	"shoal/internal/testkit/whepclient"

@@ -11,7 +11,7 @@ import (
 // layers ranks the folders of internal/. Folders of equal rank do not import each other, except
 // catalog and api: api builds on the core of catalog (see only), and the other catalog packages
 // declare their routes with it.
-var layers = map[string]int{"sys": 1, "media": 2, "network": 3, "catalog": 4, "api": 4, "live": 5, "storage": 6}
+var layers = map[string]int{"sys": 1, "media": 2, "network": 3, "catalog": 4, "api": 4, "simulate": 4, "live": 5, "storage": 6}
 
 // aboveLayers lists the remaining folders of internal/, which no layer may import.
 var aboveLayers = []string{"app", "config", "web", "testkit", "acceptance", "archtest", "bench", "tools"}

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/internal/live/encoder"
 	"shoal/internal/media/amf0"
+	"shoal/internal/simulate/encoder"
 )
 
 const (

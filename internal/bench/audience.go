@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/live/viewer"
-	"shoal/internal/live/viewer/stats"
+	"shoal/internal/simulate/viewer"
+	"shoal/internal/simulate/viewer/stats"
 	"shoal/internal/sys/proc"
 )
 

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 )
 
 // Video bit rates in kbit/s. With 96 kbit/s of audio, they match the targets' 2 Mbit/s per viewer

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder/stamp"
 	"shoal/internal/network/control"
+	"shoal/internal/simulate/stamp"
 )
 
 func TestQuantile(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/internal/live/viewer/wire"
+	"shoal/internal/simulate/viewer/wire"
 	"shoal/internal/sys/proc"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 )
 
 const (

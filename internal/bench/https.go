@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"shoal/internal/live/viewer"
+	"shoal/internal/simulate/viewer"
 )
 
 const (

@@ -24,7 +24,7 @@ import (
 	"syscall"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
 )
 

@@ -40,7 +40,7 @@ func realNodeArgs(t *testing.T, args ...string) []string {
 	if testing.Short() {
 		t.Skip("runs real nodes")
 	}
-	return append(args, "-bin", testnode.Binary(t), "-clip", testenv.Path("internal/live/encoder/demo.flv"),
+	return append(args, "-bin", testnode.Binary(t), "-clip", testenv.Path("internal/simulate/encoder/demo.flv"),
 		"-server-cpu", "-1", "-load-cpu", "-1")
 }
 

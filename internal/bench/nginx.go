@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/live/viewer"
-	"shoal/internal/live/viewer/wire"
+	"shoal/internal/simulate/viewer"
+	"shoal/internal/simulate/viewer/wire"
 )
 
 // nginxConf is a basic static file setup: one worker, sendfile, keep-alive and no access log.

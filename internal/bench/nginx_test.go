@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/viewer"
+	"shoal/internal/simulate/viewer"
 	"shoal/internal/sys/proc"
 	"shoal/internal/testkit/testenv"
 )

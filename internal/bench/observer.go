@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/live/encoder/stamp"
+	"shoal/internal/simulate/stamp"
 )
 
 // partObserver records when one viewer received each part, using the frames' timestamp marks.

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/live/viewer"
+	"shoal/internal/simulate/viewer"
 )
 
 // observerGroup is a set of viewers of one stream, one per node.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 )
 
 // publisher is a simulated encoder that is sending a clip to a node.

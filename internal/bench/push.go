@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"shoal/internal/live/encoder"
-	"shoal/internal/live/viewer"
+	"shoal/internal/simulate/encoder"
+	"shoal/internal/simulate/viewer"
 	"shoal/internal/sys/proc"
 )
 

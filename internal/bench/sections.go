@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/live/viewer"
+	"shoal/internal/simulate/viewer"
 	"shoal/internal/sys/proc"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/app/apptest"
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/appliance"
 	"shoal/internal/testkit/browser"
 )

@@ -8,7 +8,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/app"
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 )
 
 // community is a federated instance with some of everything that the pages show. Root's channel has

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/app/apptest"
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/testenv"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/app/apptest"
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/browser"
 )
 

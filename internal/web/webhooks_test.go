@@ -11,7 +11,7 @@ import (
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/browser"
 )
 

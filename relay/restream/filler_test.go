@@ -11,10 +11,10 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
 
 	"shoal/internal/live"
-	"shoal/internal/live/encoder"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/network/rtmp"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/clips"
 )
 

@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/internal/live/encoder"
 	"shoal/internal/media"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/storage/recording"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/mediacheck"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"shoal/internal/live"
-	"shoal/internal/live/encoder"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/simulate/encoder"
 	"shoal/segmenter/cutter"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/live/viewer"
+	"shoal/internal/simulate/viewer"
 	"shoal/internal/sys/proc"
 	"shoal/internal/sys/retry"
 )

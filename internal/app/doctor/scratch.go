@@ -15,9 +15,9 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/live/encoder"
-	"shoal/internal/live/viewer"
 	"shoal/internal/media"
+	"shoal/internal/simulate/encoder"
+	"shoal/internal/simulate/viewer"
 	"shoal/internal/sys/retry"
 	"shoal/relay/hls"
 	"shoal/relay/moq"

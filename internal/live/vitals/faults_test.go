@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 )
 
 // change edits each packet with f, and drops it if f returns false.

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/simulate/encoder"
 )
 
 var day = time.Date(2026, 3, 1, 20, 0, 0, 0, time.UTC)

@@ -9,9 +9,9 @@ import (
 	"time"
 	"unsafe"
 
-	"shoal/internal/live/encoder"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/simulate/encoder"
 )
 
 func codes(r Report) (all []string) {

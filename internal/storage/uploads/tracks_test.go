@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/storage/recording"
 	"shoal/internal/testkit/clips"
 )

@@ -64,7 +64,7 @@ func (s *site) ffmpeg(args ...string) *foreign.Program {
 }
 
 // demoClip is 16 s of H.264 and AAC.
-var demoClip = testenv.Path("internal/live/encoder/demo.flv")
+var demoClip = testenv.Path("internal/simulate/encoder/demo.flv")
 
 // tab is a page that is operated by its visible text.
 type tab struct {

@@ -15,7 +15,7 @@ import (
 	"github.com/pion/ice/v4"
 	"github.com/pion/webrtc/v4"
 
-	"shoal/internal/live/encoder"
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/node"
 	"shoal/relay/mesh/scheduler"
 	"shoal/relay/mesh/wire"

@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"shoal/internal/live/encoder"
-	"shoal/internal/live/encoder/stamp"
+	"shoal/internal/simulate/encoder"
+	"shoal/internal/simulate/stamp"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/testenv"
 	"shoal/relay/mesh/scheduler"

@@ -14,8 +14,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"shoal/internal/live/encoder/stamp"
-	"shoal/internal/live/viewer/wire"
+	"shoal/internal/simulate/stamp"
+	"shoal/internal/simulate/viewer/wire"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

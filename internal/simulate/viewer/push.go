@@ -18,7 +18,7 @@ import (
 	"github.com/quic-go/quic-go/quicvarint"
 	"github.com/quic-go/webtransport-go"
 
-	"shoal/internal/live/encoder/stamp"
+	"shoal/internal/simulate/stamp"
 )
 
 // maxPause is the longest time without media that does not count as a stall.

@@ -6,7 +6,7 @@ import (
 	"path"
 	"time"
 
-	"shoal/internal/live/viewer/wire"
+	"shoal/internal/simulate/viewer/wire"
 	"shoal/internal/sys/retry"
 )
 

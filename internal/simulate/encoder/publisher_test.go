@@ -14,8 +14,8 @@ import (
 	"github.com/bluenviron/gortmplib/pkg/message"
 	"go.uber.org/goleak"
 
-	"shoal/internal/live/encoder/stamp"
 	"shoal/internal/network/rtmp"
+	"shoal/internal/simulate/stamp"
 	"shoal/internal/testkit/testenv"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"shoal/internal/live/viewer/wire"
+	"shoal/internal/simulate/viewer/wire"
 )
 
 // RunHTTPS watches over one HTTP/2 connection until ctx ends, as hls.js does. It follows the first

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder/stamp"
+	"shoal/internal/simulate/stamp"
 	"shoal/internal/testkit/testenv"
 )
 

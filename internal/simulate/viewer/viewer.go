@@ -2,7 +2,7 @@
 // with low-latency HLS (RFC 8216bis), models a player and collects statistics.
 //
 // The caller runs each Run on its own goroutine; only RunHTTPS starts more. A viewer decodes
-// nothing. It reads each frame's send time from the mark that internal/live/encoder/stamp put in
+// nothing. It reads each frame's send time from the mark that internal/simulate/stamp put in
 // the frame.
 package viewer
 
@@ -13,8 +13,8 @@ import (
 	"strconv"
 	"time"
 
-	"shoal/internal/live/encoder/stamp"
-	"shoal/internal/live/viewer/wire"
+	"shoal/internal/simulate/stamp"
+	"shoal/internal/simulate/viewer/wire"
 	"shoal/internal/sys/retry"
 )
 

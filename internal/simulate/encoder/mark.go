@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"shoal/internal/live/encoder/stamp"
+	"shoal/internal/simulate/stamp"
 )
 
 // marker inserts numbered send-time marks into the frames of one Publisher.Run.

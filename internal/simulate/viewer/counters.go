@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/internal/live/viewer/stats"
+	"shoal/internal/simulate/viewer/stats"
 )
 
 // Counters aggregates all viewers' statistics between On and Off. The zero value is ready to use.
