@@ -73,7 +73,7 @@ func (p adminTab) createRoom(name string) (ref string) {
 
 // enterProgram imports four talks in a room's studio, and types a fifth.
 func (p adminTab) enterProgram() {
-	schedule, err := os.ReadFile("../live/program/testdata/pretalx.xml")
+	schedule, err := os.ReadFile("../event/program/testdata/pretalx.xml")
 	fatalIf(p.t, err)
 	pick := func(content string) {
 		p.Do(fmt.Sprintf(`((transfer) => {

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"shoal/internal/live/livecaptions"
+	"shoal/internal/event/livecaptions"
 	"shoal/internal/media"
 	"shoal/internal/storage/blob"
 )

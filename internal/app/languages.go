@@ -1,8 +1,8 @@
 package app
 
 import (
+	"shoal/internal/event/languages"
 	"shoal/internal/live/broadcast"
-	"shoal/internal/live/languages"
 	"shoal/internal/media"
 	"shoal/relay/icecast"
 	"shoal/relay/moq"

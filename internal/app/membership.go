@@ -11,8 +11,8 @@ import (
 	"shoal/ingest/pull"
 	"shoal/internal/app/alerts"
 	"shoal/internal/catalog/siteconfig"
-	"shoal/internal/live/languages"
-	"shoal/internal/live/livecaptions"
+	"shoal/internal/event/languages"
+	"shoal/internal/event/livecaptions"
 	"shoal/relay/restream"
 	"shoal/relay/volunteer/pool"
 )

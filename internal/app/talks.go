@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"shoal/internal/api"
-	"shoal/internal/live/program"
+	"shoal/internal/event/program"
 	"shoal/internal/network/forward"
 	"shoal/internal/storage/holds"
 )

@@ -8,10 +8,24 @@ import (
 	"testing"
 )
 
-// layers ranks the folders of internal/. Folders of equal rank do not import each other, except
-// catalog and api: api builds on the core of catalog (see only), and the other catalog packages
-// declare their routes with it.
-var layers = map[string]int{"sys": 1, "media": 2, "network": 3, "catalog": 4, "api": 4, "simulate": 4, "live": 5, "storage": 6}
+// layers ranks the folders of internal/. Folders of equal rank import each other only if they are
+// partners.
+var layers = map[string]int{
+	"sys":      1,
+	"media":    2,
+	"network":  3,
+	"catalog":  4,
+	"api":      4,
+	"simulate": 4,
+	"live":     5,
+	"event":    5,
+	"storage":  6,
+}
+
+// partners lists the folders that may import each other. Package api builds on the core of catalog
+// (see only), and the other catalog packages declare their routes with it. An event's features build
+// on broadcasts, and a broadcast's register reads the talks.
+var partners = map[string]string{"catalog": "api", "api": "catalog", "live": "event", "event": "live"}
 
 // aboveLayers lists the remaining folders of internal/, which no layer may import.
 var aboveLayers = []string{"app", "config", "web", "testkit", "acceptance", "archtest", "bench", "tools"}
@@ -32,7 +46,7 @@ func breaksLayers(from, to string) bool {
 	if layers[importer] == 0 || importer == imported || to == "cluster/state" {
 		return false
 	}
-	if layers[importer] == layers["api"] && layers[imported] == layers["api"] {
+	if imported != "" && partners[importer] == imported {
 		return false
 	}
 	return layers[imported] == 0 || layers[imported] >= layers[importer]

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/event/livecaptions"
 	"shoal/internal/live/audience"
-	"shoal/internal/live/livecaptions"
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
 	"shoal/relay"

@@ -24,9 +24,9 @@ import (
 	"github.com/quic-go/quic-go"
 	"golang.org/x/time/rate"
 
+	"shoal/internal/event/livecaptions"
 	"shoal/internal/live"
 	"shoal/internal/live/audience"
-	"shoal/internal/live/livecaptions"
 	"shoal/internal/media"
 	"shoal/relay"
 	"shoal/relay/peer"

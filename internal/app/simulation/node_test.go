@@ -17,7 +17,7 @@ import (
 	"shoal/cluster/fsm"
 	"shoal/cluster/session"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/broadcast/register"

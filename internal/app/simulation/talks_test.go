@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )

@@ -9,7 +9,7 @@ import (
 
 	"shoal/internal/api"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 	"shoal/internal/media"
 )
 

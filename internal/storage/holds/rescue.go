@@ -8,7 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/storage/blob"

@@ -14,7 +14,7 @@ import (
 	"github.com/google/uuid"
 
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 	"shoal/internal/sys/atomicfile"
 	"shoal/internal/sys/damage"
 	"shoal/internal/sys/retry"

@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"shoal/internal/api"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"

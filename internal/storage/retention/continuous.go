@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 	"shoal/internal/storage/blob"
 )
 

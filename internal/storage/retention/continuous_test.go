@@ -9,7 +9,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 	"shoal/internal/storage/blob"
 
 	"github.com/google/uuid"

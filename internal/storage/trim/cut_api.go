@@ -10,7 +10,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/api"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
 	"shoal/internal/storage/replica"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 )
 
 var errCutChanged = &state.Refusal{Code: "constraint", Text: "One of the replays has changed. Reload the page and try again."}

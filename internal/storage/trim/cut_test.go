@@ -6,7 +6,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog/catalogtest"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 )
 
 func registerWithTalks(reg *state.Registry) {

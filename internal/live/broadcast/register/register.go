@@ -14,7 +14,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )

@@ -3,7 +3,7 @@ package register
 import (
 	"context"
 
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 	"shoal/internal/live/broadcast"
 )
 

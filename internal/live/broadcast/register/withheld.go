@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 )
 
 const maxCachedStreams = 64

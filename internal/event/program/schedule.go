@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/text/encoding/htmlindex"
 
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 )
 
 // These limits bound the memory that encoding/xml uses.

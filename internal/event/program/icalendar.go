@@ -13,7 +13,7 @@ import (
 
 	ics "github.com/arran4/golang-ical"
 
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 )
 
 // maxPropertyBytes limits a property that is parsed. Descriptions and attachments are skipped.

@@ -22,7 +22,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/library"
 	"shoal/internal/catalog/streamconfig"
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"

@@ -20,7 +20,7 @@ import (
 	"golang.org/x/text/transform"
 	"golang.org/x/text/unicode/norm"
 
-	"shoal/internal/catalog/talks"
+	"shoal/internal/event/talks"
 )
 
 // Limits of an imported file, which holds all rooms of a conference.
