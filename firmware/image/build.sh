@@ -54,10 +54,12 @@ if [ ! -d "$system" ]; then
 	mv "$cache/work" "$system"
 fi
 
-./check.sh "$board" "$system/root" "$system/loader"
+boot_files=$(mktemp -d)
+trap 'rm -rf "$cache/work" "$boot_files"' EXIT
+[ "$board" = arm64 ] || ./pi.sh "$board" "$system/loader" "$boot_files"
+./check.sh "$board" "$system/root" "$boot_files"
 
 name=shoal-$board-$version
-trap 'rm -rf "$cache/work"' EXIT
 step "adding Shoal"
 cp -al "$system/root" "$cache/work"
 ./root.sh "$cache/work" "$board" "$version" "$certificate" "$out/$name.root"
@@ -65,7 +67,7 @@ cp "$cache/work/usr/share/shoal/packages.txt" "$out/$name.packages.txt"
 [ "$board" != arm64 ] || cp "$system/loader/usr/lib/u-boot/qemu_arm64/u-boot.bin" "$out/u-boot-qemu.bin"
 
 step "partitioning"
-./disk.sh "$board" "$system/loader" "$out/$name.root" "$out/$name.img"
+./disk.sh "$boot_files" "$out/$name.root" "$out/$name.img"
 # The tests and "make image-run" need only the uncompressed files.
 [ -z "${RAW:-}" ] || exit 0
 

@@ -1,12 +1,15 @@
 #!/usr/bin/env bash
-# Checks what QEMU cannot show: that the kernel in ROOT fits in memory on every card, and that each
-# board finds its Wi-Fi firmware. LOADER is a directory made by kernel.sh.
+# Checks what QEMU cannot show: that the kernel in ROOT fits in memory on every card, that U-Boot
+# knows each board's chip, and that each board finds its Wi-Fi firmware. CARD is a directory filled
+# by pi.sh.
 set -euo pipefail
 [ $# -eq 3 ] || {
-	echo "usage: check.sh BOARD ROOT LOADER" >&2
+	echo "usage: check.sh BOARD ROOT CARD" >&2
 	exit 2
 }
-board=$1 root=$2 loader=$3
+board=$1 root=$2 card=$3
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
 status=0
 problem() {
 	printf 'image: %s\n' "$*" >&2
@@ -27,16 +30,35 @@ fi
 [ "$(stat -c %s "$root/boot/initrd.img")" -le $((initramfs_limit << 20)) ] ||
 	problem "the initramfs is larger than $initramfs_limit MiB and could overlap the device tree"
 
+# u_boot_knows NAME... succeeds if one of the names is a whole string in U-Boot. It chooses its memory
+# map by an exact match, and otherwise uses the Pi 3's.
+u_boot_knows() {
+	local name
+	for name; do
+		if LC_ALL=C grep -qzxF "$name" "$card/u-boot.bin"; then return 0; fi
+	done
+	return 1
+}
+
 requested=$(modinfo -F firmware "$(find "$root/usr/lib/modules" -name 'brcmfmac.ko*')")
-while read -r image tree firmware; do
+while read -r image tree overlay firmware; do
 	[ "$image" = "$board" ] || continue
-	model=$(fdtget "$loader/dtb/$tree.dtb" / compatible)
-	model=${model%% *}
-	grep -qxF "brcm/$firmware.bin" <<<"$requested" || problem "$model: the Wi-Fi driver does not request $firmware"
+	label=$tree finished=$card/$tree.dtb
+	if [ "$overlay" != - ]; then
+		label="$tree with $overlay" finished=$work/finished.dtb
+		fdtoverlay -i "$card/$tree.dtb" -o "$finished" "$card/overlays/$overlay.dtbo"
+	fi
+	# The first name is the board's, and the others are its chip's.
+	compatible=$(fdtget "$finished" / compatible)
+	read -ra names <<<"$compatible"
+	model=${names[0]} chips=("${names[@]:1}")
+	u_boot_knows "${chips[@]}" || problem "$label: U-Boot does not know the chip ${chips[*]}"
+
+	grep -qxF "brcm/$firmware.bin" <<<"$requested" || problem "$label: the Wi-Fi driver does not request $firmware"
 	# The driver tries the board's own file first. It also needs the settings in a .txt file.
 	for suffix in bin clm_blob txt; do
 		[ -s "$root/usr/lib/firmware/brcm/$firmware.$model.$suffix" ] || [ -s "$root/usr/lib/firmware/brcm/$firmware.$suffix" ] ||
-			problem "$model: the Wi-Fi firmware $firmware.$suffix is missing"
+			problem "$label: the Wi-Fi firmware $firmware.$suffix is missing for $model"
 	done
 done <"$(dirname "${BASH_SOURCE[0]}")/boards.txt"
 exit $status

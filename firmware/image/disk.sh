@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Writes the image of a card with ROOT_FILE in slot A. LOADER is a directory made by kernel.sh.
+# Writes the image of a card with ROOT_FILE in slot A. BOOT_FILES is a directory with the board's
+# own files for the FAT partition, such as those from pi.sh.
 set -euo pipefail
-[ $# -eq 4 ] || {
-	echo "usage: disk.sh BOARD LOADER ROOT_FILE FILE" >&2
+[ $# -eq 3 ] || {
+	echo "usage: disk.sh BOOT_FILES ROOT_FILE FILE" >&2
 	exit 2
 }
-board=$1 loader=$2 rootfs=$3 disk=$4
+boot_files=$1 rootfs=$2 disk=$3
 cd "$(dirname "${BASH_SOURCE[0]}")"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -37,7 +38,7 @@ write "$work/states" $state
 
 cp -r card "$work/card"
 mkimage -A arm64 -T script -C none -d boot/boot.cmd "$work/card/boot.scr" >/dev/null
-[ "$board" = arm64 ] || ./pi.sh "$board" "$loader" "$work/card"
+cp -r "$boot_files/." "$work/card"
 mkfs.vfat -F 32 -n SHOAL -C "$work/fat" $((card_size << 10)) >/dev/null
 mcopy -s -i "$work/fat" "$work"/card/* ::
 write "$work/fat" $card

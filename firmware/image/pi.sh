@@ -28,15 +28,17 @@ u_boot() {
 	END
 }
 
-# properties TREE prints the path, name and value of every property, in order.
+# properties TREE prints the path, name and value of every property, in order, except the names of
+# the board. Linux gives the D0 its own, which neither U-Boot nor the Wi-Fi settings know.
 properties() {
 	dtc -q -O dts "$1" | awk '
 		/ \{$/ { parent[++depth] = path; path = $1 == "/" ? "" : path "/" $1; next }
 		/^\t*\};$/ { path = parent[depth--]; next }
+		depth == 1 && ($1 == "compatible" || $1 == "model") { next }
 		depth && NF { $1 = $1; sub(/;$/, ""); print (path ? path : "/"), $0 }' | LC_ALL=C sort
 }
 
-# overlay FROM TO FILE writes an overlay that turns one device tree into the other.
+# overlay FROM TO FILE writes an overlay that turns one device tree into the other, but keeps its names.
 overlay() {
 	local path name fragment count=0
 	echo '/dts-v1/; / {};' | dtc -q -O dtb -o "$3"

@@ -206,15 +206,15 @@ test_loader() (
 	step "the build refuses that kernel, and missing Wi-Fi firmware"
 	local root=$work/check report
 	rm -rf "$root"
-	mkdir -p "$root"/{boot,dtb,usr/lib}
+	mkdir -p "$root"/{boot,card,usr/lib}
 	mv "$work/vmlinuz" "$root/boot"
 	root_read "$(slot_a)" /boot/initrd.img >"$root/boot/initrd.img"
 	debugfs -R "rdump /usr/lib/firmware /usr/lib/modules $root/usr/lib" "$(slot_a)" 2>/dev/null
-	mcopy -i "$disk@@$(offset 1)" '::*.dtb' "$root/dtb"
+	mcopy -i "$disk@@$(offset 1)" '::*.dtb' ::u-boot.bin "$root/card"
 	rm "$root/usr/lib/firmware/brcm/brcmfmac43456-sdio.bin"
-	if report=$(firmware/image/check.sh pi "$root" "$root" 2>&1); then fail "the check passed"; fi
+	if report=$(firmware/image/check.sh pi "$root" "$root/card" 2>&1); then fail "the check passed"; fi
 	equal "report" "$report" "$(printf 'image: %s\n' "the kernel needs more than 94 MiB and would overlap the initramfs" \
-		"raspberrypi,400: the Wi-Fi firmware brcmfmac43456-sdio.bin is missing")"
+		"bcm2711-rpi-400: the Wi-Fi firmware brcmfmac43456-sdio.bin is missing for raspberrypi,400")"
 )
 
 # QEMU has no Pi 5, but the generic machine can run its newer kernel.
