@@ -38,7 +38,7 @@ func (s *Service) Operations() []api.Operation {
 			api.Handle(program, s.getProgram),
 			export,
 			api.Handle(op("getListenerHours", "GET", "listener-hours", "List a station's listener hours by month."), s.getListenerHours),
-			api.Handle(op("countMusicReplays", "GET", "music-replays", "Count a station's published replays of the time between shows."), s.countMusicReplays),
+			api.Handle(op("countMusicReplays", "GET", "music-replays", "Summarize a station's replays of the time between shows."), s.countMusicReplays),
 			api.Handle(op("publishOnlyShows", "POST", "music-replays/withdraw",
 				"Publish only a station's shows, and make its other replays private. Repeat until none is left."), s.publishOnlyShows),
 		},

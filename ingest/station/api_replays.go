@@ -19,9 +19,18 @@ type musicReplays struct {
 	Published int `json:"published" doc:"How many replays are not shows, have not been renamed and are not private."`
 }
 
-func (s *Service) countMusicReplays(c *api.Call, _, _ *api.None) (musicReplays, error) {
-	replays, err := s.opts.Store.PublishedMusic(c.Context(), c.Video.LiveID())
-	return musicReplays{len(replays)}, err
+type musicSummary struct {
+	musicReplays
+	KeptSeconds int64 `json:"keptSeconds" doc:"The total length of the recordings of music, which are the first to be deleted when space runs out."`
+}
+
+func (s *Service) countMusicReplays(c *api.Call, _, _ *api.None) (musicSummary, error) {
+	published, err := s.opts.Store.PublishedMusic(c.Context(), c.Video.LiveID())
+	if err != nil {
+		return musicSummary{}, err
+	}
+	kept, err := s.opts.Store.MusicKept(c.Context(), c.Video.LiveID())
+	return musicSummary{musicReplays: musicReplays{Published: len(published)}, KeptSeconds: int64(kept.Seconds())}, err
 }
 
 // publishOnlyShows changes the station's setting, and applies it to the earlier replays.

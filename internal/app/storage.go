@@ -57,8 +57,8 @@ func openStorage(id *identity) (_ *storage, err error) {
 	if n.replicas, err = replica.New(o); err != nil {
 		return nil, err
 	}
-	n.retention = retention.New(n.catalog, n.replicas, retention.Clock{
-		Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"),
+	n.retention = retention.New(n.catalog, n.stations, n.replicas, retention.Clock{
+		Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"), Warnings: n.openAges("warning-ages.json"),
 	}, n.log)
 	n.sandbox = sandbox.New(n.log, n.cfg.Data)
 	n.replicas.Uplink = n.uplink

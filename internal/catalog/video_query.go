@@ -187,8 +187,7 @@ func usedBytes(ctx context.Context, q state.Querier, userID int64, now time.Time
 }
 
 // ReplayUsage returns the total size of all replays, and up to 20 of the oldest replays, oldest
-// first. Those replays are the candidates for deletion when a size or age limit is exceeded.
-// Uploads are not replays and are excluded.
+// first. Uploads are not replays and are excluded.
 func (c *Catalog) ReplayUsage(ctx context.Context) (bytes int64, oldest []Video, err error) {
 	oldest, err = state.Get(ctx, c.reader, func(q state.Querier) ([]Video, error) {
 		hasUploadTable, err := state.HasTable(ctx, q, "upload")

@@ -156,4 +156,5 @@ func TestStationPages(t *testing.T) {
 	p.Click(".music-warning .strong")
 	p.Wait(waitTimeout, contains(".music-warning", "Only shows are published now."))
 	me.get(api + "/music-replays").expect(object{"published": 0})
+	p.Wait(waitTimeout, contains("#recordings", "Days of music kept: 0"))
 }

@@ -35,7 +35,7 @@ type LiveSettings struct {
 // ReplayLimits limit recording and its retention.
 type ReplayLimits struct {
 	Allowed  bool  `json:"allowed" rule:"required"`
-	MaxBytes int64 `json:"maxBytes" rule:"required,min=-1" doc:"Maximum total size of recordings in bytes, above which the oldest replays are deleted; -1 for no limit."`
+	MaxBytes int64 `json:"maxBytes" rule:"required,min=-1" doc:"Maximum total size of recordings in bytes, above which the oldest replays are deleted, starting with the music of stations; -1 for no limit."`
 	MaxAge   int64 `json:"maxAge" rule:"required,min=0,max=3153600000" doc:"Replay retention in seconds; 0 for no limit."`
 	DVR      int64 `json:"dvr" rule:"required,min=0,max=86400" doc:"Rewind (DVR) window in seconds."`
 }

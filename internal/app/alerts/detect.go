@@ -20,6 +20,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/network/acme"
 	"shoal/internal/storage/blob"
+	"shoal/internal/storage/retention"
 )
 
 // lowDiskBytes is the threshold for the low-disk warning, measured as free space above the reserve.
@@ -29,12 +30,13 @@ const lowDiskBytes = 2_700_000_000
 
 // Detector finds problems in the parts of a running node. It is not safe for concurrent use.
 type Detector struct {
-	Agent    *agent.Agent
-	Lives    *broadcast.Lives
-	DeadAir  *deadair.Monitor
-	Library  *library.Library
-	Store    *blob.Store
-	Capacity *capacity.Limiter
+	Agent     *agent.Agent
+	Lives     *broadcast.Lives
+	DeadAir   *deadair.Monitor
+	Library   *library.Library
+	Store     *blob.Store
+	Capacity  *capacity.Limiter
+	Retention *retention.Enforcer
 	// NetworkFailures explains which network settings failed to start. It is "" if none did.
 	NetworkFailures string
 	Catalog         *catalog.Catalog

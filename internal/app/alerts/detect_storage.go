@@ -38,7 +38,7 @@ func (d *Detector) storageProblems() (all []Problem) {
 			all = append(all, Problem{Kind: RecordingStopped, Subject: v.UUID, Name: v.Name, Detail: s.Recording.Err.Error()})
 		}
 	}
-	return slices.Concat(all, d.quotaProblems(), d.backupProblems())
+	return slices.Concat(all, d.quotaProblems(), d.episodesAtRisk(), d.backupProblems())
 }
 
 // quotaProblems reports the live streams that get no replay because of their owner's quota.
@@ -49,6 +49,17 @@ func (d *Detector) quotaProblems() (all []Problem) {
 		}
 		if v, ok := d.Library.Video(string(s.ID)); ok {
 			all = append(all, Problem{Kind: QuotaExceeded, Subject: v.UUID, Name: v.Name})
+		}
+	}
+	return all
+}
+
+// episodesAtRisk reports the stations whose episodes a limit is about to delete. An administrator
+// who wants that dismisses the alert, which then returns only if a limit is changed.
+func (d *Detector) episodesAtRisk() (all []Problem) {
+	for _, w := range d.Retention.Warnings() {
+		if v, ok := d.Library.Video(string(w.Stream)); ok {
+			all = append(all, Problem{Kind: EpisodesAtRisk, Warning: true, Subject: v.UUID, Name: v.Name, Event: w.Limits})
 		}
 	}
 	return all

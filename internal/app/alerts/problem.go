@@ -49,11 +49,13 @@ const (
 	UplinkPoor    Kind = "uplink_poor"    // the line to the public server does not carry a stream
 	UplinkDown    Kind = "uplink_down"    // the public server is unreachable
 	ChangeDropped Kind = "change_dropped" // a change that was made meanwhile has been refused
+
+	EpisodesAtRisk Kind = "episodes_at_risk" // a limit is about to delete a station's episodes
 )
 
 // kindSet is the version of the set of kinds that this release sends by email. Increase it in a
 // release that adds some, so that they are also sent while an older node is the cluster's sender.
-const kindSet = 1
+const kindSet = 2
 
 // audience says who sees a kind of problem in the studio.
 type audience int
@@ -111,6 +113,8 @@ var policies = map[Kind]policy{
 	ChangeDropped: {sendsEmail: true, kindSet: 1, studio: owners, isEvent: true},
 	UplinkPoor:    {sendsEmail: true, kindSet: 1, delay: time.Minute},
 	UplinkDown:    {sendsEmail: true, kindSet: 1, delay: time.Minute, localViewOnly: true},
+
+	EpisodesAtRisk: {sendsEmail: true, kindSet: 2, studio: owners, isEvent: true, page: "/admin/storage"},
 }
 
 // Problem is something that needs attention.

@@ -3,14 +3,14 @@ package retention
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
+	"shoal/internal/catalog"
 	"shoal/internal/sys/clock"
 )
 
-// idleMeasureInterval is how often ages are updated while there is no age limit, so that the ages
-// are known if a limit is set later.
+// idleMeasureInterval is how often ages are updated while there is no limit, so that the ages are
+// known if a limit is set later.
 const idleMeasureInterval = time.Hour
 
 // Clock holds an Enforcer's sources of time.
@@ -20,32 +20,38 @@ type Clock struct {
 	// Ages holds the age of each replay. A replay's date is not used, because the clock may have
 	// been wrong.
 	Ages *clock.Ages
+	// Warnings holds the age of each Warning, so that a restart does not extend the notice period.
+	Warnings *clock.Ages
 }
 
-// updateAges measures the ages of all replays, and returns the UUIDs of those older than maxAge. A
-// maxAge of 0 means no limit.
-func (e *Enforcer) updateAges(ctx context.Context, maxAge time.Duration) (map[string]bool, error) {
-	replays, err := e.catalog.ReplayDates(ctx)
+// updateAges measures the ages of all replays, and returns the replays, oldest first.
+func (e *Enforcer) updateAges(ctx context.Context) ([]replay, error) {
+	all, err := e.catalog.ReplayDates(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list replays: %w", err)
 	}
-	dates := make(map[string]time.Time, len(replays))
-	for _, r := range replays {
-		// Publishing a private replay restarts its age. Correcting the clock moves both dates
-		// equally, so the key and the age stay the same.
-		key := fmt.Sprintf("%s+%d", r.Video, r.Published.Sub(r.Recorded).Milliseconds())
-		dates[key] = r.Published
+	dates := make(map[string]time.Time, len(all))
+	for _, r := range all {
+		dates[ageKey(r)] = r.Published
 	}
 	e.warnUnsaved(e.clock.Ages.Update(dates))
 	e.agesMeasuredAt = time.Now()
-	expired := map[string]bool{}
-	for key := range dates {
-		if maxAge > 0 && e.clock.Ages.Age(key) > maxAge {
-			video, _, _ := strings.Cut(key, "+")
-			expired[video] = true
-		}
+	replays := make([]replay, len(all))
+	for i, r := range all {
+		replays[i] = replay{video: r.Video, bytes: r.Bytes, age: e.clock.Ages.Age(ageKey(r))}
 	}
-	return expired, nil
+	return replays, nil
+}
+
+// ageKey returns a replay's key in Clock.Ages. Publishing a private replay restarts its age.
+// Correcting the clock moves both dates equally, so the key and the age stay the same.
+func ageKey(r catalog.ReplayDate) string {
+	return fmt.Sprintf("%s+%d", r.Video, r.Published.Sub(r.Recorded).Milliseconds())
+}
+
+func (e *Enforcer) saveAges() {
+	e.warnUnsaved(e.clock.Ages.Save())
+	e.warnUnsaved(e.clock.Warnings.Save())
 }
 
 // warnUnsaved logs a failure to save the ages. The error is not passed on, because a full disk must

@@ -1,11 +1,14 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/stations"
 	"shoal/internal/event/talks"
 	"shoal/internal/storage/blob"
 )
@@ -21,7 +24,6 @@ type RunningRecordings struct {
 		OpenSessions(ctx context.Context) ([]catalog.Session, error)
 		Continuation(ctx context.Context, session string) (catalog.Continuation, error)
 		RolledSessions(ctx context.Context, stream string, minLength time.Duration, now time.Time) ([]catalog.Session, error)
-		Video(ctx context.Context, ref string) (catalog.Video, error)
 	}
 	Store interface {
 		Size(session string) int64
@@ -74,32 +76,12 @@ func (e *Enforcer) reservedBytes(ctx context.Context, limits catalog.ReplayLimit
 }
 
 // FreeDisk deletes old replays until the disk has room again. It deletes only the replays of
-// continuous broadcasts that this node is recording, oldest first.
+// continuous broadcasts that this node is recording, and never a station's episodes.
 func (e *Enforcer) FreeDisk(ctx context.Context, now time.Time) error {
 	if e.running == nil || shortfall(e.running.Store.Disk()) == 0 {
 		return nil
 	}
-	sessions, err := e.running.Catalog.OpenSessions(ctx)
-	if err != nil {
-		return fmt.Errorf("list running recordings: %w", err)
-	}
-	for i := range sessions {
-		if !sessions[i].SaveReplay || !e.running.Store.IsGrowing(sessions[i].UUID) {
-			continue
-		}
-		if err := e.freeDiskOf(ctx, sessions[i].Video, now); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// freeDiskOf is like FreeDisk for one stream.
-func (e *Enforcer) freeDiskOf(ctx context.Context, stream string, now time.Time) error {
-	if keep, err := e.running.KeepsAllReplays(ctx, stream); err != nil || keep {
-		return err
-	}
-	deletable, err := e.deletableSessions(ctx, stream, now)
+	deletable, err := e.diskCandidates(ctx, now)
 	if err != nil {
 		return err
 	}
@@ -119,27 +101,59 @@ func (e *Enforcer) freeDiskOf(ctx context.Context, stream string, now time.Time)
 			continue // this replay is stored only on other nodes
 		}
 		missingBytes -= size
-		v, err := e.running.Catalog.Video(ctx, deletable[i].Replay)
-		if err != nil {
-			return fmt.Errorf("look up oldest replay: %w", err)
-		}
-		if err := e.deleteReplay(ctx, &v, "the disk was nearly full"); err != nil {
+		if err := e.deleteReplay(ctx, deletable[i].Replay, "the disk was nearly full"); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// deletableSessions lists the sessions whose replays may be deleted for disk space, oldest first. A
+// diskCandidates lists the sessions whose replays FreeDisk may delete: first music and then ordinary
+// replays, each oldest first.
+func (e *Enforcer) diskCandidates(ctx context.Context, now time.Time) ([]catalog.Session, error) {
+	running, err := e.running.Catalog.OpenSessions(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list running recordings: %w", err)
+	}
+	var all []catalog.Session
+	for _, s := range running {
+		if !s.SaveReplay || !e.running.Store.IsGrowing(s.UUID) {
+			continue
+		}
+		deletable, err := e.deletableSessions(ctx, s.Video, now)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, deletable...)
+	}
+	slices.SortFunc(all, func(a, b catalog.Session) int { return cmp.Compare(a.ID, b.ID) })
+
+	contents, err := e.stations.Replays(ctx)
+	if err != nil {
+		return nil, err
+	}
+	byContent := map[stations.Content][]catalog.Session{}
+	for _, s := range all {
+		content := contents[s.Replay].Content
+		byContent[content] = append(byContent[content], s)
+	}
+	return slices.Concat(byContent[stations.Music], byContent[stations.Ordinary]), nil
+}
+
+// deletableSessions lists a stream's sessions that may be deleted for disk space, oldest first. A
 // stream that is not permanent keeps its newest replay. If an event ran for just over a day, that
 // replay may contain most of the event. Whatever was recorded with a program is kept too, including
 // the time between talks, which holds the start of a talk if the crew was late.
 func (e *Enforcer) deletableSessions(ctx context.Context, stream string, now time.Time) ([]catalog.Session, error) {
+	keepsAll, err := e.running.KeepsAllReplays(ctx, stream)
+	if err != nil || keepsAll {
+		return nil, err
+	}
 	rolled, err := e.running.Catalog.RolledSessions(ctx, stream, continuousAfter, now)
 	if err != nil || len(rolled) == 0 {
 		return nil, err
 	}
-	v, err := e.running.Catalog.Video(ctx, stream)
+	v, err := e.catalog.Video(ctx, stream)
 	if err != nil {
 		return nil, fmt.Errorf("look up stream: %w", err)
 	}

@@ -9,6 +9,8 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/stations"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/talks"
 	"shoal/internal/storage/blob"
 
@@ -35,6 +37,14 @@ func (d smallDisk) Disk() blob.Disk {
 		disk.Free -= size
 	}
 	return disk
+}
+
+func register(reg *state.Registry) {
+	catalog.Register(reg)
+	catalog.RegisterWithheld(reg)
+	streamconfig.Register(reg)
+	stations.Register(reg)
+	talks.Register(reg)
 }
 
 func TestFreeDisk(t *testing.T) {
@@ -64,7 +74,7 @@ func TestFreeDisk(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			db, ctx := fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); catalog.RegisterWithheld(reg); talks.Register(reg) }), t.Context()
+			db, ctx := fsmtest.New(t, register), t.Context()
 			c, disk := catalog.New(db, db), smallDisk{map[string]int64{}, tt.fixed}
 			must(c.CreateUser(ctx, catalog.NewUser{Name: "alice", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited}))
 			channel, err := c.Channel(ctx, "alice_channel")
@@ -87,8 +97,9 @@ func TestFreeDisk(t *testing.T) {
 				must(c.RollOver(ctx, catalog.Rollover{Session: sessions[i], Next: sessions[i+1], At: db.Now(), Recording: catalog.Recording{Bytes: 400}}))
 			}
 
-			k := New(c, disk, upgraded(t), slog.New(slog.DiscardHandler))
-			k.TrackRunning(RunningRecordings{c, disk, programs, func(context.Context, string) (bool, error) { return tt.keepAll, nil }})
+			k := New(c, stations.New(db, db), disk, upgraded(t), slog.New(slog.DiscardHandler))
+			keepsAll := func(context.Context, string) (bool, error) { return tt.keepAll, nil }
+			k.TrackRunning(RunningRecordings{Catalog: c, Store: disk, Talks: programs, KeepsAllReplays: keepsAll})
 			must(nil, k.FreeDisk(ctx, db.Now()))
 			for i, session := range sessions[:tt.replays] {
 				_, err := c.Recording(ctx, session)

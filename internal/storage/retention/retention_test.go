@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/stations"
 	"shoal/internal/sys/clock"
 )
 
@@ -22,6 +23,7 @@ type fakeStore struct {
 	mu         sync.Mutex // the keeper and the test call concurrently
 	settings   catalog.Settings
 	videos     []catalog.Video
+	contents   map[string]stations.Replay
 	removed    []string
 	thumbnails []string
 	err        error
@@ -49,27 +51,33 @@ func (s *fakeStore) setError(err error) {
 	s.err = err
 }
 
-func (s *fakeStore) ReplayUsage(context.Context) (bytes int64, oldest []catalog.Video, err error) {
+func (s *fakeStore) Replays(context.Context) (map[string]stations.Replay, error) {
+	return s.contents, nil
+}
+
+func (s *fakeStore) Video(_ context.Context, uuid string) (catalog.Video, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, v := range s.videos {
-		bytes += v.Recordings[0].Bytes
-	}
-	return bytes, slices.Clone(s.videos[:min(2, len(s.videos))]), s.err
+	return s.videos[slices.IndexFunc(s.videos, func(v catalog.Video) bool { return v.UUID == uuid })], nil
 }
 
 func (s *fakeStore) ReplayDates(context.Context) (all []catalog.ReplayDate, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i := range s.videos {
-		all = append(all, catalog.ReplayDate{Video: s.videos[i].UUID, Recorded: now, Published: s.videos[i].Published})
+	for _, v := range s.videos {
+		all = append(all, catalog.ReplayDate{Video: v.UUID, Recorded: now, Published: v.Published, Bytes: v.Recordings[0].Bytes})
 	}
-	return all, nil
+	return all, s.err
 }
 
 // upgraded is the Time of a node that has not measured any ages yet.
 func upgraded(t *testing.T) Clock {
-	return Clock{Now: time.Now, Ages: clock.OpenAges(filepath.Join(t.TempDir(), "ages"), new(clock.Clock), now)}
+	dir := t.TempDir()
+	return Clock{
+		Now:      time.Now,
+		Ages:     clock.OpenAges(filepath.Join(dir, "ages"), new(clock.Clock), now),
+		Warnings: clock.OpenAges(filepath.Join(dir, "warnings"), new(clock.Clock), now),
+	}
 }
 
 func (s *fakeStore) DropRecording(_ context.Context, video, _ string) error {
@@ -108,7 +116,7 @@ func TestEnforceLimits(t *testing.T) {
 					Recordings: []catalog.Recording{{Session: name, Bytes: 100}},
 				})
 			}
-			if err := New(s, s, upgraded(t), slog.New(slog.DiscardHandler)).EnforceLimits(t.Context()); err != nil {
+			if err := New(s, s, s, upgraded(t), slog.New(slog.DiscardHandler)).EnforceLimits(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			if !slices.Equal(s.removed, tc.want) || !slices.Equal(s.thumbnails, tc.want) {
@@ -122,7 +130,7 @@ func TestEnforceLimits(t *testing.T) {
 func TestAgeIsMeasured(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeStore{settings: catalog.Settings{Replays: catalog.ReplayLimits{MaxBytes: catalog.Unlimited, MaxAge: 24 * time.Hour}}}
-		k := New(s, s, upgraded(t), slog.New(slog.DiscardHandler))
+		k := New(s, s, s, upgraded(t), slog.New(slog.DiscardHandler))
 		after := func(d time.Duration, gone ...string) {
 			t.Helper()
 			time.Sleep(d)
@@ -150,7 +158,7 @@ func TestRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeStore{settings: catalog.Settings{Replays: catalog.ReplayLimits{MaxBytes: 0}}, err: errors.New("no disk")}
 		s.videos = []catalog.Video{{UUID: "v", Recordings: []catalog.Recording{{Session: "old", Bytes: 1}}}}
-		k := New(s, s, upgraded(t), slog.New(slog.DiscardHandler))
+		k := New(s, s, s, upgraded(t), slog.New(slog.DiscardHandler))
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- k.Run(ctx) }()

@@ -44,6 +44,7 @@ function pageOf(p: Problem): string | undefined {
     floating: "/admin/nodes",
     disk_low: "/admin/storage",
     disk_full: "/admin/storage",
+    episodes_at_risk: "/admin/storage",
     node_full: "/admin/delivery",
     email_failed: "/admin/alerts",
     network_error: network,

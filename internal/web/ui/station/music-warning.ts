@@ -7,7 +7,7 @@ import { text } from "../studio/text.ts";
 import "../words/station.ts";
 import { actionButton, failureNotice } from "./parts.ts";
 
-type Count = Reply<"countMusicReplays">;
+type Count = Reply<"publishOnlyShows">;
 
 /** Returns a notice that stays hidden unless the owner has something to decide. */
 export function musicWarning(uuid: string, name: string): HTMLElement {

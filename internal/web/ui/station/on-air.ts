@@ -15,6 +15,7 @@ import { brief } from "../studio/brief.ts";
 import { text } from "../studio/text.ts";
 import "../words/room.ts";
 import { actionButton, card, failureNotice, type Station } from "./parts.ts";
+import { recordingsCard } from "./recordings.ts";
 import { upNext } from "./up-next.ts";
 
 type OnAir = Reply<"getOnAir">;
@@ -175,8 +176,9 @@ export async function showOnAir({ uuid, api }: Station): Promise<Node[]> {
   find("#page-actions").append(text("a", "station.settings", { class: "button", href: path`/studio/${uuid}#station` }));
   const page = text("a", "station.page", { class: "button", href: path`/w/${uuid}` });
   const listen = card("listen", "station.listen", address, el("div", { class: "form-actions" }, page));
+  const details = el("div", {}, listen, recordingsCard(api));
   return [
     steps,
-    el("div", { class: "station-columns" }, el("div", {}, playing.element, refused.element), queue.element, listen),
+    el("div", { class: "station-columns" }, el("div", {}, playing.element, refused.element), queue.element, details),
   ];
 }

@@ -1,0 +1,62 @@
+package app_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
+)
+
+func TestStorageLimitDeletesMusicBeforeEpisodes(t *testing.T) {
+	runRadio(t, func(t *testing.T, r *radio) {
+		h := newMusicStation(r, "Song")
+		var anna struct{ Password string }
+		r.call("POST", h.api+"/presenters", `{"name": "Anna"}`, &anna)
+		r.skipTo(tuesdayAt(18))
+		r.call("PUT", h.api+"/schedule", h.schedule(`"playlist": ""`, ""), nil)
+		h.after(3, "fallback//Song")
+		source := r.connect(anna.Password, false)
+		source.play("Anna", 40*time.Second)
+		source.Close(broadcast.Lost)
+		h.after(60, "fallback//Song")
+		r.call("POST", "/api/v1/shoal/studio/"+h.uuid+"/end", "", nil)
+		time.Sleep(5 * time.Second)
+
+		videos := r.node.RecordingParts().Catalog
+		setLimit := func(bytes int64) {
+			settings, err := videos.Settings(t.Context())
+			r.must(err)
+			settings.Replays.MaxBytes = bytes
+			r.must(videos.UpdateSettings(t.Context(), settings))
+			time.Sleep(70 * time.Second)
+		}
+		expect := func(wantMusic, wantAlert bool) {
+			t.Helper()
+			var music struct{ KeptSeconds int }
+			r.call("GET", h.api+"/music-replays", "", &music)
+			if (music.KeptSeconds >= 60) != wantMusic {
+				t.Errorf("%d s of music are kept", music.KeptSeconds)
+			}
+			problems := r.call("GET", "/api/v1/shoal/problems", "", nil)
+			if strings.Contains(problems, "episodes_at_risk") != wantAlert {
+				t.Errorf("problems = %s, want an alert: %v", problems, wantAlert)
+			}
+			if !strings.Contains(r.call("GET", podcastFeed, "", nil), "<title>Jazz - ") {
+				t.Fatal("the episode is not in the podcast")
+			}
+		}
+		setLimit(catalog.Unlimited)
+		expect(true, false)
+
+		// Everything but the last minute of music fits, which is newer than the episode.
+		used, replays, err := videos.ReplayUsage(t.Context())
+		r.must(err)
+		setLimit(used - replays[len(replays)-1].Recordings[0].Bytes/2)
+		expect(false, false)
+
+		setLimit(1000)
+		expect(false, true)
+	})
+}

@@ -1,0 +1,103 @@
+package stations
+
+import (
+	"context"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/media"
+)
+
+// Content tells what a replay holds, which decides when it may be deleted to make room.
+type Content int
+
+const (
+	// Ordinary is a replay of a stream that does not separate shows from music.
+	Ordinary Content = iota
+	// Music is the time between a station's shows.
+	Music
+	// Episode is a show, or a station's replay that its owner has renamed or published by hand.
+	Episode
+)
+
+// Replay describes a replay that holds music or an episode.
+type Replay struct {
+	Stream   media.LiveID
+	Content  Content
+	Duration time.Duration
+}
+
+// replayRow is what the database knows about a replay's content.
+type replayRow struct {
+	video, stream string
+	duration      time.Duration
+	isPrivate     bool
+	isRenamed     bool
+	isShow        bool
+	betweenShows  bool // false if the stream had no schedule
+}
+
+func (r replayRow) content(stream Stream) Content {
+	switch {
+	case r.isShow:
+		return Episode
+	case stream.Station == nil && stream.Schedule == nil:
+		return Ordinary
+	case r.isRenamed:
+		return Episode
+	case stream.Station.ShowsOnly() && r.isPrivate:
+		return Music
+	case stream.Station.ShowsOnly():
+		return Episode
+	case r.betweenShows:
+		return Music
+	}
+	return Ordinary
+}
+
+// Replays returns the replays that hold music or an episode, by UUID.
+func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
+	scan := func(row state.Row) (r replayRow, err error) {
+		err = row.Scan(&r.video, &r.stream, &r.duration, &r.isPrivate, &r.isRenamed, &r.isShow, &r.betweenShows)
+		return r, err
+	}
+	rows, err := state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]replayRow, error) {
+		return state.List(ctx, q, "replays of stations", scan, `SELECT v.uuid, stream.uuid,
+				(SELECT COALESCE(SUM(duration), 0) FROM recording WHERE video_id = v.id),
+				v.privacy = ?, v.name NOT GLOB ?, COALESCE(e.name <> '', FALSE), e.name IS ''
+			FROM session s
+			CROSS JOIN video v ON v.uuid = s.replay
+			CROSS JOIN video stream ON stream.id = s.video_id
+			LEFT JOIN episode e ON e.session_id = s.id
+			WHERE s.replay <> ''`, catalog.Private, defaultName)
+	})
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	snap, err := s.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	replays := map[string]Replay{}
+	for _, row := range rows {
+		stream := media.LiveID(row.stream)
+		content := row.content(snap.streams[stream])
+		if content != Ordinary {
+			replays[row.video] = Replay{Stream: stream, Content: content, Duration: row.duration}
+		}
+	}
+	return replays, nil
+}
+
+// MusicKept returns the total length of a station's recordings of music.
+func (s *Store) MusicKept(ctx context.Context, id media.LiveID) (time.Duration, error) {
+	replays, err := s.Replays(ctx)
+	var total time.Duration
+	for _, r := range replays {
+		if r.Stream == id && r.Content == Music {
+			total += r.Duration
+		}
+	}
+	return total, err
+}

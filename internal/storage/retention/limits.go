@@ -1,0 +1,127 @@
+package retention
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/stations"
+)
+
+// maxBatch is how many replays are deleted before the limits and the replays are read again, in
+// case a user has changed them meanwhile.
+const maxBatch = 20
+
+// replay is a candidate for deletion.
+type replay struct {
+	video   string // UUID
+	bytes   int64
+	age     time.Duration
+	station stations.Replay // zero for an ordinary replay
+}
+
+// deletion is a replay that exceeds a limit.
+type deletion struct {
+	replay
+	reason string
+}
+
+// EnforceLimits deletes the replays that exceed the age limit or the size limit, and updates the
+// warnings about episodes.
+func (e *Enforcer) EnforceLimits(ctx context.Context) error {
+	for {
+		due, err := e.dueDeletions(ctx)
+		if err != nil {
+			return err
+		}
+		for _, d := range due[:min(len(due), maxBatch)] {
+			if err := e.deleteReplay(ctx, d.video, d.reason); err != nil {
+				return err
+			}
+		}
+		if len(due) == 0 {
+			return nil
+		}
+	}
+}
+
+// dueDeletions returns the replays to delete now.
+func (e *Enforcer) dueDeletions(ctx context.Context) ([]deletion, error) {
+	settings, err := e.catalog.Settings(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the settings: %w", err)
+	}
+	limits := settings.Replays
+	if limits.MaxBytes == catalog.Unlimited && limits.MaxAge == 0 {
+		e.updateWarnings(nil, limits)
+		if time.Since(e.agesMeasuredAt) >= idleMeasureInterval {
+			_, err = e.updateAges(ctx)
+		}
+		return nil, err
+	}
+	replays, err := e.updateAges(ctx)
+	if err != nil {
+		return nil, err
+	}
+	contents, err := e.stations.Replays(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for i := range replays {
+		replays[i].station = contents[replays[i].video]
+	}
+	// Read the running recordings after the replays, so that a recording that has just ended is not
+	// counted twice.
+	reserved, err := e.reservedBytes(ctx, limits)
+	if err != nil {
+		return nil, err
+	}
+	due, atRisk := applyLimits(replays, limits, reserved)
+	warned := e.updateWarnings(atRisk, limits)
+	return slices.DeleteFunc(due, func(d deletion) bool {
+		return d.station.Content == stations.Episode && !warned[d.station.Stream]
+	}), nil
+}
+
+// applyLimits returns the replays that exceed a limit, and the episodes that exceed one or soon
+// will. The replays must be sorted oldest first. Running recordings need the reserved bytes.
+func applyLimits(replays []replay, limits catalog.ReplayLimits, reserved int64) (due []deletion, atRisk []replay) {
+	tooOld := func(age time.Duration) bool { return limits.MaxAge > 0 && age > limits.MaxAge }
+	tooLarge := func(bytes int64) bool { return limits.MaxBytes != catalog.Unlimited && bytes > limits.MaxBytes }
+	rank := func(r replay) int {
+		switch {
+		case tooOld(r.age):
+			return 0
+		case r.station.Content == stations.Music:
+			return 1
+		}
+		return 2
+	}
+	slices.SortStableFunc(replays, func(a, b replay) int { return rank(a) - rank(b) })
+
+	var stored int64 // the size of the current replay and those after it
+	for _, r := range replays {
+		stored += r.bytes
+	}
+	for _, r := range replays {
+		needed := stored + reserved
+		if r.station.Content == stations.Episode {
+			needed = stored // the running recording may be music, which must not displace an episode
+			if tooOld(r.age+noticePeriod) || tooLarge(stored+limits.MaxBytes/10) {
+				atRisk = append(atRisk, r)
+			}
+		}
+		switch {
+		case tooOld(r.age):
+			due = append(due, deletion{replay: r, reason: fmt.Sprintf("the replay was older than %v", limits.MaxAge)})
+		case tooLarge(needed):
+			due = append(due, deletion{replay: r, reason: "replays exceeded this instance's storage limit"})
+		}
+		// An episode counts as gone even while it is spared, so that no newer replay is deleted in
+		// its place.
+		stored -= r.bytes
+	}
+	return due, atRisk
+}

@@ -1,0 +1,27 @@
+// The card that shows how much of a station's music is still recorded.
+import { call } from "../api/call.ts";
+import type { Reply } from "../api/types.ts";
+import { number } from "../i18n.ts";
+import { text } from "../studio/text.ts";
+import { card } from "./parts.ts";
+
+const secondsPerDay = 24 * 60 * 60;
+
+/** Returns a card that stays hidden until its figure has loaded. */
+export function recordingsCard(api: string): HTMLElement {
+  const element = card("recordings", "station.recordings");
+  element.hidden = true;
+
+  async function load(): Promise<void> {
+    const { keptSeconds } = await call<Reply<"countMusicReplays">>("GET", `${api}/music-replays`);
+    const days = number(keptSeconds / secondsPerDay, 1);
+    element.append(
+      text("p", "station.recordings.music", {}, { days }),
+      text("p", "station.recordings.hint", { class: "hint" }),
+    );
+    element.hidden = false;
+  }
+
+  load().catch(() => undefined); // the page reports an unreachable server
+  return element;
+}
