@@ -163,7 +163,7 @@ func (n *streams) buildBroadcasts() {
 	o := broadcast.Options{
 		Config: n.cfg.Broadcast, Hub: n.hub, Claims: n.claims, Recorder: n.recorder, HasMemory: n.capacity.AdmitStream,
 		Register: n.languages, HasFallback: station.HasFallback(n.stations), BreakTimeout: n.languages.BreakTimeout,
-		NewCutter: n.newCutter,
+		NewCutter: n.newCutter, InUnrecordedTalk: n.library.InUnrecordedTalk,
 		OnAir: func(s broadcast.Status) {
 			if n.relay != nil {
 				defer n.relay.StartDelay(s.ID)

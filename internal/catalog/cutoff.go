@@ -52,7 +52,8 @@ type Cutoff struct {
 func (c Cutoff) FirstKept() uint64 { return c.firstKept }
 
 // ForbidsThumbnail reports whether a live frame might show a talk that must not be recorded. It is
-// enough that the program has such a talk: without quorum, its start is not in the catalog.
+// enough that the program has such a talk: the crew may start it late, and a frame that a
+// browser has captured carries no flag.
 func (c Cutoff) ForbidsThumbnail() bool { return c.plansUnrecorded || c.firstKept > 0 }
 
 // FirstSegment returns the lowest media sequence numbers that a stream may serve from memory and
@@ -121,9 +122,9 @@ func talksCutoff(ctx context.Context, q state.Querier, stream *Video) (c Cutoff,
 	if ok, err := state.HasTable(ctx, q, "talk_session"); err != nil || !ok {
 		return c, err
 	}
-	// The search is exact, because quotes inside JSON strings are escaped.
-	if c.plansUnrecorded, err = state.Value[bool](ctx, q, "program",
-		`SELECT EXISTS (SELECT 1 FROM talk_program WHERE video_id = ? AND instr(talks, '"doNotRecord":true'))`, stream.ID); err != nil {
+	c.plansUnrecorded, err = state.Value[bool](ctx, q, "program", `SELECT EXISTS (SELECT 1 FROM talk_program p, json_each(p.talks) talk
+		WHERE p.video_id = ? AND talk.value ->> 'doNotRecord')`, stream.ID)
+	if err != nil {
 		return c, err
 	}
 	first, err := state.Value[uint64](ctx, q, "unrecorded talks", `SELECT CASE

@@ -75,9 +75,13 @@ type Backlog struct {
 	entries   []BacklogEntry
 	next      uint64 // index of the next entry
 	firstHeld uint64 // chunks below this index have no bytes
-	heldBytes int64
-	maxBytes  int64
-	notes     Notes
+	// firstRecent is the first entry that Update has not compared with the recording.
+	firstRecent uint64
+	// unrecorded holds the numbers of the segments that a recording may lack.
+	unrecorded map[uint64]bool
+	heldBytes  int64
+	maxBytes   int64
+	notes      Notes
 }
 
 // StartBacklog starts a backlog at the stream's next segment, in place of any earlier one. The backlog
@@ -85,7 +89,7 @@ type Backlog struct {
 func (s *Stream) StartBacklog(delay time.Duration, maxBytes int64) *Backlog {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.backlog = &Backlog{ID: rand.Uint64(), Delay: delay, Stream: s, start: time.Now(), maxBytes: maxBytes}
+	s.backlog = &Backlog{ID: rand.Uint64(), Delay: delay, Stream: s, start: time.Now(), maxBytes: maxBytes, unrecorded: map[uint64]bool{}}
 	return s.backlog
 }
 
@@ -108,8 +112,8 @@ func (b *Backlog) Update(notes Notes, recorded bool, maxBytes int64) {
 	defer b.Stream.mu.Unlock()
 	b.mu.Lock()
 	b.notes, b.maxBytes = notes, maxBytes
-	for recorded && b.firstHeld < b.next && b.Now()-b.entry(b.firstHeld).At > recorderLag {
-		b.freeOldest()
+	if recorded {
+		b.freeRecorded()
 	}
 	b.mu.Unlock()
 	b.add(BacklogEntry{Rendition: media.Main, Condition: b.Stream.condition()})
@@ -138,6 +142,12 @@ func (b *Backlog) add(e BacklogEntry) {
 		return // it may describe the previous broadcast
 	case e.Chunk != nil:
 		b.heldBytes += int64(len(e.Chunk.Data))
+		if n := e.Chunk.Segment; e.Chunk.Unrecorded {
+			// The cuts around the talk may also discard the segments next to it.
+			for _, nearby := range [...]uint64{n - 1, n, n + 1, n + 2} {
+				b.unrecorded[nearby] = true
+			}
+		}
 	case e.Condition != nil:
 		e.Condition.Notes = b.notes
 	}
@@ -150,6 +160,9 @@ func (b *Backlog) add(e BacklogEntry) {
 		if b.entries[0].Index == b.firstHeld {
 			b.freeOldest()
 		}
+		if c := b.entries[0].Chunk; c != nil {
+			delete(b.unrecorded, c.Segment-1)
+		}
 		b.entries[0] = BacklogEntry{}
 		b.entries = b.entries[1:]
 	}
@@ -157,13 +170,31 @@ func (b *Backlog) add(e BacklogEntry) {
 
 func (b *Backlog) entry(index uint64) *BacklogEntry { return &b.entries[index-b.entries[0].Index] }
 
+// freeRecorded frees the chunks that can be read from the recording by now.
+func (b *Backlog) freeRecorded() {
+	for b.firstRecent = max(b.firstRecent, b.firstHeld); b.firstRecent < b.next; b.firstRecent++ {
+		e := b.entry(b.firstRecent)
+		if b.Now()-e.At <= recorderLag {
+			return
+		}
+		if e.Chunk != nil && !b.unrecorded[e.Chunk.Segment] {
+			b.free(e)
+		}
+	}
+}
+
 // freeOldest advances firstHeld by one entry.
 func (b *Backlog) freeOldest() {
-	if e := b.entry(b.firstHeld); e.Chunk != nil {
+	b.free(b.entry(b.firstHeld))
+	b.firstHeld++
+}
+
+// free drops the bytes of an entry's chunk, if it has any.
+func (b *Backlog) free(e *BacklogEntry) {
+	if e.Chunk != nil && e.Chunk.Data != nil {
 		b.heldBytes -= int64(len(e.Chunk.Data))
 		e.Chunk = e.Chunk.WithoutData()
 	}
-	b.firstHeld++
 }
 
 // The remaining methods feed the backlog. The caller must hold s.mu.

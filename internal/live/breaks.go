@@ -132,10 +132,11 @@ func (s *Stream) FillersOnReconnect() uint64 {
 }
 
 // fillable reports whether fillers can follow the latest segment. An audio track must use a codec
-// with a known silent frame, and a video track must be H.264 with a recent keyframe.
+// with a known silent frame, and a video track must be H.264 with a recent keyframe. A filler would
+// keep showing a frame of the segment, so none follows an unrecorded one.
 func (s *Stream) fillable() bool {
 	retained := s.main.retained
-	if len(retained) == 0 {
+	if len(retained) == 0 || retained[len(retained)-1].Unrecorded {
 		return false
 	}
 	init := retained[len(retained)-1].Init

@@ -64,6 +64,9 @@ func (r *rendition) fill(epoch media.Epoch, segment uint64, partNumber uint32, c
 	if size != part.Size {
 		return fmt.Errorf("%d bytes for part %d.%d of %d: %w", size, segment, partNumber, part.Size, ErrNoPart)
 	}
+	if old.Unrecorded {
+		chunks = markUnrecorded(chunks)
+	}
 	part.Chunks, part.Dropped = chunks, false
 	filled := *old
 	filled.Parts = slices.Clone(old.Parts)

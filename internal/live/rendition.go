@@ -134,6 +134,7 @@ func (r *rendition) endPart() {
 		s.Date = s.Init.Date.Add(s.Start - s.Init.Start)
 		s.Independent = first.Independent
 	}
+	s.Unrecorded = s.Unrecorded || slices.ContainsFunc(p.Chunks, isUnrecorded)
 	if slices.ContainsFunc(p.Chunks, func(c *media.Chunk) bool { return c.RemoteSize > 0 }) {
 		p.Chunks, p.Dropped = nil, true // an incomplete part is useless, so it is fetched as a whole
 	}
@@ -240,6 +241,7 @@ func (r *rendition) endAlignedSegment(main *media.Segment) {
 		Number: main.Number, Init: main.Init,
 		Discontinuity: r.awaitingSegment && main.Init.Discontinuity, DiscontinuitySequence: r.discontinuitySeq,
 		Date: main.Date.Add(start - main.Start), Start: start, Duration: main.Duration, Complete: true,
+		Unrecorded: main.Unrecorded,
 	})
 	r.awaitingSegment, r.dirty = false, true
 }

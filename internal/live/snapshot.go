@@ -27,6 +27,8 @@ type Snapshot struct {
 	// Ungrouped reports that the snapshot comes from a node that runs Shoal's first release, which
 	// sends neither Groups nor Position.Omitted.
 	Ungrouped bool
+	// UnrecordedAge is the time since the latest unrecorded chunk, if there has been one.
+	UnrecordedAge time.Duration
 }
 
 // RenditionSnapshot is the state of one rendition in a Snapshot.
@@ -79,6 +81,9 @@ func (s *Stream) snapshot() *Snapshot {
 	snap := &Snapshot{
 		Live: s.id, Epoch: s.epoch, Init: s.init, Chunks: s.nextChunkSeq, Position: s.position, Hold: s.main.listFrom,
 		Interrupted: s.runClosed, Ended: s.ended, Groups: s.groups,
+	}
+	if at := s.root().unrecorded.lastAt; !at.IsZero() {
+		snap.UnrecordedAge = time.Since(at)
 	}
 	for _, r := range s.renditions {
 		rs := RenditionSnapshot{
@@ -185,6 +190,9 @@ func (s *Stream) seed(snap *Snapshot) error {
 	}
 	s.endBreak(snap.mainInits()...)
 	s.adoptSnapshot(snap, s.planMerge(snap, epochOrder > 0))
+	if len(snap.Unrecorded()) > 0 {
+		s.root().noteUnrecorded(time.Now().Add(-snap.UnrecordedAge))
+	}
 	s.broadcast(Event{Seed: s.snapshot()}, time.Now())
 	return nil
 }

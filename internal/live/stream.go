@@ -71,7 +71,8 @@ type Stream struct {
 	frameOrder   frameOrder
 	captions     closedCaptions
 	breaks       breakState
-	backlog      *Backlog // nil without a safety delay
+	backlog      *Backlog        // nil without a safety delay
+	unrecorded   unrecordedState // used only in the root stream
 
 	pins []*atomic.Uint64 // first protected segment number for each active call of Retain
 
@@ -287,6 +288,9 @@ func (s *Stream) append(c *media.Chunk) error {
 	s.captions.observe(s.init, c)
 	s.updatedAt = time.Now()
 	s.breaks.recordArrival(s.updatedAt)
+	if c.Unrecorded {
+		s.root().noteUnrecorded(s.updatedAt)
+	}
 	if s.main.hasOpenSegment() && c.Segment != s.main.segment.Number {
 		s.endSegment()
 	}

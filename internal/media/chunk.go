@@ -24,6 +24,7 @@ type Chunk struct {
 	Part        uint32 // number of the part within the segment
 	EndsPart    bool   // the chunk is known to be the last of its part
 	EndsSegment bool   // the chunk is known to be the last of its segment
+	Unrecorded  bool   // it makes its whole segment unrecorded; see Segment.Unrecorded
 
 	// Data is the moof and mdat. It is immutable. If the bytes are only on another node, Data is
 	// nil and RemoteSize is their length. RemoteSize is 0 for a chunk whose bytes are on this node.

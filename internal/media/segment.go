@@ -40,6 +40,9 @@ type Segment struct {
 	// audio only.
 	Independent bool
 	Size        int // in bytes, of the parts that it has so far
+	// Unrecorded reports that the segment has media of a talk that must not be recorded. It may be
+	// played live, but nothing of it may be stored. Any new part of an open segment can set it.
+	Unrecorded bool
 
 	digest *digest // shared by all copies of the complete segment; nil until complete
 }

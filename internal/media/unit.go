@@ -11,7 +11,9 @@ type Unit struct {
 	Key      bool   // see ParsedUnit.Key
 	Recovery bool   // see ParsedUnit.Recovery
 	Repeat   bool   // inserted by the server to show the previous frame again
-	Payload  []byte // in the codec's MP4 sample format; immutable once emitted
+	// Unrecorded is set if the unit belongs to a talk that must not be recorded.
+	Unrecorded bool
+	Payload    []byte // in the codec's MP4 sample format; immutable once emitted
 	// Arrival is when the unit's last byte was received. It determines EXT-X-PROGRAM-DATE-TIME, but
 	// never affects segmentation.
 	Arrival time.Time

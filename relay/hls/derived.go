@@ -25,6 +25,9 @@ func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
 	if _, ok := find(t.name); !ok || t.derived.Filler > 0 && !breaks.HasFiller(t.name.Number, t.derived.Filler) {
 		return archiveFallback(notOnNode, t)
 	}
+	if t.derived.Filler > 0 && w.Segment(t.name.Number).Unrecorded {
+		return notOnNode.answer(t.kind)
+	}
 	data, err := s.deriver.File(string(t.live), t.derived, find)
 	switch {
 	case errors.Is(err, errNotFetched):

@@ -172,7 +172,7 @@ func (a *alternateFollower) receive(mainStream, alternate *live.Stream, id media
 			if alternate != nil && mainStream.Alternate(id) != alternate {
 				return live.ErrAlternateInactive
 			}
-			feed.groups = body
+			err = feed.applyHeartbeat(body)
 		case kind == notFoundFrame:
 			mainStream.DropAlternate(id, feed.epoch)
 			return errNotFound

@@ -149,6 +149,7 @@ func (f *followedStream) relayBacklog(origin, source string) (received bool, err
 
 func (f *followedStream) receiveEntries(ctx context.Context, conn *upstreamConn, p *playout) error {
 	maxBytes := f.relay.Delays.MaxBytes()
+	var unrecorded unrecordedList
 	for !conn.superseded() {
 		if err := p.awaitRoom(ctx, maxBytes); err != nil {
 			return err
@@ -160,6 +161,11 @@ func (f *followedStream) receiveEntries(ctx context.Context, conn *upstreamConn,
 		if err != nil {
 			return fmt.Errorf("read from node %s: %w", p.origin, err)
 		}
+		if kind == heartbeatFrame {
+			if err := unrecorded.update(body); err != nil {
+				return err
+			}
+		}
 		if kind != entryFrame {
 			continue
 		}
@@ -168,6 +174,7 @@ func (f *followedStream) receiveEntries(ctx context.Context, conn *upstreamConn,
 		case err != nil:
 			return err
 		case e.Chunk != nil:
+			unrecorded.markChunk(e.Chunk)
 			f.relay.metrics.received.Add(float64(len(e.Chunk.Data)))
 		case e.Checkpoint != nil:
 			maxBytes = f.relay.Delays.MaxBytes()

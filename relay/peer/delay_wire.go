@@ -59,6 +59,7 @@ func readBacklogHeader(b []byte) (backlogHeader, error) {
 func (w *writer) entry(e *live.BacklogEntry, now time.Duration) error {
 	var payload []byte
 	if e.Chunk != nil {
+		w.announceChunk(e.Chunk)
 		payload = e.Chunk.Data
 	}
 	return w.frame(entryFrame, func(b []byte) []byte {

@@ -12,6 +12,7 @@ import (
 // body of a heartbeat frame. This keeps the first release compatible: it ignores the body of a
 // heartbeat, but rejects unknown frame kinds and snapshots with extra fields.
 func (w *writer) snapshot(snap *live.Snapshot) error {
+	w.announceSnapshot(snap)
 	if err := w.frame(heartbeatFrame, func(b []byte) []byte { return appendGroups(b, snap) }, nil); err != nil {
 		return err
 	}

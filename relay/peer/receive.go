@@ -192,7 +192,9 @@ func (f *followedStream) receiveFrames(conn *upstreamConn, source string, from *
 		}
 		switch kind {
 		case heartbeatFrame:
-			feed.groups = body
+			if err := feed.applyHeartbeat(body); err != nil {
+				return received, err
+			}
 			alternates.start(readAlternates(body))
 		case routeFrame:
 			hops, err := readRoute(body)
@@ -256,9 +258,16 @@ func (c *upstreamConn) sendAck() error {
 // feeder applies frames to a followed stream.
 type feeder struct {
 	*followedStream
-	epoch    media.Epoch // epoch of the incoming chunks
-	hasEpoch bool        // epoch is set, by an init, a snapshot or the resume position
-	groups   []byte      // encoded groups of the next snapshot
+	epoch      media.Epoch // epoch of the incoming chunks
+	hasEpoch   bool        // epoch is set, by an init, a snapshot or the resume position
+	groups     []byte      // encoded groups of the next snapshot
+	unrecorded unrecordedList
+}
+
+// applyHeartbeat keeps what the body of a heartbeat says about the following frames.
+func (f *feeder) applyHeartbeat(body []byte) error {
+	f.groups = body
+	return f.unrecorded.update(body)
 }
 
 func (f *feeder) decodeSnapshot(body []byte) (*live.Snapshot, error) {
@@ -269,6 +278,7 @@ func (f *feeder) decodeSnapshot(body []byte) (*live.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	f.unrecorded.markSnapshot(snap)
 	f.epoch, f.hasEpoch = snap.Epoch, true
 	return snap, nil
 }
@@ -325,5 +335,6 @@ func (f *feeder) applyChunk(s *live.Stream, body []byte) error {
 	if hasPosition && position.Epoch == c.Epoch && c.Seq < position.Chunk {
 		return nil // duplicate from a source that is behind
 	}
+	f.unrecorded.markChunk(c)
 	return s.Append(c)
 }

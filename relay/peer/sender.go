@@ -188,6 +188,9 @@ func (snd *sender) send(e *live.Event) error {
 	if err := errors.Join(snd.relay.checkCodecs(snd.node, e.Init), snd.relay.checkSnapshotCodecs(snd.node, e.Seed)); err != nil {
 		return err // the follower's next request is refused
 	}
+	if e.Chunk != nil {
+		snd.w.announceChunk(e.Chunk)
+	}
 	if c := e.Chunk; c != nil && len(c.Data) > 0 && snd.digestsOnly.Load() {
 		return snd.sendDigest(c)
 	}

@@ -55,8 +55,9 @@ var errFrame = errors.New("relay protocol error")
 // writer writes frames. After an error, all later writes and Flush return it.
 type writer struct {
 	*bufio.Writer
-	buf       []byte
-	sentBytes uint64 // total frame bytes written
+	buf        []byte
+	sentBytes  uint64   // total frame bytes written
+	unrecorded []uint64 // the segments of the last unrecordedList
 }
 
 func newWriter(w io.Writer) *writer { return &writer{Writer: bufio.NewWriterSize(w, 32<<10)} }

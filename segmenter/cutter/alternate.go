@@ -54,6 +54,7 @@ type mainPart struct {
 	segment     uint64
 	number      uint32
 	endsSegment bool
+	unrecorded  bool
 	audio       []*media.Chunk
 	videoSeq    uint64 // sequence number of the first video chunk
 
@@ -160,6 +161,7 @@ func (c *Cutter) addToHistory(chunk *media.Chunk, u *media.Unit) {
 	if p.init == nil {
 		*p = mainPart{init: c.init, segment: chunk.Segment, number: chunk.Part, clockOffset: c.video.base - origin}
 	}
+	p.unrecorded = p.unrecorded || chunk.Unrecorded
 	if chunk.Track != c.video.ID {
 		p.audio = append(p.audio, chunk)
 	} else {
@@ -358,6 +360,7 @@ func (c *Cutter) emitAlternate(a *alternate, p *mainPart, frames []media.Unit) e
 	for i := range chunks {
 		chunk, last := &chunks[i], i == len(chunks)-1
 		chunk.Segment, chunk.Part, chunk.EndsPart, chunk.EndsSegment = p.segment, a.part, last, last && p.endsSegment
+		chunk.Unrecorded = p.unrecorded
 		if err := c.alternateOut.AppendAlternate(a.id, chunk); err != nil {
 			return err
 		}

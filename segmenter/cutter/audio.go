@@ -86,7 +86,7 @@ func (c *Cutter) planAudio() {
 // queueAudio puts a unit into the queue as a sample of the given duration.
 func (c *Cutter) queueAudio(u *media.Unit, duration int64) {
 	c.audioQueue.push(cmaf.Sample{Duration: duration, Sync: true, Payload: u.Payload})
-	c.audio.advance(duration)
+	c.audio.advance(u, duration)
 }
 
 // emitAudioOnly handles an audio unit in a run without video. It emits each chunk as soon as it is

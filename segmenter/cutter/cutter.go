@@ -49,6 +49,9 @@ type Cutter struct {
 	initCount       uint32 // number of inits emitted
 	seq             uint64 // sequence number of the next chunk
 	closed          bool
+	// unrecorded is the flag of the last chunk, and lastChunkSegment is the number of its segment.
+	unrecorded       bool
+	lastChunkSegment uint64
 
 	// State of the current run, which lasts from one Begin to the next.
 
@@ -263,11 +266,13 @@ func (c *Cutter) emit(t *track, dts int64, samples []cmaf.Sample, u *media.Unit,
 			return err
 		}
 	}
+	c.updateUnrecorded(t, dts)
 	chunk := &media.Chunk{
 		Live: c.live, Epoch: c.epoch, Seq: c.seq,
 		Track: t.ID, DTS: dts, Timescale: t.Timescale, Independent: u == nil || u.Independent(),
 		Segment: c.segment.number, Part: c.segment.partNumber, EndsPart: flags.part, EndsSegment: flags.segment,
-		Data: cmaf.Chunk(nil, uint32(c.seq+1), t.ID, dts, samples),
+		Unrecorded: c.unrecorded,
+		Data:       cmaf.Chunk(nil, uint32(c.seq+1), t.ID, dts, samples),
 	}
 	for i := range samples {
 		chunk.Duration += samples[i].Duration
@@ -284,6 +289,21 @@ func (c *Cutter) emit(t *track, dts int64, samples []cmaf.Sample, u *media.Unit,
 		c.closeSegment()
 	}
 	return nil
+}
+
+// updateUnrecorded decides whether a track's next chunk, which starts at dts, must not be recorded.
+// The flag stays set until a segment that can be decoded without the flagged ones, so that all
+// renditions of a recording resume together, at a keyframe.
+func (c *Cutter) updateUnrecorded(t *track, dts int64) {
+	startsSegment := c.segment.number != c.lastChunkSegment
+	isIndependent := c.segment.startsWithKeyframe || c.part.videoTicks == 0
+	c.lastChunkSegment = c.segment.number
+	switch {
+	case dts < t.unrecordedEnd:
+		c.unrecorded = true
+	case startsSegment && isIndependent:
+		c.unrecorded = false
+	}
 }
 
 // emitInit emits the run's init segment, which fixes the part targets.

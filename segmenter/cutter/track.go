@@ -38,6 +38,7 @@ type track struct {
 	lastSampleTicks int64 // duration of the last sample
 	reordered       bool  // decode order differs from presentation order
 	presentationEnd int64 // latest presentation end time; the next run starts after it
+	unrecordedEnd   int64 // end of the last sample that must not be recorded
 }
 
 func newTrack(t media.Track, runStart time.Duration) *track {
@@ -137,8 +138,11 @@ func (t *track) compositionOffset(u *media.Unit) int64 {
 	return min(max(offset, -limit), limit)
 }
 
-// advance moves the written clock past a sample.
-func (t *track) advance(duration int64) {
+// advance moves the written clock past the sample of a unit.
+func (t *track) advance(u *media.Unit, duration int64) {
 	t.written += duration
 	t.lastSampleTicks = duration
+	if u.Unrecorded {
+		t.unrecordedEnd = t.written
+	}
 }

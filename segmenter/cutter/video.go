@@ -37,7 +37,7 @@ func (c *Cutter) writeVideo(u *media.Unit) error {
 	length = min(length, target-c.part.videoTicks)
 	sample := [1]cmaf.Sample{{Duration: length, Offset: video.compositionOffset(u), Sync: isKeyframe, Payload: u.Payload}}
 	dts := video.written
-	video.advance(length)
+	video.advance(u, length)
 	if !video.padded {
 		video.presentationEnd = max(video.presentationEnd, video.written+sample[0].Offset)
 	}

@@ -44,6 +44,8 @@ const (
 	fastPollThreshold = 2 * time.Second
 )
 
+func (c *Config) hasRoom() bool { return c.Room == nil || c.Room() }
+
 // rewindRuns is the number of runs (sets of files) in a recording with Config.Keep. The recording
 // is split so that its oldest run can be deleted.
 const rewindRuns = 6

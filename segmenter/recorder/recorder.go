@@ -23,6 +23,8 @@ type Progress struct {
 	Err      error         // why recording is paused, or nil
 
 	HasFallback bool // some of the media is from the stream's fallback
+	// Unrecorded is the duration of the main rendition's segments that were left out on purpose.
+	Unrecorded time.Duration
 }
 
 // Summary describes a finished recording.
@@ -154,6 +156,7 @@ func (r *Recorder) poll(now time.Time, final bool) (newMedia time.Duration) {
 func (r *Recorder) updateProgress() {
 	fault, gaps := r.openErr, 0
 	p := Progress{Bytes: r.base.Bytes, Duration: r.base.Duration, Lost: r.writers[0].lost, HasFallback: r.base.HasFallback || r.writers[0].hasFallback}
+	p.Unrecorded = r.writers[0].unrecorded
 	for _, rw := range r.writers {
 		bytes, duration := rw.progress()
 		p.Bytes += bytes

@@ -40,6 +40,7 @@ type renditionWriter struct {
 	timeline             *media.Init
 	recordedEnd, seenEnd time.Duration
 	lost                 time.Duration
+	unrecorded           time.Duration // see Progress.Unrecorded
 
 	fault       error     // why recording is paused; nil while it runs
 	filesFailed bool      // the recorder must reopen the directory before the next attempt
@@ -111,7 +112,7 @@ func (rw *renditionWriter) seekStart(w *live.Window) {
 	}
 }
 
-// skip continues recording at s, and counts the unrecorded media before it as lost.
+// skip continues recording at s, and counts the unwritten media before it as lost.
 func (rw *renditionWriter) skip(s *media.Segment) {
 	lost := max(0, s.Start-rw.recordedEnd)
 	if rw.timeline != s.Init {
@@ -138,10 +139,21 @@ func (rw *renditionWriter) addLost(d time.Duration) {
 // writeParts passes new parts to the writer and finishes the segments that are complete.
 func (rw *renditionWriter) writeParts(w *live.Window, final bool) (newMedia time.Duration, err error) {
 	for s := w.Segment(rw.nextSegment); s != nil && rw.started; s = w.Segment(rw.nextSegment) {
-		if s = rw.localSegment(w, s, final); s == nil || rw.partsWritten == len(s.Parts) && !s.Complete {
+		s = rw.localSegment(w, s, final)
+		if s == nil {
 			return newMedia, nil
 		}
-		if rw.cfg.Room != nil && !rw.cfg.Room() {
+		if s.Unrecorded {
+			if err := rw.omit(s); err != nil || !s.Complete {
+				return newMedia, err
+			}
+			newMedia += s.Duration
+			continue
+		}
+		if rw.partsWritten == len(s.Parts) && !s.Complete {
+			return newMedia, nil
+		}
+		if !rw.cfg.hasRoom() {
 			return newMedia, ErrNoRoom
 		}
 		if err := rw.ensureRun(s); err != nil {
@@ -161,18 +173,41 @@ func (rw *renditionWriter) writeParts(w *live.Window, final bool) (newMedia time
 	return newMedia, nil
 }
 
-// localSegment returns s if its bytes are on this node, and otherwise nil. On a relaying node, the
-// bytes can arrive after the segment is listed. The final poll cannot wait for them, so
-// localSegment then skips ahead to the first segment that has its bytes.
+// omit leaves an unrecorded segment out, without counting it as lost. Closing the run removes the
+// segment's parts from before the talk, if any were written.
+func (rw *renditionWriter) omit(s *media.Segment) error {
+	rw.partsWritten = 0
+	if rw.w != nil {
+		if err := rw.close(); err != nil {
+			return err
+		}
+	}
+	if !s.Complete {
+		return nil
+	}
+	rw.unrecorded += s.Duration
+	rw.nextSegment = s.Number + 1
+	rw.timeline, rw.recordedEnd = s.Init, s.Start+s.Duration
+	rw.seenEnd = rw.recordedEnd
+	rw.hasGap = rw.hasGap || rw.duration > 0
+	if rw.fault != nil && rw.cfg.hasRoom() {
+		rw.fault = nil // there is nothing to retry
+	}
+	return nil
+}
+
+// localSegment returns s if its bytes are on this node or are not needed, and otherwise nil. On a
+// relaying node, the bytes can arrive after the segment is listed. The final poll cannot wait for
+// them, so localSegment then skips ahead to the first segment that it can return.
 func (rw *renditionWriter) localSegment(w *live.Window, s *media.Segment, final bool) *media.Segment {
-	if !s.Absent() {
+	if !s.Absent() || s.Unrecorded {
 		return s
 	}
 	if !final {
 		return nil
 	}
 	for s = w.Segment(s.Number + 1); s != nil; s = w.Segment(s.Number + 1) {
-		if !s.Absent() {
+		if !s.Absent() || s.Unrecorded {
 			rw.skip(s)
 			return s
 		}
@@ -301,13 +336,15 @@ func (rw *renditionWriter) close() error {
 	return err
 }
 
-// finish counts the unrecorded media before segment end, or all if end is nil, as lost. It then
+// finish counts the unwritten media before segment end, or all if end is nil, as lost. It then
 // closes the run.
 func (rw *renditionWriter) finish(end *uint64) error {
 	if rw.window != nil && rw.started {
 		var rest time.Duration
 		for s := rw.window.Segment(rw.nextSegment); s != nil && (end == nil || s.Number < *end); s = rw.window.Segment(s.Number + 1) {
-			rest += s.Duration
+			if !s.Unrecorded {
+				rest += s.Duration
+			}
 		}
 		rw.addLost(rest)
 	}

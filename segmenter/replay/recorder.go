@@ -230,7 +230,7 @@ func (a *activeRecording) Finish(ctx context.Context) (*broadcast.Recorded, erro
 // Progress implements broadcast.Recording.
 func (a *activeRecording) Progress() broadcast.Progress {
 	p := a.Recorder.Progress()
-	return broadcast.Progress{Bytes: p.Bytes, Duration: p.Duration, Gaps: a.Gaps(), Fallback: p.HasFallback, Err: p.Err}
+	return broadcast.Progress{Bytes: p.Bytes, Duration: p.Duration, Unrecorded: p.Unrecorded, Gaps: a.Gaps(), Fallback: p.HasFallback, Err: p.Err}
 }
 
 // cutTimeout is how long FinishBefore waits for the next session's recorder to catch up.

@@ -223,3 +223,9 @@ func (l *Library) FirstKept(id media.LiveID) uint64 {
 	}
 	return e.cutoff.FirstKept()
 }
+
+// InUnrecordedTalk reports whether a stream is in a talk that must not be recorded, even if the start
+// of that talk is not committed. It returns true if the catalog cannot be read.
+func (l *Library) InUnrecordedTalk(id media.LiveID) bool {
+	return l.FirstKept(id) == math.MaxUint64
+}

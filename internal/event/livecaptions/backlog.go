@@ -68,6 +68,8 @@ func (l lateness) next(written, arrived time.Duration) lateness {
 type position struct {
 	at    time.Time
 	entry entry // without text
+	// unrecordedAt is the latest time at which the stream was in a talk that must not be recorded.
+	unrecordedAt time.Time
 }
 
 // positionOf returns a stream's current position, if this node is receiving its media.
@@ -78,10 +80,16 @@ func (s *Service) positionOf(id media.LiveID, status *broadcast.Status) (positio
 		!s.opts.Lives.IsLocal(id) || s.opts.Lives.IsPaused(id) {
 		return position{}, false
 	}
-	return position{time.Now(), entry{
+	p := position{at: time.Now(), entry: entry{
 		Cue:    cue{Epoch: edge.Init.Epoch, Segment: edge.Number, Offset: edge.Duration},
 		Stream: id, Session: status.Session, Privacy: video.Privacy, Save: status.Record,
-	}}, true
+	}}
+	if s.opts.Library.InUnrecordedTalk(id) {
+		p.unrecordedAt = p.at
+	} else if stream, ok := s.opts.Hub.Stream(id); ok {
+		p.unrecordedAt = stream.LastUnrecorded()
+	}
+	return p, true
 }
 
 // positions is a stream's recent positions, oldest first.
@@ -102,6 +110,9 @@ func (all positions) entryBefore(now position, age time.Duration) entry {
 		next = all[i]
 	}
 	next.entry.Cue.Offset -= next.at.Sub(written)
+	if !next.unrecordedAt.IsZero() && written.Sub(next.unrecordedAt) < maxLag {
+		next.entry.Unrecorded, next.entry.Save = true, false
+	}
 	return next.entry
 }
 

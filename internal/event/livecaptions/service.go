@@ -61,6 +61,8 @@ type entry struct {
 	Privacy catalog.Privacy `json:"privacy"`
 	Save    bool            `json:"save"` // the session is recorded
 	Age     time.Duration   `json:"age"`  // when it was sent; nodes' clocks need not agree
+	// Unrecorded is set if the text may belong to a talk that must not be recorded. It is only shown live.
+	Unrecorded bool `json:"unrecorded,omitempty"`
 }
 
 // Broadcasts is the part of broadcast.Lives that a Service uses.
@@ -285,7 +287,8 @@ func (s *Service) isVisible(l *line) bool {
 		e.Cue.Segment < buffered || !s.opts.Library.AdmitEpoch(e.Stream, e.Cue.Epoch, session == "") {
 		return false
 	}
-	if kept := s.opts.Library.FirstKept(e.Stream); kept > 0 && e.Cue.mayPrecede(kept) {
+	kept := s.opts.Library.FirstKept(e.Stream)
+	if e.Unrecorded || kept > 0 && e.Cue.mayPrecede(kept) {
 		return recent
 	}
 	return recent || e.Cue.Segment >= recorded

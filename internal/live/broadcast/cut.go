@@ -41,13 +41,13 @@ func (c *Cut) splitPoint(w *live.Window, p Progress) (segment uint64, due bool) 
 	for _, s := range candidates {
 		buffered += s.Duration
 	}
-	if p.Duration < buffered+live.TargetDuration {
+	if p.covered() < buffered+live.TargetDuration {
 		candidates = candidates[1:] // the recording may start there, and must not be left empty
 	}
 	canStart := func(s *media.Segment) bool { return s.Complete && (s.Independent || c.Discarded) }
 	for _, s := range candidates {
 		if s.Number >= c.Segment && canStart(s) {
-			return s.Number, p.Duration > 0 && p.Err == nil
+			return s.Number, p.covered() > 0 && p.Err == nil
 		}
 	}
 	return 0, false

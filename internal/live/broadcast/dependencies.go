@@ -144,10 +144,15 @@ type Progress struct {
 	Duration time.Duration
 	Gaps     int  // how often a rendition has continued after missing segments
 	Fallback bool `json:",omitempty"` // as in Recorded
+	// Unrecorded is the duration of the media that was left out, because it must not be recorded.
+	Unrecorded time.Duration `json:",omitempty"`
 	// Err is the reason why nothing is being written, such as a full disk, or nil. The stream
 	// continues regardless.
 	Err error
 }
+
+// covered returns the duration of the stream that the recorder has dealt with.
+func (p Progress) covered() time.Duration { return p.Duration + p.Unrecorded }
 
 // Recorded describes a finished recording.
 type Recorded struct {

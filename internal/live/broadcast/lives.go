@@ -35,6 +35,9 @@ type Options struct {
 	BreakTimeout func(context.Context, media.LiveID) (time.Duration, error)
 	// Rollovers splits long recordings into replays. May be nil.
 	Rollovers Rollovers
+	// InUnrecordedTalk reports whether a stream is in a talk that must not be recorded. It is called
+	// for every frame. May be nil.
+	InUnrecordedTalk func(media.LiveID) bool
 	// OnAir is called when a broadcast or rehearsal begins or resumes, before its first chunk. It
 	// must not block. May be nil.
 	OnAir func(Status)

@@ -205,16 +205,18 @@ func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, pol
 	}
 	if recorded != nil {
 		pending.split.Recorded = *recorded
+	} else if err == nil {
+		pending.split.Recorded = Recorded{} // everything before the split was unrecorded
 	}
 	return pending, nil
 }
 
-// awaitFirstSegment waits until r has written a segment or reports an error, for at most
+// awaitFirstSegment waits until r has passed a segment or reports an error, for at most
 // rolloverTimeout.
 func awaitFirstSegment(ctx context.Context, r Recording) {
 	ctx, cancel := context.WithTimeout(ctx, rolloverTimeout)
 	defer cancel()
-	for p := r.Progress(); p.Duration == 0 && p.Err == nil && retry.Sleep(ctx, time.Millisecond) == nil; {
+	for p := r.Progress(); p.covered() == 0 && p.Err == nil && retry.Sleep(ctx, time.Millisecond) == nil; {
 		p = r.Progress()
 	}
 }

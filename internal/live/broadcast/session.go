@@ -72,6 +72,7 @@ type Session struct {
 	paused           bool          // the encoder has moved to the rehearsal for a break
 	run              media.Begin   // the current run
 	shift            time.Duration // subtracted from timestamps if the cutter started in mid-run
+	talk             talkFlag
 
 	pendingSwitch  atomic.Pointer[epochSwitch]
 	lastUnitNanos  atomic.Int64 // when the last unit came, in nanoseconds after openedAt
@@ -153,6 +154,7 @@ func (s *Session) Unit(u media.Unit) error {
 	if !s.shiftTimestamps(&u) {
 		return nil
 	}
+	u.Unrecorded = s.isUnrecorded(now)
 	if err := s.cutter.Unit(u); err != nil {
 		return fmt.Errorf("segment media: %w", err)
 	}

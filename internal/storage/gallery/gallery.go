@@ -277,7 +277,7 @@ func clipOf(w *live.Window) (c Clip, done bool) {
 		switch {
 		case s.Init.Track(media.Video) == nil:
 			return Clip{}, true
-		case !s.Complete || !s.Independent || s.Absent():
+		case !s.Complete || !s.Independent || s.Absent() || s.Unrecorded:
 			continue
 		}
 		segment := make([]byte, 0, s.Size)
