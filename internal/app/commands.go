@@ -75,6 +75,8 @@ func commands(version string) *state.Registry {
 	streammon.Register(reg)
 	offline.Register(reg)
 	talks.Register(reg)
+	catalog.RegisterOutcomes(reg)
+	talks.RegisterEndings(reg)
 	reg.MarkEssential(essentialCommands...)
 	return reg
 }

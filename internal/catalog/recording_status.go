@@ -122,10 +122,14 @@ func recordingStatus(ctx context.Context, q state.Querier, session string) (Reco
 		status.State = RecordingSaved
 		return status, err
 	}
-	s, err := sessionBy(ctx, q, `s.uuid = ?`, session)
 	if !migrated {
-		status.Untracked = s.Error == promotedSessionError || s.Error == restoredSessionError
+		outcome, err := ReadOutcome(ctx, q, session)
+		if err != nil {
+			return status, err
+		}
+		status.Untracked = outcome.Fault == FaultUntracked
 	}
+	s, err := sessionBy(ctx, q, `s.uuid = ?`, session)
 	switch {
 	case deleted:
 		status.State = RecordingDiscarded

@@ -7,9 +7,6 @@ import (
 	"shoal/cluster/state"
 )
 
-// A Raft command stores this text, so it must not change.
-const recoveredReplayError = "The replay was recovered after a disk or server failure, and may be incomplete."
-
 // FoundRecording describes media that no video uses.
 type FoundRecording struct {
 	Recording  Recording

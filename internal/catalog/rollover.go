@@ -86,10 +86,11 @@ type Rollover struct {
 	Session, Next string // UUIDs of the session that ends and the session that starts
 	Segment       uint64 // first media sequence number of the next session
 	At            time.Time
-	Recording     Recording // recording of the session that ends
-	Error         string    // why a part of the recording is missing
-	ReplayName    string    // as in EndSession
-	NoReplay      bool      // save no replay of the next session, whatever the stream's setting
+	Recording     Recording   // recording of the session that ends
+	Fault         ReplayFault // why a part of the recording is missing
+	Error         string      // explains Fault to the stream's owner
+	ReplayName    string      // as in EndSession
+	NoReplay      bool        // save no replay of the next session, whatever the stream's setting
 }
 
 // rollOver is the Raft command behind RollOver. It ends a session and begins the next session,
@@ -121,7 +122,8 @@ func (c *Catalog) RollOver(ctx context.Context, r Rollover) (*Video, error) {
 		ReplayName: truncateUTF16(singleLine(r.ReplayName), maxVideoName),
 		Recording:  new(r.Recording.data()),
 	}
-	return state.Do[*Video](ctx, c.proposer, rollOver{end, r.Next, r.Segment, r.NoReplay})
+	cmd := rollOver{End: end, Next: r.Next, Segment: r.Segment, NoReplay: r.NoReplay}
+	return c.proposeEnd(ctx, rollOverV2{rollOver: cmd, Fault: r.Fault}, cmd)
 }
 
 func (r rollOver) Apply(tx *state.Tx) (any, error) {

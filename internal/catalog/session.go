@@ -25,7 +25,8 @@ type EndSession struct {
 	UUID      string
 	At        time.Time
 	Recording *Recording // nil if there is none to keep; its Session may be empty
-	Error     string     // why the replay is missing or incomplete
+	Outcome   Outcome
+	Error     string // explains Outcome.Fault to the stream's owner
 	// ReplayUUID and ReplayName apply to a permanent stream's replay. They default to a new UUID
 	// and to the stream's name with the date.
 	ReplayUUID string
@@ -38,19 +39,6 @@ type EndSession struct {
 	Empty bool
 	// UnreachableNode is set if the broadcast may still be running on that node. See ResumeAbandoned.
 	UnreachableNode string
-}
-
-// storedQuotaError is the Session.Error of a broadcast that has no replay because the quota is used
-// up. A Raft command from an earlier release writes this text to the replicated state, so the text
-// must not change.
-const storedQuotaError = "The quota is used up: delete replays that are not needed, switch replays off, or ask an admin for more."
-
-// ErrorMessage returns s.Error as it is shown to users.
-func (s *Session) ErrorMessage() string {
-	if s.Error == storedQuotaError {
-		return ErrQuota.Text
-	}
-	return s.Error
 }
 
 // beginSession is the Raft command behind BeginSession.
@@ -172,8 +160,8 @@ func (endSession) Kind() string { return "catalog.session.end/1" }
 // stream moves to LiveEnded, unless e.Empty is set. A permanent stream returns to WaitingForLive,
 // and its replay is a new video.
 //
-// A session that has already ended is left unchanged. EndSession returns ErrNotFound for an unknown
-// session.
+// A session that has already ended is left unchanged, except that a reason that another node had to
+// guess is corrected. EndSession returns ErrNotFound for an unknown session.
 func (c *Catalog) EndSession(ctx context.Context, e EndSession) (replay *Video, err error) {
 	var check checker
 	e.ReplayUUID = check.uuid(e.ReplayUUID)
@@ -188,23 +176,23 @@ func (c *Catalog) EndSession(ctx context.Context, e EndSession) (replay *Video, 
 	if r := e.Recording; r != nil {
 		end.Recording = new(r.data())
 	}
-	// Try the newest command first, and fall back to older commands during a rolling upgrade.
-	v2 := endSessionV2{end, e.Epoch.N, e.Epoch.P}
+	v2 := endSessionV2{endSession: end, Epoch: e.Epoch.N, Provisional: e.Epoch.P}
+	// The special cases fall back to an ordinary end during a rolling upgrade.
 	if e.Empty {
-		if replay, err = state.Do[*Video](ctx, c.proposer, endEmptySession{v2}); !errors.Is(err, state.ErrNotYet) {
+		empty := endEmptySession{endSessionV2: v2}
+		replay, err = c.proposeEnd(ctx, endEmptySessionV2{endEmptySession: empty, Outcome: e.Outcome}, empty)
+		if !errors.Is(err, state.ErrNotYet) {
 			return replay, err
 		}
 	}
 	if e.UnreachableNode != "" {
-		if replay, err = state.Do[*Video](ctx, c.proposer, abandonSession{v2, e.UnreachableNode}); !errors.Is(err, state.ErrNotYet) {
+		abandon := abandonSession{endSessionV2: v2, Node: e.UnreachableNode}
+		replay, err = c.proposeEnd(ctx, abandonSessionV2{abandonSession: abandon, Outcome: e.Outcome}, abandon)
+		if !errors.Is(err, state.ErrNotYet) {
 			return replay, err
 		}
 	}
-	replay, err = state.Do[*Video](ctx, c.proposer, v2)
-	if errors.Is(err, state.ErrNotYet) {
-		return state.Do[*Video](ctx, c.proposer, end)
-	}
-	return replay, err
+	return c.proposeEnd(ctx, endSessionV3{endSessionV2: v2, Outcome: e.Outcome}, v2, end)
 }
 
 func (e endSession) Apply(tx *state.Tx) (any, error) {

@@ -8,12 +8,17 @@ import (
 )
 
 // FailedRecordings lists the sessions that ended after a time and whose replay is missing or
-// incomplete, newest first. It considers only the latest 200 sessions, so it is cheap to poll.
+// incomplete after a failure, newest first. It considers only the latest 200 sessions, so it is
+// cheap to poll.
 func (c *Catalog) FailedRecordings(ctx context.Context, after time.Time) ([]Session, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]Session, error) {
-		// The error is stored only as text, which may instead explain why an encoder was rejected.
+		outcomes, err := outcomeSource(ctx, q)
+		if err != nil {
+			return nil, err
+		}
 		return list(ctx, q, "the failed recordings", scanSession, `SELECT `+sessionColumns+sessionTables+`
 			WHERE s.id > (SELECT max(id) FROM session) - 200 AND s.end_at > ? AND s.save_replay
-			AND (s.error LIKE '%record%' OR s.error LIKE '%replay%') ORDER BY s.id DESC`, max(0, after.UnixMilli()))
+			AND (SELECT fault FROM `+outcomes+` WHERE session = s.uuid) IN (?, ?) ORDER BY s.id DESC`,
+			max(0, after.UnixMilli()), string(FaultDisk), string(FaultRecovered))
 	})
 }

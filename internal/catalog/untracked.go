@@ -8,23 +8,21 @@ import (
 	"shoal/cluster/state"
 )
 
-// A session that ends with one of these errors is untracked: it may have been restricted or rolled over
-// without this catalog's knowledge. Its media is recovered as private, and nothing is merged into it.
-// The error is the marker because every schema version can store it, and a node may have to be promoted
-// in the middle of an upgrade. The texts must not change.
-const (
-	restoredSessionError = "The server was restored from a backup that was made during this broadcast."
-	promotedSessionError = "A standby server was promoted during this broadcast."
-
-	untrackedErrors = `('` + restoredSessionError + `', '` + promotedSessionError + `')`
-)
+// A session that ends with FaultUntracked may have been restricted or rolled over without this
+// catalog's knowledge. Its media is recovered as private, and nothing is merged into it. It also gets
+// a fixed error text, because a node may have to be promoted in the middle of an upgrade.
 
 // EndRestoredSessions ends, as untracked, the broadcasts that were running when a restored backup was
 // made. They must not resume: the next rollover would take the UUID, and so the media, of a session
 // that this catalog has missed.
 func (c *Catalog) EndRestoredSessions(ctx context.Context) error {
 	return c.eachOpenSession(ctx, func(s *Session) error {
-		_, err := c.EndSession(ctx, EndSession{UUID: s.UUID, At: s.Start, Error: restoredSessionError})
+		_, err := c.EndSession(ctx, EndSession{
+			UUID:    s.UUID,
+			At:      s.Start,
+			Outcome: Outcome{Reason: EndRestore, Fault: FaultUntracked},
+			Error:   restoredSessionError,
+		})
 		return err
 	})
 }
@@ -35,7 +33,13 @@ func (c *Catalog) EndRestoredSessions(ctx context.Context) error {
 // can be called again after an error.
 func (c *Catalog) EndPromotedSessions(ctx context.Context, now time.Time, finished []string) error {
 	return c.eachOpenSession(ctx, func(s *Session) error {
-		end := EndSession{UUID: s.UUID, At: now, Error: promotedSessionError, Empty: !slices.Contains(finished, s.UUID)}
+		end := EndSession{
+			UUID:    s.UUID,
+			At:      now,
+			Outcome: Outcome{Reason: EndPromotion, Fault: FaultUntracked},
+			Error:   promotedSessionError,
+			Empty:   !slices.Contains(finished, s.UUID),
+		}
 		if now.Before(s.Start) {
 			end.At = s.Start
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"time"
@@ -123,16 +122,10 @@ func (d *Detector) failedRecordings(ctx context.Context) (all []Problem) {
 	return all
 }
 
-// retentionReason matches the errors that retention leaves in a session, in all releases.
-var retentionReason = regexp.MustCompile(`^(the replay was older than|replays exceeded|the replays of this instance)`)
-
 // replayDeleted reports whether a session has no replay because a user or retention deleted it.
 func (d *Detector) replayDeleted(ctx context.Context, s *catalog.Session) bool {
 	if s.Replay != "" {
 		return false
-	}
-	if retentionReason.MatchString(s.Error) { // the only trace during a rolling upgrade
-		return true
 	}
 	status, err := d.Catalog.RecordingStatus(ctx, s.UUID)
 	return err == nil && status.State == catalog.RecordingDiscarded

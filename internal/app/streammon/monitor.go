@@ -123,8 +123,8 @@ func (m *Monitor) sample(ctx context.Context) {
 
 // isOverQuota reports whether a session gets no replay because of its owner's quota.
 func (m *Monitor) isOverQuota(ctx context.Context, session string) bool {
-	s, err := m.o.Catalog.Session(ctx, session) // a rehearsal is not in the catalog
-	return err == nil && !s.SaveReplay && s.ErrorMessage() == catalog.ErrQuota.Text
+	outcome, err := m.o.Catalog.Outcome(ctx, session)
+	return err == nil && outcome.Fault == catalog.FaultQuota
 }
 
 // lostNode returns the unreachable node for which this one holds a broadcast open, or "".

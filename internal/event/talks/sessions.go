@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/catalog"
 )
 
 // overrunTolerance is how far a talk may run into the planned time of an unrecorded talk.
@@ -13,11 +14,18 @@ const overrunTolerance = 5 * time.Minute
 const sessionTables = ` FROM session s CROSS JOIN talk_session t ON t.session = s.uuid
 	LEFT JOIN talk_mark m ON m.video_id = s.video_id AND m.number = t.mark`
 
-// rollsOver is the condition under which a session is cut at each talk. That includes a session that
-// began over the owner's quota, because only a rollover checks the quota again. Removing the program
-// does not wait for such a session's cuts, so it cancels them. The error text is written by released
-// Raft commands and cannot change.
-const rollsOver = `(t.saves OR s.error LIKE 'The quota is used up:%' AND s.video_id IN (SELECT video_id FROM talk_program))`
+// rollsOver reports whether a session is cut at each talk. That includes a session that began over
+// the owner's quota, because only a rollover checks the quota again. Removing the program does not
+// wait for such a session's cuts, so it cancels them.
+func rollsOver(ctx context.Context, q state.Querier, session string) (bool, error) {
+	outcome, err := catalog.ReadOutcome(ctx, q, session)
+	if err != nil {
+		return false, err
+	}
+	return state.Value[bool](ctx, q, "cuts of a session", `SELECT EXISTS (SELECT 1`+sessionTables+`
+		WHERE s.uuid = ? AND (t.saves OR ? AND s.video_id IN (SELECT video_id FROM talk_program)))`,
+		session, outcome.Fault == catalog.FaultQuota)
+}
 
 // Session describes a recording of a stream that has a program.
 type Session struct {
@@ -34,11 +42,13 @@ type Session struct {
 func (s *Store) Session(ctx context.Context, session string) (*Session, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) (*Session, error) {
 		var found Session
-		if err := q.QueryRowContext(ctx, `SELECT s.video_id, coalesce(m.talk, ''), coalesce(m.title, ''), s.save_replay, `+rollsOver+sessionTables+` WHERE s.uuid = ?`, session).
-			Scan(&found.Stream, &found.Talk, &found.Title, &found.SavesReplay, &found.RollsOver); err != nil {
+		if err := q.QueryRowContext(ctx, `SELECT s.video_id, coalesce(m.talk, ''), coalesce(m.title, ''), s.save_replay`+sessionTables+` WHERE s.uuid = ?`, session).
+			Scan(&found.Stream, &found.Talk, &found.Title, &found.SavesReplay); err != nil {
 			return nil, state.RowError(err, "talk of a session", nil)
 		}
-		return &found, nil
+		var err error
+		found.RollsOver, err = rollsOver(ctx, q, session)
+		return &found, err
 	})
 }
 
@@ -77,8 +87,12 @@ func (s *Store) PendingCut(ctx context.Context, session string) (*Cut, error) {
 		if err := q.QueryRowContext(ctx, `SELECT max(m.segment, coalesce((SELECT segment + 1 FROM session_continuation WHERE session = ?1), 0)),
 				NOT EXISTS (SELECT 1 FROM talk_mark WHERE video_id = s.video_id AND number > t.mark AND NOT unrecorded)
 			FROM talk_session t CROSS JOIN session s ON s.uuid = t.session CROSS JOIN talk_mark m ON m.video_id = s.video_id AND m.number > t.mark
-			WHERE t.session = ?1 AND `+rollsOver+` ORDER BY m.number LIMIT 1`, session).Scan(&cut.Segment, &cut.Discarded); err != nil {
+			WHERE t.session = ?1 ORDER BY m.number LIMIT 1`, session).Scan(&cut.Segment, &cut.Discarded); err != nil {
 			return nil, state.RowError(err, "pending cut", nil)
+		}
+		wanted, err := rollsOver(ctx, q, session)
+		if err != nil || !wanted {
+			return nil, err
 		}
 		return &cut, nil
 	})

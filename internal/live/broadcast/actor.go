@@ -364,13 +364,13 @@ func (a *actor) sessionEnded(s *Session, departure DisconnectReason) {
 	switch {
 	case a.stopped, a.takenOver:
 	case a.settings.RehearsalOf != "":
-		a.scheduleEnd(0, reasonCleanStop)
+		a.scheduleEnd(0, ReasonCleanStop)
 	case hasFallback:
-		a.scheduleEnd(max(a.lives.Config.Grace, fallbackGrace), reasonLost)
+		a.scheduleEnd(max(a.lives.Config.Grace, fallbackGrace), ReasonLost)
 	case departure == CleanStop:
-		a.scheduleEnd(0, reasonCleanStop)
+		a.scheduleEnd(0, ReasonCleanStop)
 	default:
-		a.scheduleEnd(a.lives.Config.Grace, reasonLost)
+		a.scheduleEnd(a.lives.Config.Grace, ReasonLost)
 	}
 }
 
@@ -427,7 +427,7 @@ func (a *actor) awaitEncoder(o *OpenBroadcast) {
 	a.settings, a.hadNoMedia = o.Live, false
 	a.broadcastUUID, a.startedAt = o.Session, o.Start
 	a.setState(Interrupted)
-	a.scheduleEnd(a.reconnectTimeout(), reasonLost)
+	a.scheduleEnd(a.reconnectTimeout(), ReasonLost)
 }
 
 func (a *actor) setState(s State) {

@@ -52,8 +52,8 @@ func (l *Lives) breakTimeout(id media.LiveID) (time.Duration, error) {
 
 // extendBreak is called when a broadcast is due to end for lack of an encoder. It reports whether
 // the stream allows a longer absence, and if so sets the timer again.
-func (a *actor) extendBreak(reason string) bool {
-	if reason != reasonLost && reason != reasonCleanStop {
+func (a *actor) extendBreak(reason EndReason) bool {
+	if reason != ReasonLost && reason != ReasonCleanStop {
 		return false
 	}
 	timeout, err := a.lives.breakTimeout(a.id)

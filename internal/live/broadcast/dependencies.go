@@ -105,7 +105,8 @@ type OpenBroadcast struct {
 type Outcome struct {
 	At       time.Time
 	Recorded *Recorded // nil if nothing was recorded
-	Error    string    // for the stream's owner; "" if nothing went wrong
+	Reason   EndReason `json:",omitempty"`
+	Error    string    // tells the stream's owner why the recording could not be finished, or ""
 	// Rejection explains why the server disconnected the last encoder, if it did.
 	Rejection string `json:",omitempty"`
 	// Empty means that the stream has never carried media, so its key must stay valid.

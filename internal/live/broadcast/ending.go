@@ -18,14 +18,6 @@ const (
 	finishRetryTimeout = 30 * time.Second
 )
 
-// Reasons for the end of a broadcast, for metrics and logs.
-const (
-	reasonCleanStop     = "goodbye"   // the encoder stopped cleanly
-	reasonLost          = "lost"      // the encoder did not reconnect
-	reasonDurationLimit = "longest"   // the duration limit was reached
-	reasonEndedByUser   = "organizer" // a user ended it
-)
-
 // schedule cancels the actor's timer and starts a new timer, which runs f after the delay d unless
 // the node stops first. The caller must hold a.mu.
 func (a *actor) schedule(d time.Duration, f func()) {
@@ -52,7 +44,7 @@ func (a *actor) stopTimer() {
 }
 
 // scheduleEnd schedules the end of the broadcast after d. The caller must hold a.mu.
-func (a *actor) scheduleEnd(d time.Duration, reason string) {
+func (a *actor) scheduleEnd(d time.Duration, reason EndReason) {
 	a.schedule(d, func() {
 		if a.extendBreak(reason) {
 			return
@@ -72,13 +64,13 @@ func (a *actor) scheduleDurationLimit() {
 		if remaining <= 0 || remaining > limit {
 			remaining = limit // the clock is wrong here or on the node that started the broadcast
 		}
-		a.scheduleEnd(remaining, reasonDurationLimit)
+		a.scheduleEnd(remaining, ReasonDurationLimit)
 	}
 }
 
 // end ends the open broadcast: it disconnects the encoder, finishes the recording and commits the
 // end.
-func (a *actor) end(ctx context.Context, reason string) error {
+func (a *actor) end(ctx context.Context, reason EndReason) error {
 	if err := a.lockTransition(ctx); err != nil {
 		return err
 	}
@@ -86,7 +78,7 @@ func (a *actor) end(ctx context.Context, reason string) error {
 	a.mu.Lock()
 	isOpen, s := a.state == Running || a.state == Interrupted, a.session
 	// A new encoder may have connected since the timer fired.
-	encoderReturned := (reason == reasonLost || reason == reasonCleanStop) && a.state != Interrupted
+	encoderReturned := (reason == ReasonLost || reason == ReasonCleanStop) && a.state != Interrupted
 	a.mu.Unlock()
 	if !isOpen || encoderReturned {
 		return ErrNotRunning
@@ -110,17 +102,17 @@ func (a *actor) end(ctx context.Context, reason string) error {
 	}
 	a.setState(Ended)
 	// A broadcast that ends for another reason does not count as having lost its source.
-	a.sourceLost = a.sourceLost && reason == reasonLost
+	a.sourceLost = a.sourceLost && reason == ReasonLost
 	settings, broadcastUUID, started, endedAt := a.settings, a.broadcastUUID, a.startedAt, a.stateChangedAt
 	a.mu.Unlock()
 	if settings.RehearsalOf != "" {
 		a.lives.Log.Info("rehearsal ended", "live", settings.Name)
 	} else if settings.LanguageOf == "" {
-		a.lives.broadcastEnds.WithLabelValues(reason).Inc()
+		a.lives.broadcastEnds.WithLabelValues(string(reason)).Inc()
 		a.lives.Log.Info("broadcast ended", "live", settings.Name, "reason", reason, "lasted", endedAt.Sub(started).Round(time.Second))
 	}
 
-	err := a.commitEnd(ctx, broadcastUUID, endedAt)
+	err := a.commitEnd(ctx, broadcastUUID, endedAt, reason)
 	retention := endedRetention
 	// If the encoder was rejected before it sent any media, keep the actor longer, so that the
 	// owner can still see the reason.
@@ -139,11 +131,12 @@ func (a *actor) end(ctx context.Context, reason string) error {
 // commitEnd finishes the recording and commits the end to the register, retrying until it succeeds
 // or the node gives up. Without quorum it journals the end instead. It returns ErrSuperseded if the
 // broadcast continues on another node.
-func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Time) error {
+func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Time, reason EndReason) error {
 	outcome, err := a.finishWithRetry(ctx, broadcastUUID, at)
 	if err != nil {
 		return err
 	}
+	outcome.Reason = reason
 	outcome.Rejection, outcome.Empty = a.vitals.RejectionText(), a.neverStarted(&outcome)
 	if a.delayEnd(ctx, broadcastUUID, outcome) {
 		return nil

@@ -299,7 +299,7 @@ func (l *Lives) End(ctx context.Context, id media.LiveID) error {
 	done := make(chan error, 1)
 	go func() {
 		defer l.background.Done()
-		done <- a.end(l.workCtx, reasonEndedByUser)
+		done <- a.end(l.workCtx, ReasonEndedByUser)
 	}()
 	select {
 	case err := <-done:

@@ -95,7 +95,7 @@ func (l *Lives) openBroadcast(ctx context.Context, settings *Live, now time.Time
 // checkMayEnd checks that this node may end the broadcast of a lost owner. That is allowed only if
 // no node can reach the owner, no node has an encoder for the stream, and this node wins the claim.
 // The caller must hold a.transition.
-func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
+func (a *actor) checkMayEnd(ctx context.Context, reason EndReason) error {
 	c := a.lives.cluster()
 	a.mu.Lock()
 	standingIn, owner, epoch, name, uncommitted := a.standingIn, a.owner, a.epoch, a.settings.Name, a.uncommitted
@@ -107,7 +107,7 @@ func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
 	if owner == "" || c.Dead(ctx, owner) {
 		epoch, _, err = c.ClaimIf(ctx, a.id, ClaimConditions{Last: &epoch, May: requireNoEncoders})
 	}
-	if uncommitted && reason == reasonEndedByUser && errors.Is(err, state.ErrNoQuorum) {
+	if uncommitted && reason == ReasonEndedByUser && errors.Is(err, state.ErrNoQuorum) {
 		return nil // the broadcast began here before a restart, and no other node knows of it
 	}
 	refused := errors.Is(err, errOwnerAlive) || errors.Is(err, ErrSuperseded)
@@ -121,7 +121,7 @@ func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
 		a.mu.Lock()
 		if !a.stopped {
 			// Retry, unless the watcher releases the stream first.
-			a.scheduleEnd(minTakeoverWait, reasonLost)
+			a.scheduleEnd(minTakeoverWait, ReasonLost)
 		}
 		a.mu.Unlock()
 		if refused {
@@ -130,7 +130,7 @@ func (a *actor) checkMayEnd(ctx context.Context, reason string) error {
 		return fmt.Errorf("claim stream %s from unreachable node: %w", name, err)
 	}
 	a.mu.Lock()
-	if reason == reasonLost && a.awaitsVenue() {
+	if reason == ReasonLost && a.awaitsVenue() {
 		a.abandoned = a.broadcastUUID
 	}
 	a.epoch, a.standingIn = epoch, false

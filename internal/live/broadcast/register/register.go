@@ -195,7 +195,9 @@ func toOpen(s *catalog.Session, l broadcast.Live, settings *catalog.Settings) br
 
 // End implements broadcast.Register.
 func (r *Register) End(ctx context.Context, session string, outcome broadcast.Outcome) error {
-	request := catalog.EndSession{UUID: session, At: r.clusterTime(outcome.At), Error: outcome.Error, ReplayUUID: uuid.NewString(), Epoch: outcome.Epoch}
+	request := catalog.EndSession{UUID: session, At: r.clusterTime(outcome.At), ReplayUUID: uuid.NewString(), Epoch: outcome.Epoch}
+	request.Outcome.Reason = endReason(&outcome)
+	request.Outcome.Fault, request.Error = replayFault(&outcome)
 	var known broadcast.Recorded
 	if recorded := outcome.Recorded; recorded != nil && recorded.Duration > 0 {
 		known = *recorded
@@ -203,11 +205,8 @@ func (r *Register) End(ctx context.Context, session string, outcome broadcast.Ou
 			Session: session, Duration: recorded.Duration, Bytes: recorded.Bytes,
 			Width: recorded.Width, Height: recorded.Height, Rate: recorded.FrameRate, HasVideo: recorded.Video, HasAudio: recorded.Audio,
 		}
-		if recorded.Lost > 0 && request.Error == "" {
-			request.Error = lostMediaText(recorded.Lost)
-		}
 	}
-	request.Error, request.Empty = cmp.Or(request.Error, outcome.Rejection), outcome.Empty
+	request.Empty = outcome.Empty
 	request.UnreachableNode = outcome.UnreachableNode
 	if outcome.UnreachableNode != "" {
 		known = broadcast.Recorded{} // that node may have recorded on, into music or an unrecorded talk

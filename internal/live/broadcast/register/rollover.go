@@ -110,7 +110,7 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, split *broa
 		},
 	}
 	if recorded.Lost > 0 {
-		rollover.Error = lostMediaText(recorded.Lost)
+		rollover.Fault, rollover.Error = catalog.FaultDisk, lostMediaText(recorded.Lost)
 	}
 	replay, err := r.Catalog.RollOver(ctx, rollover)
 	if err != nil {
@@ -145,8 +145,4 @@ func (r *Register) withContinuation(ctx context.Context, o broadcast.OpenBroadca
 		o.Live.Record, o.Live.Keep = true, 0
 	}
 	return o, err
-}
-
-func lostMediaText(d time.Duration) string {
-	return fmt.Sprintf("%v of the broadcast could not be written to disk and is missing from the replay", d.Round(time.Second))
 }
