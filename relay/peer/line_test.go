@@ -195,6 +195,30 @@ func TestStalledLinkLosesNothing(t *testing.T) {
 	})
 }
 
+// While the board stands still, nothing is sent or acknowledged. It then gets the encoder's backlog
+// in one burst, which the line needs several seconds to carry beside the live media.
+func TestPausedBoardLosesNothing(t *testing.T) {
+	const pause = 2 * time.Second
+	testVenue(t, func(t *testing.T, v *venue) {
+		for _, rate := range []float64{10e6, 5e6} {
+			v.line.setRate(rate)
+			for range 3 {
+				v.line.occupy(0, pause)
+				time.Sleep(pause)
+				for range pause / (200 * time.Millisecond) {
+					v.feed.frames(5)
+					v.lower(1)
+				}
+				v.expect("after a pause", 8*time.Second, pause+time.Second, "")
+			}
+		}
+		v.expect("caught up", 2*time.Second, time.Second, "")
+		if skips := testutil.ToFloat64(v.board.metrics.skips); skips != 0 {
+			t.Errorf("the board withheld %v keyframe groups", skips)
+		}
+	})
+}
+
 // transfer sends endless data from the board, and counts the bytes.
 func (v *venue) transfer(class uplink.Class, sent *atomic.Int64) net.Conn {
 	near, far := net.Pipe()
