@@ -76,7 +76,15 @@ func TestCompatBackup(t *testing.T) {
 // unpackFixture returns a temporary directory that holds "data" and "backup".
 func unpackFixture(t *testing.T, r release) (dir string, manifest fixtureManifest) {
 	t.Helper()
-	fixtureDir := filepath.Join("testdata", "compat", r.revision)
+	dir = unpackFiles(t, r.revision, &manifest)
+	return dir, manifest
+}
+
+// unpackFiles copies the files of a fixture in testdata/compat to a temporary directory, and
+// decodes its manifest.
+func unpackFiles(t *testing.T, name string, manifest any) (dir string) {
+	t.Helper()
+	fixtureDir := filepath.Join("testdata", "compat", name)
 	archive, err := zip.OpenReader(filepath.Join(fixtureDir, "files.zip"))
 	fatalIf(t, err)
 	defer archive.Close()
@@ -84,8 +92,8 @@ func unpackFixture(t *testing.T, r release) (dir string, manifest fixtureManifes
 	fatalIf(t, os.CopyFS(dir, archive))
 	text, err := os.ReadFile(filepath.Join(fixtureDir, "manifest.json"))
 	fatalIf(t, err)
-	fatalIf(t, json.Unmarshal(text, &manifest))
-	return dir, manifest
+	fatalIf(t, json.Unmarshal(text, manifest))
+	return dir
 }
 
 // startFixture runs binary, or this tree's if it is empty, on a data directory.

@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -35,7 +36,7 @@ const fixtureMedia = "-f lavfi -i testsrc2=size=160x90:rate=10 -f lavfi -i sine=
 // TestCompatGenerate fills a node of a released revision, and saves its data directory, its backup
 // and its responses in testdata/compat/REVISION:
 //
-//	go test ./internal/acceptance -run TestCompatGenerate -fixture b6ce02af
+//	go test ./internal/acceptance -run 'TestCompatGenerate$' -fixture 724ac26d
 //
 // The recorded responses leave out what expires: tokens, notifications and daily quotas. The node
 // never forms a cluster, so it has no certificates.
@@ -49,11 +50,12 @@ func TestCompatGenerate(t *testing.T) {
 	f.addVideos()
 	f.addInteractions()
 	requests := fixtureRequests()
-	if *fixtureRevision != firstRelease.revision {
-		requests = append(requests, f.addSecondRelease()...)
-		if *fixtureRevision != secondRelease.revision {
-			requests = append(requests, f.addThirdRelease()...)
+	additions := []func() []fixtureRequest{f.addSecondRelease, f.addThirdRelease, f.addFourthRelease}
+	for i, add := range additions {
+		if releases[i].revision == *fixtureRevision {
+			break // the addition is from the release after this one
 		}
+		requests = append(requests, add()...)
 	}
 	f.node.Stop()
 
@@ -62,10 +64,15 @@ func TestCompatGenerate(t *testing.T) {
 	manifest := f.manifest(requests)
 	runCommand(t, binary, "backup", filepath.Join(dir, "backup"), "--recordings", "--data", f.node.Data)
 	f.node.Stop()
+	saveFixture(t, *fixtureRevision, dir, manifest)
+}
 
+// saveFixture stores the files in dir and their manifest in testdata/compat.
+func saveFixture(t *testing.T, name, dir string, manifest []byte) {
+	t.Helper()
 	var files bytes.Buffer
 	archive := zip.NewWriter(&files)
-	out := filepath.Join("testdata", "compat", *fixtureRevision)
+	out := filepath.Join("testdata", "compat", name)
 	fatalIf(t, errors.Join(archive.AddFS(os.DirFS(dir)), archive.Close(), os.MkdirAll(out, 0o755)))
 	fatalIf(t, os.WriteFile(filepath.Join(out, "files.zip"), files.Bytes(), 0o644))
 	fatalIf(t, os.WriteFile(filepath.Join(out, "manifest.json"), manifest, 0o644))
@@ -257,6 +264,78 @@ func (f *fixtureNode) addThirdRelease() (requests []fixtureRequest) {
 	store("root", "POST relays", `{"name": "Library"}`)
 	store("root", "PUT settings/cdn", `{"url": "https://cdn.test"}`)
 	return requests
+}
+
+// addFourthRelease stores what release 0.4.0 added, and returns the requests that read it back.
+func (f *fixtureNode) addFourthRelease() (requests []fixtureRequest) {
+	f.addCrew()
+	f.addConference()
+	f.addMusic()
+	add := func(user, paths string) {
+		for path := range strings.FieldsSeq(paths) {
+			requests = append(requests, fixtureRequest{Path: "/api/v1/" + path, User: user})
+		}
+	}
+	add(fixtureUser, `video-channels/concerts/collaborators shoal/lives/{room}/talks shoal/lives/{room}/captions
+		shoal/lives/{room}/languages videos/live/{room}/sessions`)
+	add("presenter", "videos/live/{room}") // as a member of the crew
+	add("", "shoal/lives/{room}/talks videos/{opening} videos/{opening}/captions videos/{closing}")
+	add("root", "shoal/tracks shoal/tracks?playlist={music} shoal/lives/{night}/station shoal/lives/{night}/plays")
+	return requests
+}
+
+// addCrew gives the channel one member and one open invitation.
+func (f *fixtureNode) addCrew() {
+	const crew = "/api/v1/video-channels/concerts/collaborators/"
+	f.create("member", crew+"invite", `{"accountHandle": "presenter"}`)
+	f.call("presenter", "POST "+crew+"{member.id}/accept", nil)
+	f.call(fixtureUser, "POST "+crew+"invite", `{"accountHandle": "moderator"}`)
+}
+
+// addConference broadcasts a talk with captions, an unrecorded talk and a third talk in one room.
+func (f *fixtureNode) addConference() {
+	f.create("room", "/api/v1/videos/live", `{"name": "Main hall", "channelId": {channel.id}, "privacy": 1, "saveReplay": true}`)
+	room := f.ids["room"]
+	now := f.saveTalks(room) + "/now"
+	captionURL := f.captionURL(room)
+	f.setLanguage(room, "fr")
+	f.call("presenter", "PUT "+now, `{"talk": "two"}`)
+	in := ingestEndpoint{URL: f.node.Server(), Key: f.ingestOf(room).Key}
+	end := f.publishUntilEnd(room, in, fixtureClip(f.T).Loop())
+	f.awaitCaptionState(captionURL, "live")
+	f.postCaption(captionURL, "Welcome.")
+	f.awaitRecorded(room, 6)
+	f.call("presenter", "PUT "+now, `{"talk": "secret"}`)
+	f.awaitTalks(room, "two")
+	f.sleep(3 * time.Second)
+	f.call("presenter", "PUT "+now, `{"talk": "three"}`)
+	f.sleep(cutMargin + 4*time.Second)
+	end()
+	replays := f.awaitTalks(room, "two", "three")
+	f.ids["opening"], f.ids["closing"] = replays[0].UUID, replays[1].UUID
+	f.savedCaptions(f.ids["opening"])
+	f.call("presenter", "PUT "+now, `{"talk": ""}`) // Finish talk
+}
+
+// addMusic has a station play a track from the library, and takes it off the air again.
+func (f *fixtureNode) addMusic() {
+	file := encodeFile(f.T, "song.mp3", nil, "-f lavfi -i anullsrc -t 3 -metadata artist=Trio -metadata title=Song")
+	track := f.uploadTrack("song", file, true)
+	f.ids["track.id"], f.ids["music"] = fmt.Sprint(track.ID), f.newMusicPlaylist()
+	f.call("root", "POST /api/v1/shoal/tracks/tags", `{"ids": [{track.id}], "album": "Tides"}`)
+	f.call("root", "POST /api/v1/shoal/tracks/playlists/{music}/add", `{"ids": [{track.id}]}`)
+
+	station, _ := f.createLive("Night Radio", map[string]any{"permanentLive": true})
+	f.ids["night"] = station.UUID
+	settings := "/api/v1/shoal/lives/" + station.UUID
+	f.call("root", "PUT "+settings+"/station", `{"name": "night", "codec": "mp3"}`)
+	f.call("root", "PUT "+settings+"/schedule", `{"timeZone": "UTC", "includePrivate": true, "slots": [
+		{"name": "All day", "days": [1, 2, 3, 4, 5, 6, 7], "start": "00:00", "end": "00:00", "playlist": "{music}"}]}`)
+	f.call("root", "POST "+settings+"/on-air", nil)
+	f.awaitReply(settings+"/plays", "Song")
+	f.awaitRecorded(station.UUID, 2)
+	f.call("root", "POST /api/v1/shoal/studio/"+station.UUID+"/end", nil)
+	f.waitFor("the station's replay", func() bool { return f.sessions(station.UUID)[0].Replay != nil })
 }
 
 // fixtureRequests lists the requests that read back what the fixture stores.

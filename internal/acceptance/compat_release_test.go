@@ -18,10 +18,13 @@ type release struct {
 }
 
 var (
-	firstRelease  = release{"f75c5aa", 1}
-	secondRelease = release{"9f09750f", 6}
-	lastRelease   = release{"b6ce02af", 7} // 0.3.0; keep in step with internal/tools/baseline.sh
-	releases      = []release{firstRelease, secondRelease, lastRelease}
+	firstRelease  = release{revision: "f75c5aa", commands: 1}
+	secondRelease = release{revision: "9f09750f", commands: 6}
+	thirdRelease  = release{revision: "b6ce02af", commands: 7} // 0.3.0
+	fourthRelease = release{revision: "724ac26d", commands: 8} // 0.4.0
+
+	releases    = []release{firstRelease, secondRelease, thirdRelease, fourthRelease}
+	lastRelease = fourthRelease // keep in step with internal/tools/baseline.sh
 )
 
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {

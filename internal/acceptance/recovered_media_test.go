@@ -39,7 +39,8 @@ func TestMediaRecovery(t *testing.T) {
 		"backup taken on air":  (*diskSite).testBackupOnAir,
 		"join with old disk":   (*diskSite).testJoinWithOldDisk,
 		"promotion on air":     (*diskSite).testPromotionOnAir,
-		"promotion in upgrade": (*diskSite).testPromotionInUpgrade,
+		"promotion in upgrade": func(s *diskSite) { s.testPromotionInUpgrade(lastRelease) },
+		"promotion from 0.3.0": func(s *diskSite) { s.testPromotionInUpgrade(thirdRelease) },
 		"deleted without disk": (*diskSite).testDeletedWithoutDisk,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -262,8 +263,9 @@ func (s *diskSite) testDeletedWithoutDisk() {
 
 func (s *diskSite) testPromotionOnAir() { s.promoteOnAir(node.Start(s.T, node.Options{}), func() {}) }
 
-func (s *diskSite) testPromotionInUpgrade() {
-	voter := node.Start(s.T, node.Options{Binary: lastRelease.binary(s.T)})
+// testPromotionInUpgrade must manage with the commands of the lost voter's release.
+func (s *diskSite) testPromotionInUpgrade(r release) {
+	voter := node.Start(s.T, node.Options{Binary: r.binary(s.T)})
 	status, err := voter.ClusterStatus(waitContext(s.T))
 	fatalIf(s.T, err)
 	s.promoteOnAir(voter, func() {

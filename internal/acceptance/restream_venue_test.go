@@ -208,7 +208,7 @@ func TestRestreamTakeover(t *testing.T) {
 func TestRestreamWithOlderBoard(t *testing.T) {
 	testenv.SoakOnly(t)
 	parallel(t, 20*time.Second)
-	u := newUplink(t, node.Options{Binary: release{revision: "b6ce02af"}.quickBinary(t)})
+	u := newUplink(t, node.Options{Binary: thirdRelease.quickBinary(t)})
 	service := u.startPublicService()
 	u.net.All(venueLine(0))
 	u.server.Pair(waitContext(t), u.board)

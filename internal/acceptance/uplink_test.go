@@ -306,7 +306,7 @@ func TestNoCarrierWithoutClusterPort(t *testing.T) {
 func TestUplinkToOlderServer(t *testing.T) {
 	testenv.SoakOnly(t)
 	parallel(t, 20*time.Second)
-	u := newUplink(t, node.Options{Binary: release{revision: "b6ce02af"}.quickBinary(t), Args: []string{"--http", ":8080"}})
+	u := newUplink(t, node.Options{Binary: thirdRelease.quickBinary(t), Args: []string{"--http", ":8080"}})
 	u.net.All(venueLine(0))
 	u.server.Pair(waitContext(t), u.board)
 	u.board.Stop()

@@ -1,0 +1,187 @@
+//go:build linux
+
+package acceptance
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"shoal/internal/simulate/encoder"
+)
+
+// TestCompatGenerateVenue pairs a board of release 0.4.0 with a server, cuts the line during a
+// conference, and saves both data directories in testdata/compat/724ac26d/venue:
+//
+//	go test ./internal/acceptance -run TestCompatGenerateVenue -fixture 724ac26d
+//
+// The main hall loses the line during its unrecorded talk, and the workshop before its own. A
+// concert is created, broadcast and ended without the line.
+func TestCompatGenerateVenue(t *testing.T) {
+	if *fixtureRevision != fourthRelease.revision {
+		t.Skip("writes a fixture only with -fixture " + fourthRelease.revision)
+	}
+	dir := t.TempDir()
+	u := newFixtureVenue(t)
+	u.startFixtureNodes(buildRevision(t, *fixtureRevision), dir)
+	u.server.Pair(waitContext(t), u.board)
+	status := u.status(1)
+	if status.ChosenVoter != status.Node {
+		t.Fatalf("the server is not the voter: %+v", status)
+	}
+	h := logInAsRoot(t, u.board)
+	source := fixtureClip(t)
+
+	mainHall, mainHallIngest := h.createLive("Main hall", nil)
+	workshop, workshopIngest := h.createLive("Workshop", nil)
+	mainHallNow := h.saveTalks(mainHall.UUID) + "/now"
+	workshopNow := h.saveTalks(workshop.UUID) + "/now"
+	h.mustCall(http.MethodPut, mainHallNow, map[string]any{"talk": "two"}, nil)
+	h.mustCall(http.MethodPut, workshopNow, map[string]any{"talk": "two"}, nil)
+	mainHallFrames := u.publishStamped(mainHallIngest.Key, source)
+	workshopFrames := u.publishStamped(workshopIngest.Key, source)
+	h.awaitRecorded(mainHall.UUID, 6)
+	twoEnd := time.Now()
+	h.mustCall(http.MethodPut, mainHallNow, map[string]any{"talk": "secret"}, nil)
+	mainHallSecret := time.Now()
+	logInAsRoot(t, u.server).awaitTalks(mainHall.UUID, "two")
+	h.sleep(3 * time.Second) // the server copies the replay
+
+	u.net.Isolate(u.boardHost)
+	h.awaitStudioState(workshop.UUID, "the line is down", func(s offlineStudio) bool { return s.NoQuorum })
+	postpone := func(route, talk string) {
+		h.expectStatus(h.Account, http.StatusServiceUnavailable, http.MethodPut, route, map[string]any{"talk": talk})
+	}
+	postpone(workshopNow, "secret")
+	workshopSecret := time.Now()
+
+	concert, concertIngest := h.createLive("Concert", map[string]any{"permanentLive": true, "rehearsal": true})
+	h.mustCall(http.MethodPut, "/api/v1/videos/"+concert.UUID, map[string]any{"name": "Evening concert"}, nil)
+	h.mustCall(http.MethodPut, "/api/v1/shoal/lives/"+concert.UUID+"/deadair", map[string]any{"seconds": 45}, nil)
+	h.mustCall(http.MethodPost, "/api/v1/shoal/videos/"+concert.UUID+"/links", map[string]any{"name": "concert"}, nil)
+	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+concert.UUID+"/release", nil, nil)
+	concertFrames := u.publishStamped(concertIngest.Key, source)
+	h.sleep(6 * time.Second)
+	concertEnd := h.endStamped(concert.UUID, concertFrames)
+
+	secretEnd := time.Now()
+	postpone(mainHallNow, "three")
+	postpone(workshopNow, "three")
+	threeStart := time.Now().Add(cutMargin)
+	h.sleep(cutMargin + 5*time.Second)
+	mainHallEnd := h.endStamped(mainHall.UUID, mainHallFrames)
+	workshopEnd := h.endStamped(workshop.UUID, workshopFrames)
+	h.sleep(3 * time.Second) // the board saves the ends
+	u.board.Stop()
+	u.server.Stop()
+
+	checkStored(t, filepath.Join(dir, "board"), map[string][]string{
+		"cluster/offline.json":    {concert.UUID, "deadair"},
+		"cluster/broadcasts.json": {concert.UUID},
+		"postponed-talks.json":    {`"holds":{"`, `"rescues":[{`},
+	})
+	var start time.Time
+	manifest, err := json.Marshal(venueManifest{
+		Concert: concert.UUID,
+		Public: map[string][]int64{
+			"concert":                     concertFrames.between(start, concertEnd),
+			"first talk in the main hall": mainHallFrames.between(start, twoEnd.Add(-3*time.Second)),
+		},
+		Kept: map[string][]int64{
+			"last talk in the main hall": mainHallFrames.between(threeStart, mainHallEnd),
+			"first talk in the workshop": workshopFrames.between(start, twoEnd),
+			"last talk in the workshop":  workshopFrames.between(threeStart, workshopEnd),
+		},
+		Unrecorded: map[string][]int64{
+			"unrecorded talk in the main hall": mainHallFrames.between(mainHallSecret, secretEnd),
+			"unrecorded talk in the workshop":  workshopFrames.between(workshopSecret, secretEnd),
+		},
+	})
+	fatalIf(t, err)
+	saveFixture(t, filepath.Join(*fixtureRevision, "venue"), dir, append(manifest, '\n'))
+}
+
+// cutMargin is the time after an unrecorded talk that is deleted with it: up to two segments.
+const cutMargin = 4 * time.Second
+
+// fixtureClip returns very small video and audio, with a keyframe every second.
+func fixtureClip(t *testing.T) *encoder.Clip {
+	file := encodeFile(t, "clip.flv", nil, "-f lavfi -i color=teal:size=160x90:rate=5 -f lavfi -i anullsrc=r=48000:cl=mono "+
+		"-t 8 -c:v libx264 -pix_fmt yuv420p -g 5 -bf 0 -c:a aac -b:a 16k")
+	c, err := encoder.LoadFLV(bytes.NewReader(file))
+	fatalIf(t, err)
+	return c
+}
+
+// stampedFrames records when an encoder sent its video frames.
+type stampedFrames struct {
+	t    *testing.T
+	stop func()
+	sent []time.Time // read it after stop
+}
+
+// publishStamped sends a looped clip with stamps to the board.
+func (u *uplink) publishStamped(key string, source *encoder.Clip) *stampedFrames {
+	ctx, cancel := context.WithCancel(u.t.Context())
+	var running sync.WaitGroup
+	frames := &stampedFrames{t: u.t}
+	frames.stop = func() {
+		cancel()
+		running.Wait()
+	}
+	u.t.Cleanup(frames.stop)
+	publisher := encoder.Publisher{URL: u.board.Server() + "/" + key, Source: source.Loop(), Mark: true}
+	publisher.Sent = func(p encoder.Packet, at time.Time) {
+		if p.Type == encoder.Video && p.IsFrame() {
+			frames.sent = append(frames.sent, at)
+		}
+	}
+	running.Go(func() {
+		_ = u.boardHost.Do(func() { u.t.Logf("the encoder stopped: %v", publisher.Run(ctx)) })
+	})
+	return frames
+}
+
+// between returns the frames that were sent in a period, which must have some.
+func (f *stampedFrames) between(from, to time.Time) (frames []int64) {
+	f.t.Helper()
+	for _, at := range f.sent {
+		if at.After(from) && at.Before(to) {
+			frames = append(frames, at.UnixMicro())
+		}
+	}
+	if len(frames) == 0 {
+		f.t.Fatalf("no frame was sent between %v and %v", from, to)
+	}
+	return frames
+}
+
+// endStamped ends a broadcast. It returns a time before which the node had received every frame.
+func (h *site) endStamped(uuid string, frames *stampedFrames) time.Time {
+	h.Helper()
+	received := time.Now().Add(-time.Second)
+	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+uuid+"/end", nil, nil)
+	frames.stop()
+	return received
+}
+
+// checkStored checks that files in a data directory contain the given texts.
+func checkStored(t *testing.T, data string, want map[string][]string) {
+	t.Helper()
+	for name, texts := range want {
+		content, err := os.ReadFile(filepath.Join(data, name))
+		fatalIf(t, err)
+		for _, text := range texts {
+			if !strings.Contains(string(content), text) {
+				t.Fatalf("%s lacks %s:\n%s", name, text, content)
+			}
+		}
+	}
+}
