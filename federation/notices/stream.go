@@ -13,6 +13,8 @@ const (
 	Silence  Kind = 102 // dead air: its source sends silence
 
 	RungDropped Kind = 103 // a lower quality was dropped because transcoding could not keep up
+
+	LinksReplaced Kind = 104 // the caption and interpreter links were replaced because a crew member left
 )
 
 // streamInterval is the minimum time between two notifications of one kind about a stream. A Raft
@@ -20,8 +22,8 @@ const (
 const streamInterval = 10 * time.Minute
 
 // AboutStream notifies a stream's owner of a problem with the stream. It does nothing if the same
-// kind of notification was sent in the last ten minutes. The kind is NoSource, Silence or
-// RungDropped. It returns state.ErrNotYet until all nodes support it.
+// kind of notification was sent in the last ten minutes. The kind is one of those above. It
+// returns state.ErrNotYet until all nodes support it.
 func (n *Notices) AboutStream(ctx context.Context, stream string, kind Kind) error {
 	return n.propose(ctx, notifyStreamOwner{stream, kind})
 }

@@ -31,6 +31,7 @@ type API struct {
 
 	listeners    Listeners
 	liveCaptions captionLanguages // nil without UseLiveCaptions
+	replaceLinks linkReplacer     // nil without UseLinkReplacer
 
 	passwordHashSlots *api.Slots // limits concurrent hashing of video passwords
 	signupLimiter     addressLimiter

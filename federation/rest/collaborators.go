@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"context"
 	"net/http"
 	"strconv"
 	"time"
@@ -156,8 +157,16 @@ func (a *API) deleteCollaborator(c *call, q *removalQuery, _ *None) (None, error
 	}
 	ctx, cancel := c.detachedContext()
 	defer cancel()
-	// The member goes first, and so cannot read the new keys.
-	if err := a.catalog.RemoveCrew(ctx, m.ID); err != nil || !q.ResetKeys {
+	// If this fails, the member stays in the list and the removal can be repeated.
+	if err := a.revokeLinks(ctx, &m); err != nil {
+		return None{}, err
+	}
+	if err := a.catalog.RemoveCrew(ctx, m.ID); err != nil {
+		return None{}, err
+	}
+	// The member could still read the links that were just created, but cannot read these.
+	err = a.revokeLinks(ctx, &m)
+	if err != nil || !q.ResetKeys {
 		return None{}, err
 	}
 	rotated, err := a.catalog.RotateKeys(ctx, c.Channel.ID)
@@ -165,6 +174,20 @@ func (a *API) deleteCollaborator(c *call, q *removalQuery, _ *None) (None, error
 		a.Lives.Expel(id)
 	}
 	return None{}, err
+}
+
+type linkReplacer = func(ctx context.Context, channel int64) error
+
+// UseLinkReplacer sets the function that replaces the caption and interpreter links of a channel's
+// streams when its crew loses a member. It must be called before the first request.
+func (a *API) UseLinkReplacer(replace linkReplacer) { a.replaceLinks = replace }
+
+// revokeLinks revokes the secret links that a member has been able to see.
+func (a *API) revokeLinks(ctx context.Context, m *catalog.CrewMember) error {
+	if !m.Accepted || a.replaceLinks == nil {
+		return nil
+	}
+	return a.replaceLinks(ctx, m.ChannelID)
 }
 
 // eachMembership calls f for the caller's places in crews and invitations to them.

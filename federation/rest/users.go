@@ -139,13 +139,22 @@ func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
 	}
 	ctx, cancel := c.detachedContext()
 	defer cancel()
-	removed, err := a.catalog.DeleteUser(ctx, c.TargetUser.ID)
-	if err == nil {
-		a.removeFiles(removed)
-		// Forget deletes the user's mutes.
-		err = a.Moderator.Moderation.Forget(ctx, c.TargetUser.ID)
+	memberships, err := a.catalog.Memberships(ctx, c.TargetUser.ID)
+	if err != nil {
+		return None{}, err
 	}
-	return None{}, err
+	removed, err := a.catalog.DeleteUser(ctx, c.TargetUser.ID)
+	if err != nil {
+		return None{}, err
+	}
+	a.removeFiles(removed)
+	for i := range memberships {
+		if err := a.revokeLinks(ctx, &memberships[i]); err != nil {
+			return None{}, err
+		}
+	}
+	// Forget deletes the user's mutes.
+	return None{}, a.Moderator.Moderation.Forget(ctx, c.TargetUser.ID)
 }
 
 func (a *API) blockUser(c *call, _ *None, b *shape.Block) (None, error) {

@@ -209,6 +209,7 @@ func TestCrewPages(t *testing.T) {
 	crew.Goto(h.node.URL("/my/monitor?transport=hls"))
 	crew.Wait(waitTimeout, `document.querySelectorAll(".monitor-cover[hidden]").length >= 3`)
 	owner.press("#members button")
+	owner.awaitText("#crew-removal", "Send the new links")
 	owner.checkLayout("crew-removal")
 	owner.press("#crew-removal [type=submit]")
 	began := time.Now()

@@ -7,6 +7,7 @@ import (
 	"shoal/cluster"
 	"shoal/cluster/admin"
 	"shoal/federation"
+	"shoal/federation/notices"
 	"shoal/federation/rest"
 	"shoal/federation/rest/shape"
 	"shoal/firmware/machine"
@@ -14,6 +15,8 @@ import (
 	"shoal/internal/api/appliance"
 	clusterapi "shoal/internal/api/cluster"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/event/rooms"
 	"shoal/internal/media"
 	"shoal/internal/network/listen"
 	"shoal/internal/network/nodes"
@@ -75,6 +78,12 @@ func (n *features) mountAPI() (*rest.API, error) {
 		return nil, err
 	}
 	api.UseLiveCaptions(n.captions.Languages)
+	links := rooms.Links{
+		Catalog:    n.catalog,
+		Settings:   streamconfig.New(n.cluster, n.cluster),
+		OnReplaced: n.ownerNotifier(notices.LinksReplaced),
+	}
+	api.UseLinkReplacer(links.Replace)
 	api.UseListeners(rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: n.cfg.TLS.LocalCA})
 	for _, prefix := range rest.Prefixes {
 		n.mux.Handle(prefix, api)

@@ -42,7 +42,7 @@ func newFeatures(o *outputs) *features {
 	n.mount(rooms.Routes{Catalog: n.catalog, Now: n.cluster.Now, MaxStreams: n.capacity.MaxStreams, OnReplay: n.gallery.Want})
 	n.mount(floating.API{Manager: n.floating, Board: n.statusBoard})
 	n.attachRestream()
-	n.mount(n.ladder.Register(n.jobs, n.metrics, n.notifyDroppedRung))
+	n.mount(n.ladder.Register(n.jobs, n.metrics, n.ownerNotifier(notices.RungDropped)))
 	n.mount(trim.Routes{Editor: &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery}, Replicas: n.replicas})
 	n.station = n.attachStations()
 	n.capture = &capture.Service{
@@ -80,10 +80,13 @@ func (n *services) nameInCluster() string {
 	return n.statusBoard.NameOf(n.agent.ID())
 }
 
-// notifyDroppedRung notifies a stream's owner that a transcoded rendition was stopped.
-func (n *database) notifyDroppedRung(ctx context.Context, stream media.LiveID) {
-	if err := n.notices().AboutStream(ctx, string(stream), notices.RungDropped); err != nil && ctx.Err() == nil {
-		n.log.Warn("failed to notify the owner of a dropped rendition", "stream", stream, "error", err)
+// ownerNotifier returns a function that sends one kind of notification to a stream's owner.
+func (n *database) ownerNotifier(kind notices.Kind) func(context.Context, media.LiveID) {
+	return func(ctx context.Context, stream media.LiveID) {
+		err := n.notices().AboutStream(ctx, string(stream), kind)
+		if err != nil && ctx.Err() == nil {
+			n.log.Warn("failed to notify a stream's owner", "stream", stream, "kind", kind, "error", err)
+		}
 	}
 }
 

@@ -378,6 +378,14 @@ func (c *Catalog) RotateKeys(ctx context.Context, channel int64) (rotated []medi
 	return rotated, c.forgetEndedStreams(ctx, channel)
 }
 
+// ChannelStreams lists a channel's streams, oldest first. It omits those that have become replays.
+func (c *Catalog) ChannelStreams(ctx context.Context, channel int64) ([]media.LiveID, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) ([]media.LiveID, error) {
+		return state.List(ctx, q, "streams", state.ScanColumn[media.LiveID],
+			`SELECT v.uuid FROM live l JOIN video v ON v.id = l.video_id WHERE v.channel_id = ? ORDER BY v.id`, channel)
+	})
+}
+
 func (r rotateKey) Apply(tx *state.Tx) (any, error) {
 	v, err := liveByUUID(tx, r.UUID)
 	if err != nil {

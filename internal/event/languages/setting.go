@@ -12,6 +12,8 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/api"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/media"
 )
 
 // codePattern matches the usual forms of an RFC 5646 language tag: a language, and optionally a
@@ -69,7 +71,7 @@ func (a API) save(_ context.Context, r api.SettingRequest, in languagesRequest, 
 			l = old.Languages[at]
 		}
 		if l.Key == "" || wanted.ResetKey {
-			l.Key = strings.ToLower(rand.Text())
+			l.Key = newKey()
 		}
 		if err := a.checkInput(field, wanted.Input, l.Input, next.node(), r.Admin); err != nil {
 			return next, err
@@ -78,6 +80,21 @@ func (a API) save(_ context.Context, r api.SettingRequest, in languagesRequest, 
 		next.Languages = append(next.Languages, l)
 	}
 	return next, nil
+}
+
+func newKey() string { return strings.ToLower(rand.Text()) }
+
+// ReplaceKeys gives each of a stream's languages a new key, which disconnects its interpreter. It
+// reports whether the stream has languages.
+func ReplaceKeys(ctx context.Context, settings *streamconfig.Store, stream media.LiveID) (bool, error) {
+	stored, admin, err := streamconfig.Lookup[setting](ctx, settings, stream, SettingName)
+	if err != nil || stored == nil {
+		return false, err
+	}
+	for i := range stored.Languages {
+		stored.Languages[i].Key = newKey()
+	}
+	return true, settings.Set(ctx, stream, SettingName, stored, admin)
 }
 
 func (a API) show(s setting) (reply languagesReply) {

@@ -2,7 +2,6 @@ package livecaptions
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/subtle"
 	"encoding/json"
 	"fmt"
@@ -58,7 +57,7 @@ func Routes(upgraded func() bool) api.Routes {
 			case old != nil && !in.Renew:
 				return captionLink{language, old.Key}, nil
 			default:
-				return captionLink{language, r.Video.UUID + "_" + rand.Text()}, nil
+				return captionLink{language, newKey(r.Video.LiveID())}, nil
 			}
 		},
 	}

@@ -24,6 +24,7 @@ export const happened = {
   noSource: 101,
   silence: 102,
   rungDropped: 103,
+  linksReplaced: 104,
 } as const;
 
 export interface Noticed {

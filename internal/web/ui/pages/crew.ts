@@ -34,18 +34,23 @@ function memberRow({ id, account }: Member): Kept<Member> {
   const state = el("span", { class: "hint" });
   const remove = worded("button", "crew.remove", { type: "button", class: "button" });
   label(remove, "crew.remove.title", { name: account.name });
-  remove.addEventListener("click", () => askToRemove(channel, id, account.name));
+  let hasJoined = false;
+  remove.addEventListener("click", () => askToRemove(channel, id, account.name, hasJoined));
   return {
     node: el("li", { class: "sheet" }, el("strong", {}, account.name), state, remove),
-    update: (member) => say(state, member.state.id === accepted ? "crew.member" : "crew.pending"),
+    update: (member) => {
+      hasJoined = member.state.id === accepted;
+      say(state, hasJoined ? "crew.member" : "crew.pending");
+    },
   };
 }
 
-function askToRemove(channel: string, id: number, name: string): void {
+function askToRemove(channel: string, id: number, name: string, hasJoined: boolean): void {
   const reset = checkbox("crew.remove.keys", "crew-reset");
   const submit = worded("button", "crew.remove", { type: "submit", class: "button danger" });
   const actions = el("div", { class: "form-actions" }, submit);
   const question = el("form", { class: "form" }, words("p", "crew.remove.text"), reset.row, actions);
+  if (hasJoined) reset.row.before(words("p", "crew.remove.links"));
   onSubmit(question, {
     send: async () => {
       await removeMember(channel, id, reset.input.checked);

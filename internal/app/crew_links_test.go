@@ -1,0 +1,103 @@
+package app_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/cookiejar"
+	"slices"
+	"testing"
+
+	"shoal/internal/app/apptest"
+)
+
+// loggedInAs returns a client of the same node that has its own login.
+func (n *rolloutNode) loggedInAs(username, password string) *rolloutNode {
+	jar, _ := cookiejar.New(nil)
+	client := &http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true}}
+	other := &rolloutNode{t: n.t, client: client, cfg: n.cfg, node: n.node}
+	other.expect("200", "POST", "/api/v1/shoal/session", fmt.Sprintf(`{"username":%q,"password":%q}`, username, password), nil)
+	return other
+}
+
+// notifiedAbout lists the videos for which the user has a notification of a kind.
+func (n *rolloutNode) notifiedAbout(kind int) (videos []string) {
+	var list struct {
+		Data []struct {
+			Type  int
+			Video struct{ UUID string }
+		}
+	}
+	n.expect("200", "GET", "/api/v1/users/me/notifications", "", &list)
+	for _, notification := range list.Data {
+		if notification.Type == kind {
+			videos = append(videos, notification.Video.UUID)
+		}
+	}
+	return videos
+}
+
+func TestRemovedCrewLoseLinks(t *testing.T) {
+	t.Parallel()
+	const crew, linksReplaced = "/api/v1/video-channels/root_channel/collaborators", 104
+	owner := startRolloutNode(t, http.DefaultClient, "hall", nil).loggedInAs("root", apptest.RootPassword)
+	type links struct{ captions, interpreter string }
+	readLinks := func(uuid string) links {
+		var captions struct{ Value struct{ Key string } }
+		var setting struct {
+			Value struct{ Languages []struct{ Key string } }
+		}
+		owner.expect("200", "GET", "/api/v1/shoal/lives/"+uuid+"/captions", "", &captions)
+		owner.expect("200", "GET", "/api/v1/shoal/lives/"+uuid+"/languages", "", &setting)
+		return links{captions: captions.Value.Key, interpreter: setting.Value.Languages[0].Key}
+	}
+	createRoom := func(channel int) string {
+		var created struct{ Video struct{ UUID string } }
+		owner.expect("200", "POST", "/api/v1/videos/live", fmt.Sprintf(`{"name":"Room","channelId":%d,"privacy":1}`, channel), &created)
+		path := "/api/v1/shoal/lives/" + created.Video.UUID
+		owner.retry("200", "PUT", path+"/captions", `{"language":"en"}`, nil)
+		owner.retry("200", "PUT", path+"/languages", `{"languages":[{"code":"fr"}]}`, nil)
+		return created.Video.UUID
+	}
+	check := func(what string, l links, want string) {
+		t.Helper()
+		got := owner.call("GET", "/closedcaption?cid="+l.captions, "", nil)[:3] + " " +
+			owner.call("POST", "/api/v1/shoal/interpreter", fmt.Sprintf(`{"key":%q}`, l.interpreter), nil)[:3]
+		if got != want {
+			t.Errorf("%s: got statuses %s, want %s", what, got, want)
+		}
+	}
+	var other struct{ VideoChannel struct{ ID int } }
+	owner.expect("200", "POST", "/api/v1/video-channels", `{"name":"other","displayName":"Other"}`, &other)
+	otherLinks := readLinks(createRoom(other.VideoChannel.ID))
+
+	for _, how := range []string{"removed", "left", "deleted", "uninvited"} {
+		room := createRoom(1)
+		before := readLinks(room)
+		var created struct{ User struct{ ID int } }
+		owner.expect("200", "POST", "/api/v1/users", fmt.Sprintf(`{"username":%q,"password":"crew password"}`, how), &created)
+		var invited struct{ Collaborator struct{ ID int } }
+		owner.expect("200", "POST", crew+"/invite", fmt.Sprintf(`{"accountHandle":%q}`, how), &invited)
+		place := fmt.Sprint(crew, "/", invited.Collaborator.ID)
+		if how == "uninvited" {
+			owner.expect("204", "DELETE", place, "", nil)
+			check("links after a withdrawn invitation", before, "200 200")
+			continue
+		}
+		member := owner.loggedInAs(how, "crew password")
+		member.expect("204", "POST", place+"/accept", "", nil)
+		switch how {
+		case "removed":
+			owner.expect("204", "DELETE", place, "", nil)
+		case "left":
+			member.expect("204", "DELETE", place, "", nil)
+		case "deleted":
+			owner.expect("204", "DELETE", fmt.Sprint("/api/v1/users/", created.User.ID), "", nil)
+		}
+		check(how+": old links", before, "403 404")
+		check(how+": new links", readLinks(room), "200 200")
+		if !slices.Contains(owner.notifiedAbout(linksReplaced), room) {
+			t.Errorf("%s: the owner was not notified", how)
+		}
+	}
+	check("another channel's links", otherLinks, "200 200")
+}
