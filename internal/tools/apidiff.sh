@@ -7,6 +7,25 @@ set -euo pipefail
 apidiff=$(realpath "${1:?usage: apidiff.sh PROGRAM}")
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
+# Internal packages that have moved since the release, and whose types appear in the API, as OLD:NEW.
+# Other modules cannot name these types, so a move breaks nothing. The release's source gets the
+# same moves, and apidiff then compares the types as usual. Empty this list after a release.
+moves=(
+	internal/live/uplink:internal/network/uplink
+)
+
+# apply_moves moves the packages in the current directory, and updates their imports.
+apply_moves() {
+	local move old new
+	for move in "${moves[@]}"; do
+		old=${move%:*}
+		new=${move#*:}
+		mkdir -p "${new%/*}"
+		mv -T "$old" "$new"
+		find . -name '*.go' -exec sed -i -E "s|\"shoal/$old([\"/])|\"shoal/$new\1|" {} +
+	done
+}
+
 release=$(sed -n 's/^last_release=//p' internal/tools/baseline.sh)
 commit=$(git rev-parse --quiet --verify "${release:?}^{commit}" 2>/dev/null) || {
 	echo "WARNING: apidiff is skipped, because the Git history does not have release $release"
@@ -15,11 +34,12 @@ commit=$(git rev-parse --quiet --verify "${release:?}^{commit}" 2>/dev/null) || 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-released=${XDG_CACHE_HOME:-$HOME/.cache}/shoal/releases/$commit-$(go env GOVERSION)-${apidiff##*/}
+moves_checksum=$(sha256sum <<<"${moves[*]}" | cut -c1-8)
+released=${XDG_CACHE_HOME:-$HOME/.cache}/shoal/releases/$commit-$moves_checksum-$(go env GOVERSION)-${apidiff##*/}
 if [ ! -s "$released" ]; then
 	mkdir -p "${released%/*}"
 	git archive "$commit" | tar -x -C "$work"
-	(cd "$work" && "$apidiff" -m -w "$released.$$" shoal)
+	(cd "$work" && apply_moves && "$apidiff" -m -w "$released.$$" shoal)
 	mv "$released.$$" "$released"
 fi
 
