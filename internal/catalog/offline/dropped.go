@@ -15,7 +15,10 @@ type Dropped struct {
 }
 
 // recordDropped keeps a refusal in the state, so that users can see it after the node is off again.
-func (b *batch) recordDropped(tx *state.Tx, c queued, reason error) error {
+func (b *batch) recordDropped(tx *state.Tx, c entry, reason error) error {
+	if c.Basis != nil && c.Label == "" {
+		return nil
+	}
 	// A break is of no interest once its stream has become a replay.
 	_, err := tx.Exec(`INSERT OR IGNORE INTO offline_dropped SELECT ?1, ?2, ?3, ?4, ?5, ?6
 		WHERE ?2 <> '' AND (?3 <> 'break' OR EXISTS (SELECT 1 FROM video WHERE uuid = ?2 AND is_live))`,

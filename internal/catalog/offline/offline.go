@@ -1,10 +1,10 @@
 // Package offline lets a user log in and go live on a node that has no Raft quorum, for example
-// because it is cut off from the other nodes. On a venue's board, a Queue also accepts new streams
-// and their settings.
+// because it is cut off from the other nodes. On a venue's board, a Queue also accepts what the
+// crew does during an event: streams, talks, broadcasts, replays, restrictions and deletions.
 //
 // A Store keeps those changes in a file, applies them on top of the catalog, and commits them when
 // quorum returns. Each change records the state on which it was based. A change is ignored once the
-// node learns that the rest of the cluster has changed that state.
+// node learns that the rest of the cluster has changed that state, except for what it withdraws.
 package offline
 
 import (
@@ -58,7 +58,8 @@ type changes struct {
 	Releases []release `json:"releases"`
 	Batch    batch     `json:"batch"` // see Queue
 
-	updateCount uint64 // number of updates since Open
+	updateCount uint64        // number of updates since Open
+	preview     state.Command // Batch, as one value for which the node can cache a preview
 }
 
 // Open loads the changes that are waiting in the file at path. With an empty path they are kept in
@@ -95,8 +96,9 @@ func (s *Store) update(change func(*changes)) {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	old := s.pending.Load()
-	next := &changes{slices.Clone(old.Logins), slices.Clone(old.Releases), old.Batch, old.updateCount + 1}
+	next := &changes{Logins: slices.Clone(old.Logins), Releases: slices.Clone(old.Releases), Batch: old.Batch, updateCount: old.updateCount + 1}
 	change(next)
+	next.preview = next.Batch.oldestForm()
 	s.pending.Store(next)
 	if err := s.save(next); err != nil {
 		s.log.Warn("failed to save changes made without quorum", "error", err)

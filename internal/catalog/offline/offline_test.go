@@ -32,7 +32,7 @@ type venue struct {
 }
 
 func newVenue(t *testing.T) *venue {
-	return newVenueOn(t, fsmtest.New(t, register))
+	return newVenueOn(t, fsmtest.New(t, registerEvent))
 }
 
 func newVenueOn(t *testing.T, db *fsmtest.State) *venue {
@@ -67,8 +67,8 @@ func (v *venue) must(err error) {
 
 func (v *venue) restart() {
 	reg := state.NewRegistry()
-	register(reg)
-	v.Store, _ = OpenWithQueue(Options{Node: board{v.db, v}, Self: "board", Registry: reg, Enabled: func() bool { return true }}, v.file, slog.New(slog.DiscardHandler))
+	registerEvent(reg)
+	v.Store, _ = OpenWithQueue(Options{Node: board{v.db, v}, Self: "board", Registry: reg, Enabled: func() bool { return true }, InVenue: func(node string) bool { return node == "hall" }}, v.file, slog.New(slog.DiscardHandler))
 }
 
 func (v *venue) reconnect() {

@@ -13,12 +13,13 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/sys/clock"
 )
 
 const (
 	// proposeTimeout is how long a change waits for a bad line before it is queued.
 	proposeTimeout = 3 * time.Second
-	// A queue must fit in one Raft command. Log entries may fill only half of it.
+	// A queue must fit in one Raft command. Bulky commands may fill only half of it.
 	maxCommands, maxBytes = 1000, 2 << 20
 )
 
@@ -30,6 +31,10 @@ type Node interface {
 	Preview(state.Command, func(q state.Querier, value any, failure error) error) error
 	// Isolated reports whether the node cannot reach a majority of the voters.
 	Isolated() bool
+	// Now returns the cluster's time.
+	Now() time.Time
+	// Versions returns the versions that all nodes support.
+	Versions() state.Versions
 }
 
 // Options configures a Queue.
@@ -39,47 +44,81 @@ type Options struct {
 	Registry *state.Registry
 	// Enabled reports whether the node is meant to work without the cluster's voter.
 	Enabled func() bool
+	// InVenue reports whether another node is in the same venue.
+	InVenue func(node string) bool
 }
 
-// Queue is a view of the replicated state that accepts changes to streams without quorum. Reads see
-// the queued commands on top of the latest committed state. It is safe for concurrent use.
+// Queue is a view of the replicated state that accepts changes to streams and replays without quorum.
+// Reads see the queued commands on top of the latest committed state. It is safe for concurrent use.
 type Queue struct {
 	Options
-	store *Store
-	mu    sync.Mutex // held while a command is checked and added, or commands are removed
+	store      *Store
+	mu         sync.Mutex    // held while a command is checked and added, or commands are removed
+	committing chan struct{} // held during a commit
+	gate       gate
 }
 
 // OpenWithQueue is like Open, for a catalog that reads and writes through a Queue.
 func OpenWithQueue(o Options, path string, log *slog.Logger) (*Store, *Queue) {
-	q := &Queue{Options: o}
+	q := &Queue{Options: o, committing: make(chan struct{}, 1)}
 	q.store = Open(catalog.New(q, q), path, log)
 	q.store.queue = q
-	saved := &q.store.pending.Load().Batch // not shared yet
-	saved.Node, saved.Running, saved.Preview = o.Self, nil, true
-	if err := saved.Unpack(o.Registry); err != nil {
+	saved := q.store.pending.Load() // not shared yet
+	saved.Batch.Node, saved.Batch.Running, saved.Batch.Preview = o.Self, nil, true
+	if err := saved.Batch.Unpack(o.Registry); err != nil {
 		log.Warn("ignoring unreadable changes made without quorum", "file", path, "error", err)
-		saved.Commands = nil
+		saved.Batch.Commands = nil
 	}
+	saved.preview = saved.Batch.oldestForm()
 	return q.store, q
 }
+
+func (q *Queue) entries() []entry { return q.store.pending.Load().Batch.Commands }
 
 // Index implements state.Reader.
 func (q *Queue) Index() uint64 { return q.Node.Index() + q.store.pending.Load().updateCount }
 
 // Read implements state.Reader.
 func (q *Queue) Read(ctx context.Context, f func(state.Querier) error) error {
-	b := &q.store.pending.Load().Batch
-	if len(b.Commands) == 0 {
+	pending := q.store.pending.Load()
+	if len(pending.Batch.Commands) == 0 {
 		return q.Node.Read(ctx, f)
 	}
-	return q.Node.Preview(b, func(db state.Querier, _ any, _ error) error { return f(db) })
+	return q.Node.Preview(pending.preview, func(db state.Querier, _ any, _ error) error { return f(db) })
+}
+
+// AcceptsSessions reports whether broadcasts can begin, roll over and end without quorum.
+func (q *Queue) AcceptsSessions() bool { return q.Enabled() && q.hasEventCommands() }
+
+func (q *Queue) hasEventCommands() bool { return q.Node.Versions().Commands >= eventCommandSet }
+
+// HasSession reports whether the start or the end of a session is waiting to be committed.
+func (q *Queue) HasSession(session string) bool {
+	return session != "" && slices.ContainsFunc(q.entries(), func(e entry) bool {
+		ended, begun := e.sessions()
+		return session == ended || session == begun
+	})
+}
+
+// ruleFor returns the rule by which a command is queued, or false if it needs quorum.
+func (q *Queue) ruleFor(c state.Command, user int64) (rule, bool) {
+	r, ok := rules[nameOf(c)]
+	isAllowed := user != 0 || r.automatic
+	if !ok || !isAllowed || !r.anyCluster && !q.Enabled() {
+		return r, false
+	}
+	return r, r.released || q.hasEventCommands()
 }
 
 // Propose implements state.Proposer. A user's change is queued only if the context names the user
 // (see auth.WithUser).
 func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
-	class, user := classes[c.Kind()], auth.UserOf(ctx)
-	if class == needsQuorum || class != logEntry && user == 0 || !q.Enabled() {
+	if q.Registry.Since(c.Kind()) > q.Node.Versions().Commands {
+		return nil, state.ErrNotYet // the caller may have an older command that can wait
+	}
+	user := auth.UserOf(ctx)
+	r, ok := q.ruleFor(c, user)
+	if !ok {
 		return q.proposeInOrder(ctx, c)
 	}
 	failure := errNeedsQuorum
@@ -87,12 +126,13 @@ func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 		attempt, cancel := context.WithTimeout(ctx, proposeTimeout)
 		defer cancel()
 		value, err := q.proposeInOrder(attempt, c)
-		if !state.IsTemporary(err) || !errors.Is(err, state.ErrNoQuorum) && attempt.Err() == nil {
+		unanswered := errors.Is(err, state.ErrNoQuorum) || attempt.Err() != nil
+		if !state.IsTemporary(err) || !unanswered {
 			return value, err
 		}
 		failure = err
 	}
-	value, err := q.add(context.WithoutCancel(ctx), c, user)
+	value, err := q.add(context.WithoutCancel(ctx), c, r, user)
 	if errors.Is(err, errNeedsQuorum) {
 		err = failure
 	}
@@ -101,89 +141,127 @@ func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 
 // proposeInOrder commits the queue first, because the command may depend on it.
 func (q *Queue) proposeInOrder(ctx context.Context, c state.Command) (any, error) {
-	if len(q.store.pending.Load().Batch.Commands) > 0 {
-		if err := q.commit(ctx); errors.Is(err, state.ErrNoQuorum) {
-			return nil, errNeedsQuorum // whatever happened to the queue, c was not sent
-		} else if err != nil {
-			return nil, err
-		}
+	if err := q.commit(ctx, false); errors.Is(err, state.ErrNoQuorum) {
+		return nil, errNeedsQuorum // whatever happened to the queue, c was not sent
+	} else if err != nil {
+		return nil, err
 	}
 	return q.Node.Propose(ctx, c)
 }
 
 // add queues a command if it succeeds on this node, and returns its result.
-func (q *Queue) add(ctx context.Context, c state.Command, user int64) (value any, err error) {
+func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (value any, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	entry, err := state.Get(ctx, q, func(db state.Querier) (queued, error) { return describe(db, c, user) })
+	e, err := q.newEntry(c)
 	if err != nil {
 		return nil, err
 	}
-	if entry.Command, err = q.Registry.Encode(c, time.UnixMilli(0)); err != nil {
-		return nil, err
-	}
-	next := q.store.pending.Load().Batch
-	if n := len(next.Commands); n > 0 {
-		entry.Seq = next.Commands[n-1].Seq + 1
-	} else {
-		entry.Seq, next.Queue = 1, rand.Text()
-	}
-	if next.Commands = append(slices.Clip(next.Commands), entry); !fits(next.Commands, classes[c.Kind()]) {
-		return nil, errNeedsQuorum
-	}
-	err = q.Node.Preview(&next, func(db state.Querier, result any, failure error) error {
-		outcomes, _ := result.([]outcome)
-		if failure != nil || len(outcomes) == 0 {
-			return errNeedsQuorum
+	before, err := state.Get(ctx, q, func(db state.Querier) (snapshot, error) {
+		if err := e.describe(db, r, user); err != nil {
+			return snapshot{}, err
 		}
-		last := outcomes[len(outcomes)-1]
-		if value = last.value; last.Refusal != nil {
-			return last.Refusal
-		}
-		title, err := state.One(ctx, db, "title", nil, state.ScanColumn[string], `SELECT name FROM video WHERE uuid = ?`, entry.Video)
-		next.Commands[len(next.Commands)-1].Title = title
-		return errors.Join(err, checkAudience(db, entry))
+		return e.takeSnapshot(db, r)
 	})
 	if err != nil {
 		return nil, err
 	}
-	q.store.update(func(c *changes) { c.Batch.Queue, c.Batch.Commands = next.Queue, next.Commands })
+	next := q.store.pending.Load().Batch
+	if n := len(next.Commands); n > 0 {
+		e.Seq = next.Commands[n-1].Seq + 1
+	} else {
+		e.Seq, next.Queue = 1, rand.Text()
+	}
+	earlier := slices.Clip(next.Commands)
+	next.Commands = append(earlier, e)
+	if !fits(next.Commands, r) {
+		return nil, errNeedsQuorum
+	}
+	withdrawn := false
+	err = q.Node.Preview(next.oldestForm(), func(db state.Querier, result any, failure error) (err error) {
+		if value, err = lastResult(result, failure, r); err != nil {
+			return err
+		}
+		e.Title, err = state.One(ctx, db, "title", nil, state.ScanColumn[string], `SELECT name FROM video WHERE uuid = ?`, e.Video)
+		if err == nil {
+			withdrawn, err = e.recordLimits(db, r, before)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	q.store.update(func(c *changes) { c.Batch.Queue, c.Batch.Commands = next.Queue, append(earlier, e) })
+	if withdrawn {
+		q.gate.resetAll()
+	}
 	return value, nil
 }
 
-func fits(commands []queued, last class) bool {
-	size, weight := 0, 1
-	for _, c := range commands {
-		size += len(c.Command)
+func (q *Queue) newEntry(c state.Command) (e entry, err error) {
+	e.addedAt = clock.Read(q.Node.Now)
+	if q.hasEventCommands() {
+		e.Basis = new(basis)
 	}
-	if last == logEntry {
+	if e.Command, err = q.Registry.Encode(c, time.UnixMilli(0)); err != nil {
+		return e, err
+	}
+	return e, e.unpack(q.Registry)
+}
+
+// lastResult returns the result of the last command of a previewed batch.
+func lastResult(result any, failure error, r rule) (any, error) {
+	outcomes, _ := result.([]outcome)
+	if failure != nil || len(outcomes) == 0 {
+		return nil, errNeedsQuorum
+	}
+	switch last := outcomes[len(outcomes)-1]; {
+	case last.Refusal == nil:
+		return last.value, nil
+	case r.subject == session:
+		return nil, errNeedsQuorum // only the cluster can say what becomes of the recording
+	default:
+		return nil, last.Refusal
+	}
+}
+
+func fits(entries []entry, last rule) bool {
+	size, weight := 0, 1
+	for _, e := range entries {
+		size += len(e.Command)
+	}
+	if last.bulky {
 		weight = 2
 	}
-	return weight*len(commands) <= maxCommands && weight*size <= maxBytes
+	return weight*len(entries) <= maxCommands && weight*size <= maxBytes
 }
 
-// checkAudience refuses a command that has changed the audience of a committed stream. When the line
-// returns, other nodes would get the stream's media before they got the change.
-func checkAudience(db state.Querier, c queued) error {
-	if c.Guard == nil {
+// commit proposes the queue, unless it is empty and evenIfEmpty is false. Repeated calls apply each
+// command once.
+func (q *Queue) commit(ctx context.Context, evenIfEmpty bool) error {
+	if len(q.entries()) == 0 && !evenIfEmpty {
 		return nil
 	}
-	id, err := videoID(db, c.Video)
-	if err != nil || id >= catalog.FirstProvisionalID {
-		return err
+	if q.Node.Isolated() {
+		return errNeedsQuorum
 	}
-	after, err := readGuard(db, 0, c.Video, "")
-	if err == nil && c.Guard.Audience != "" && after.Audience != c.Guard.Audience {
-		err = errNeedsQuorum
+	// A slow line must not carry the queue several times at once.
+	select {
+	case q.committing <- struct{}{}:
+		defer func() { <-q.committing }()
+	case <-ctx.Done():
+		return errors.Join(errNeedsQuorum, ctx.Err())
 	}
-	return err
-}
-
-// commit proposes the queue. Concurrent and repeated calls apply each command once.
-func (q *Queue) commit(ctx context.Context) error {
 	b := q.store.pending.Load().Batch
-	b.Preview = false
-	outcomes, err := state.Do[[]outcome](ctx, q.Node, &b)
+	if len(b.Commands) == 0 && !evenIfEmpty {
+		return nil
+	}
+	b.Preview, b.Commands = false, slices.Clone(b.Commands)
+	now := clock.Read(q.Node.Now)
+	for i := range b.Commands {
+		b.Commands[i].correctDates(now)
+	}
+	outcomes, err := state.Do[[]outcome](ctx, q.Node, b.oldestForm())
 	if state.IsRefusal(err) {
 		q.store.log.Error("dropping the changes made without quorum", "changes", len(b.Commands), "error", err)
 	} else if err != nil {
@@ -194,19 +272,24 @@ func (q *Queue) commit(ctx context.Context) error {
 			q.store.log.Warn("dropping a change made without quorum", "kind", o.Kind, "video", o.Video, "reason", o.Refusal)
 		}
 	}
+	q.removeCommitted(&b)
+	return nil
+}
+
+func (q *Queue) removeCommitted(b *batch) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.store.update(func(c *changes) {
 		if n := len(b.Commands); n > 0 && c.Batch.Queue == b.Queue {
-			c.Batch.Commands = slices.DeleteFunc(slices.Clone(c.Batch.Commands), func(e queued) bool { return e.Seq <= b.Commands[n-1].Seq })
+			c.Batch.Commands = slices.DeleteFunc(slices.Clone(c.Batch.Commands), func(e entry) bool { return e.Seq <= b.Commands[n-1].Seq })
 		}
 	})
-	return nil
 }
 
 // setRunning records the broadcasts that run on this node while it is isolated.
 func (q *Queue) setRunning(sessions []string) {
-	if slices.Sort(sessions); !slices.Equal(sessions, q.store.pending.Load().Batch.Running) {
+	slices.Sort(sessions)
+	if !slices.Equal(sessions, q.store.pending.Load().Batch.Running) {
 		q.store.update(func(c *changes) { c.Batch.Running = sessions })
 	}
 }
@@ -214,8 +297,8 @@ func (q *Queue) setRunning(sessions []string) {
 // settle commits the queue, and resumes the streams that the cluster has ended in the node's absence.
 func (q *Queue) settle(ctx context.Context) error {
 	abandoned, err := q.store.HasAbandoned(ctx, q.Self)
-	if err == nil && (abandoned || len(q.store.pending.Load().Batch.Commands) > 0) {
-		err = q.commit(ctx)
+	if err == nil {
+		err = q.commit(ctx, abandoned)
 	}
 	if err == nil {
 		q.setRunning(nil)

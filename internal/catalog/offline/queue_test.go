@@ -36,6 +36,9 @@ type board struct {
 func (b board) Propose(ctx context.Context, c state.Command) (any, error) { return b.v.Propose(ctx, c) }
 func (b board) Isolated() bool                                            { return !b.v.quorum }
 
+func (b board) Now() time.Time           { return b.v.db.Now() }
+func (b board) Versions() state.Versions { return b.v.db.Machine().Versions() }
+
 func (b board) Preview(c state.Command, f func(state.Querier, any, error) error) error {
 	return b.v.db.Machine().Preview(c, b.v.db.Now(), f)
 }
@@ -76,7 +79,8 @@ func (v *venue) create(in *catalog.Catalog, n catalog.NewLive) catalog.Video {
 }
 
 func TestCorpus(t *testing.T) {
-	fsmtest.CorpusOf(t, "testdata", *update, register, Register, fsmtest.Script{Name: "offline-1", Run: func(t *testing.T, db *fsmtest.State) {
+	own := func(reg *state.Registry) { reg.AddSince(8, &batchV1{}); catalog.RegisterAbandoned(reg) }
+	fsmtest.CorpusOf(t, "testdata", *update, register, own, fsmtest.Script{Name: "offline-1", Run: func(t *testing.T, db *fsmtest.State) {
 		v := newVenueOn(t, db)
 		v.checkNewStream()
 		v.quorum = false
@@ -169,7 +173,7 @@ func TestConflictsNeverWidenAudience(t *testing.T) {
 
 func TestCrewWithoutQuorum(t *testing.T) {
 	for want, removed := range map[string]bool{"restream=1": false, "": true} {
-		v := newVenueOn(t, fsmtest.New(t, func(reg *state.Registry) { register(reg); catalog.RegisterCrew(reg) }))
+		v := newVenueOn(t, fsmtest.New(t, func(reg *state.Registry) { registerEvent(reg); catalog.RegisterCrew(reg) }))
 		var err error
 		v.user, err = v.majority.CreateUser(t.Context(), catalog.NewUser{Name: "crew", PasswordHash: "old", Role: catalog.RegularUser})
 		v.must(err)
@@ -189,12 +193,12 @@ func TestCrewWithoutQuorum(t *testing.T) {
 
 func TestChangesThatNeedQuorum(t *testing.T) {
 	v := newVenue(t)
-	_, deletion := v.DeleteVideo(v.asUser(), v.stream.UUID)
+	_, deletion := v.DeleteVideo(t.Context(), v.stream.UUID)
 	for name, err := range map[string]error{
-		"deletion": deletion,
-		"privacy":  v.setPrivacy(v.Catalog, catalog.Private),
-		"no user":  v.local().Set(t.Context(), v.stream.LiveID(), "pull", 1, false),
-		"too much": v.local().Set(v.asUser(), v.stream.LiveID(), "pull", strings.Repeat("x", maxBytes), false),
+		"deletion without a user": deletion,
+		"more public":             v.setPrivacy(v.Catalog, catalog.Public),
+		"no user":                 v.local().Set(t.Context(), v.stream.LiveID(), "pull", 1, false),
+		"too much":                v.local().Set(v.asUser(), v.stream.LiveID(), "pull", strings.Repeat("x", maxBytes), false),
 	} {
 		if !errors.Is(err, state.ErrNoQuorum) || v.Pending() {
 			t.Errorf("%s: got %v, pending %v", name, err, v.Pending())

@@ -1,0 +1,178 @@
+package catalog
+
+import (
+	"context"
+	"slices"
+
+	"shoal/cluster/state"
+)
+
+// Audience describes who can get the media of a video or of a session. A node that is cut off
+// records the audiences that it has chosen, and Enforce applies them to the cluster's state later.
+// It is part of a Raft command, so neither its encoding nor its methods may change.
+type Audience struct {
+	// Video is empty for a session without a replay, and Session for a video without a recording.
+	Video   string `json:"video,omitempty"`
+	Session string `json:"session,omitempty"`
+
+	Deleted   bool     `json:"deleted,omitempty"`
+	Privacy   Privacy  `json:"privacy,omitempty"`
+	Passwords []string `json:"passwords,omitempty"` // hashes
+	Download  bool     `json:"download,omitempty"`
+	// These describe a stream's next replay. A replay describes itself.
+	SaveReplay    bool    `json:"saveReplay,omitempty"`
+	ReplayPrivacy Privacy `json:"replayPrivacy,omitempty"`
+}
+
+// ReadAudience returns the audience of a session's media or, if session is empty, of a local video.
+// A session's replay is found even if another node has given it a different UUID than video.
+func ReadAudience(ctx context.Context, q state.Querier, video, session string) (Audience, error) {
+	var err error
+	if session != "" {
+		video, err = state.Value[string](ctx, q, "the replay of a session", `SELECT coalesce(
+			(SELECT v.uuid FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session = ?1),
+			(SELECT nullif(replay, '') FROM session WHERE uuid = ?1),
+			(SELECT uuid FROM video WHERE uuid = ?2 AND NOT is_live), '')`, session, video)
+	}
+	switch {
+	case err != nil:
+		return Audience{}, err
+	case video == "":
+		return audienceOfSession(ctx, q, session)
+	}
+	v, err := videoByUUID(ctx, q, video)
+	if isNotFound(err) || v.Privacy == RemotePublic {
+		return Audience{Video: video, Session: session, Deleted: true}, nil
+	}
+	if err != nil {
+		return Audience{}, err
+	}
+	a := Audience{Video: video, Session: session, Privacy: v.Privacy, Download: v.Download, SaveReplay: true, ReplayPrivacy: v.Privacy}
+	if v.Live != nil {
+		a.SaveReplay, a.ReplayPrivacy = v.Live.SaveReplay, v.Live.ReplayPrivacy
+	}
+	return a, a.readPasswords(ctx, q, video)
+}
+
+// audienceOfSession returns the audience that a session's replay will have.
+func audienceOfSession(ctx context.Context, q state.Querier, session string) (Audience, error) {
+	status, err := recordingStatus(ctx, q, session)
+	if err != nil || status.State != RecordingOpen && status.State != RecordingAwaited {
+		return Audience{Session: session, Deleted: true}, err
+	}
+	s, err := sessionBy(ctx, q, `s.uuid = ?`, session)
+	if err != nil {
+		return Audience{}, err
+	}
+	a := Audience{Session: session, Privacy: s.ReplayPrivacy, SaveReplay: s.SaveReplay}
+	var withheld bool
+	err = q.QueryRowContext(ctx, `SELECT download, ? IN withheld_session FROM video WHERE uuid = ?`, session, s.Video).Scan(&a.Download, &withheld)
+	if err != nil {
+		return Audience{}, err
+	}
+	if withheld {
+		a.Privacy = Private
+	}
+	a.ReplayPrivacy = a.Privacy
+	return a, a.readPasswords(ctx, q, s.Video)
+}
+
+func (a *Audience) readPasswords(ctx context.Context, q state.Querier, video string) (err error) {
+	if a.Privacy == PasswordProtected {
+		a.Passwords, err = list(ctx, q, "the passwords of a video", state.ScanColumn[string],
+			`SELECT hash FROM video_password WHERE video_id = (SELECT id FROM video WHERE uuid = ?) ORDER BY position`, video)
+	}
+	return err
+}
+
+// Equal reports whether two audiences admit the same viewers to the same things.
+func (a Audience) Equal(other Audience) bool { return !a.exceeds(other) && !other.exceeds(a) }
+
+// WiderThan reports whether a admits viewers or downloads that limit excludes. A replaced password
+// does not count.
+func (a Audience) WiderThan(limit Audience) bool {
+	switch {
+	case a.Deleted || limit.Deleted:
+		return !a.Deleted
+	case a.Download && !limit.Download:
+		return true
+	}
+	return a.Privacy.MorePublicThan(limit.Privacy) || a.replayExceeds(limit)
+}
+
+func (a Audience) exceeds(limit Audience) bool {
+	return a.WiderThan(limit) || a.hasOtherPasswords(limit)
+}
+
+func (a Audience) replayExceeds(limit Audience) bool {
+	return a.SaveReplay && (!limit.SaveReplay || a.ReplayPrivacy.MorePublicThan(limit.ReplayPrivacy))
+}
+
+func (a Audience) hasOtherPasswords(limit Audience) bool {
+	bothProtected := a.Privacy == PasswordProtected && limit.Privacy == PasswordProtected
+	return bothProtected && !slices.Equal(a.Passwords, limit.Passwords)
+}
+
+// Enforce is a step of a Raft command. It restricts or deletes the subject of a until nobody can get
+// it whom a excludes, and reports whether that was necessary. It never widens an audience.
+func (a Audience) Enforce(tx *state.Tx) (changed bool, err error) {
+	current, err := ReadAudience(context.Background(), tx, a.Video, a.Session)
+	switch {
+	case err != nil || current.Deleted:
+		return false, err
+	case current.Video == "":
+		return a.enforceOnSession(tx, current)
+	case !current.exceeds(a):
+		return false, nil
+	}
+	if a.Deleted {
+		_, err := deleteVideo{UUID: current.Video}.Apply(tx)
+		if !state.IsRefusal(err) {
+			return true, err
+		}
+		// Another node is broadcasting the stream.
+		a = Audience{Privacy: Private, Download: true, SaveReplay: true, ReplayPrivacy: Private}
+	}
+	return true, a.enforceOnVideo(tx, current)
+}
+
+// enforceOnSession withholds the replay that a session has yet to get.
+func (a Audience) enforceOnSession(tx *state.Tx, current Audience) (changed bool, err error) {
+	current.Download = false // the replay's own limit covers this
+	switch {
+	case a.Deleted:
+		_, err = tx.Exec(`INSERT OR IGNORE INTO deleted_recording SELECT uuid FROM session WHERE uuid = ? AND end_at <> 0`, a.Session)
+	case a.SaveReplay && !current.SaveReplay:
+		// Nobody has decided to delete what the node recorded, so it becomes a private replay.
+		_, err = tx.Exec(`UPDATE session SET save_replay = 1, error = '' WHERE uuid = ?`, a.Session)
+	case !current.exceeds(a):
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return true, WithholdReplayTx(tx, a.Session)
+}
+
+func (a Audience) enforceOnVideo(tx *state.Tx, current Audience) error {
+	update := updateVideo{UUID: current.Video, Download: new(current.Download && a.Download)}
+	switch {
+	case current.hasOtherPasswords(a):
+		update.Privacy = new(Private)
+	case current.Privacy.MorePublicThan(a.Privacy):
+		update.Privacy, update.Passwords = new(narrowTo(current.Privacy, a.Privacy)), &a.Passwords
+	}
+	if _, err := (updateVideoV2{update}).Apply(tx); err != nil {
+		return err
+	}
+	current, err := ReadAudience(context.Background(), tx, current.Video, "")
+	if err != nil || !current.replayExceeds(a) {
+		return err
+	}
+	replay := Private // saving cannot be turned off during a broadcast
+	if a.SaveReplay {
+		replay = narrowTo(current.ReplayPrivacy, a.ReplayPrivacy)
+	}
+	_, err = updateLive{UUID: current.Video, ReplayPrivacy: &replay}.Apply(tx)
+	return IgnoreNotFound(err) // the stream has become its replay
+}

@@ -1,0 +1,113 @@
+package catalog
+
+import (
+	"context"
+	"time"
+
+	"shoal/cluster/state"
+)
+
+// A SessionStep is a command that begins, rolls over or ends a session. A node that is cut off can
+// apply it to its own view of the state, and commit it days later with ApplyLate. The cluster may
+// have given up on the session by then.
+//
+// ApplyLate is a step of a Raft command, so what these methods do must not change.
+type SessionStep interface {
+	state.Command
+	// Sessions returns the UUIDs of the sessions that the command ends and begins. One may be empty.
+	Sessions() (ended, begun string)
+	// prepareLate adapts the command and the state to each other.
+	prepareLate(tx *state.Tx, shift time.Duration) error
+}
+
+// ApplyLate applies a step that has already happened on its node, after adding shift to its dates.
+func ApplyLate(tx *state.Tx, step SessionStep, shift time.Duration) (any, error) {
+	if err := step.prepareLate(tx, shift); err != nil {
+		return nil, err
+	}
+	return step.Apply(tx)
+}
+
+// Sessions implements SessionStep.
+func (cmd *beginSession) Sessions() (ended, begun string) { return "", cmd.UUID }
+
+func (cmd *beginSession) prepareLate(tx *state.Tx, shift time.Duration) error {
+	cmd.At += shift.Milliseconds()
+	cmd.MaxLives, cmd.MaxUser = Unlimited, Unlimited // refusing the broadcast would not undo it
+	return refuseOtherSession(tx, cmd.Video, cmd.UUID)
+}
+
+// refuseOtherSession returns ErrLiveRunning if a stream has an open session other than the given one.
+func refuseOtherSession(tx *state.Tx, stream, session string) error {
+	running, err := state.Value[bool](context.Background(), tx, "open sessions",
+		`SELECT EXISTS (SELECT 1`+openSessions+` AND v.uuid = ? AND s.uuid <> ?)`, stream, session)
+	return refuseIf(running, ErrLiveRunning, err)
+}
+
+// Sessions implements SessionStep.
+func (e *endSession) Sessions() (ended, begun string) { return e.UUID, "" }
+
+// prepareLate completes the replay of a session that the cluster has ended with only a part of its
+// media, or with none.
+func (e *endSession) prepareLate(tx *state.Tx, shift time.Duration) error {
+	e.At += shift.Milliseconds()
+	status, err := recordingStatus(context.Background(), tx, e.UUID)
+	if err != nil || e.Recording == nil {
+		return err
+	}
+	switch status.State {
+	case RecordingSaved:
+		_, err = correctRecording{Session: e.UUID, Recording: *e.Recording}.Apply(tx)
+	case RecordingAwaited:
+		_, err = recoverRecording{Session: e.UUID, Recording: *e.Recording, Video: e.ReplayUUID, ReplayName: e.ReplayName}.Apply(tx)
+	}
+	return err
+}
+
+// Sessions implements SessionStep.
+func (r *rollOver) Sessions() (ended, begun string) { return r.End.UUID, r.Next }
+
+// prepareLate continues a broadcast that the cluster has ended.
+func (r *rollOver) prepareLate(tx *state.Tx, shift time.Duration) error {
+	if err := r.End.prepareLate(tx, shift); err != nil {
+		return err
+	}
+	ctx := context.Background()
+	s, err := sessionBy(ctx, tx, `s.uuid = ?`, r.End.UUID)
+	if err != nil || s.End.IsZero() {
+		return err
+	}
+	link, err := continuationOf(ctx, tx, r.Next)
+	if err != nil || link.Previous != "" {
+		return err
+	}
+	v, err := liveByUUID(tx, s.Video)
+	if err != nil {
+		return err
+	}
+	if err := refuseOtherSession(tx, s.Video, ""); err != nil {
+		return err
+	}
+	if err := r.beginNextSession(tx, &v, &s); err != nil {
+		return err
+	}
+	return r.End.setState(tx, &v, Published)
+}
+
+// DiscardSessionTx is a step of a Raft command. It records that the media of a session that the
+// catalog never knew is to be deleted.
+func DiscardSessionTx(tx *state.Tx, session string) error {
+	_, err := tx.Exec(`INSERT OR IGNORE INTO deleted_recording SELECT ?1 WHERE ?1 NOT IN (SELECT session FROM recording)`, session)
+	return err
+}
+
+// EndWithoutMediaTx is a step of a Raft command. It ends a permanent stream's session, if that is
+// open. The node that has its media creates the replay, and continues in a new session.
+func EndWithoutMediaTx(tx *state.Tx, session string) error {
+	permanent, err := state.Value[bool](context.Background(), tx, "the stream of a session",
+		`SELECT EXISTS (SELECT 1 FROM session s JOIN live l ON l.video_id = s.video_id WHERE s.uuid = ? AND l.permanent)`, session)
+	if err == nil && permanent {
+		_, err = endSession{UUID: session, At: tx.Now().UnixMilli()}.Apply(tx)
+	}
+	return err
+}

@@ -1,0 +1,83 @@
+package offline
+
+import (
+	"encoding/json"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/sys/clock"
+)
+
+// entry is a command that waits for quorum.
+type entry struct {
+	queued
+	Basis *basis `json:"basis,omitempty"` // nil before eventCommandSet
+
+	addedAt clock.Reading // of the cluster's time; zero after a restart
+}
+
+// queued is the part of an entry that every release understands.
+type queued struct {
+	Seq     int64           `json:"seq"`
+	Command json.RawMessage `json:"command"` // from Registry.Encode
+	Video   string          `json:"video,omitempty"`
+	// Title names the stream, and Label what was changed, in case the command is refused.
+	Title string `json:"title,omitempty"`
+	Label string `json:"label,omitempty"`
+	// ByID is set if the command names its video by a numeric ID, in the field "video" or
+	// basis.IDField. A new stream gets its final ID only when it is committed.
+	ByID  bool   `json:"byID,omitempty"`
+	Guard *guard `json:"guard,omitempty"` // nil if the command cannot widen an audience
+
+	command state.Command // set by unpack
+}
+
+// basis is what the node knew before and after a command. It decides the conflicts with changes that
+// the cluster has made meanwhile.
+type basis struct {
+	// Session is the recording of the entry's video, if that has one. It identifies a replay that the
+	// cluster has created too, under another UUID.
+	Session string `json:"session,omitempty"`
+	IDField string `json:"idField,omitempty"`
+	// New is set if the cluster does not know the entry's video.
+	New bool `json:"new,omitempty"`
+
+	// The command is refused if one of these is set and has changed.
+	Audience *catalog.Audience `json:"audience,omitempty"` // of a replay; see guard for streams
+	Trim     string            `json:"trim,omitempty"`     // from readTrim
+
+	// Epoch is the epoch of the stream's claim.
+	Epoch int64 `json:"epoch,omitempty"`
+	// InTime is set if the command has a deadline after the end of a broadcast, and has met it.
+	InTime bool `json:"inTime,omitempty"`
+	// Widens is set if the command has made its video more public.
+	Widens bool `json:"widens,omitempty"`
+	// Limits are the audiences that the command has changed or created. They apply even if it is refused.
+	Limits []catalog.Audience `json:"limits,omitempty"`
+	// Shift is how far the node's clock was corrected between the command and its commit.
+	Shift time.Duration `json:"shift,omitempty"`
+}
+
+func (c *queued) unpack(reg *state.Registry) (err error) {
+	c.command, _, err = reg.Decode(c.Command)
+	return err
+}
+
+// sessions is like catalog.SessionStep.Sessions, for any entry.
+func (e *entry) sessions() (ended, begun string) {
+	if step, ok := e.command.(catalog.SessionStep); ok && e.Basis != nil {
+		return step.Sessions()
+	}
+	return "", ""
+}
+
+// correctDates notes a step of the clock since the entry was added.
+func (e *entry) correctDates(now clock.Reading) {
+	if e.Basis == nil || e.addedAt.Wall.IsZero() {
+		return
+	}
+	corrected := *e.Basis
+	corrected.Shift = now.StepSince(e.addedAt)
+	e.Basis = &corrected
+}

@@ -1,0 +1,367 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/catalogtest"
+)
+
+// registerEvent adds what the commands of an event need. The table claim stands for cluster/session,
+// which this package may not import.
+func registerEvent(reg *state.Registry) {
+	register(reg)
+	catalog.RegisterReopen(reg)
+	catalog.RegisterWithheld(reg)
+	reg.AddSchema(state.Schema{Package: "claims", Steps: []string{`CREATE TABLE claim (live TEXT PRIMARY KEY, epoch INTEGER, node TEXT) STRICT, WITHOUT ROWID`}})
+	reg.Add(catalogtest.SQLCommand{})
+}
+
+// newEvent returns a venue with a public stream that saves replays.
+func newEvent(t *testing.T, permanent bool) *venue {
+	return newEventOn(t, fsmtest.New(t, registerEvent), permanent)
+}
+
+func newEventOn(t *testing.T, db *fsmtest.State, permanent bool) *venue {
+	v := newVenueOn(t, db)
+	v.stream = v.create(v.majority, catalog.NewLive{Privacy: catalog.Public, Permanent: permanent})
+	return v
+}
+
+func (v *venue) beginOn(c *catalog.Catalog) (session string) {
+	v.t.Helper()
+	v.db.Advance(time.Minute)
+	s, err := c.BeginSession(v.t.Context(), catalog.NewSession{Video: v.stream.UUID, At: v.db.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
+	v.must(err)
+	return s.UUID
+}
+
+// rollOver ends a session on the board with a replay of ten minutes.
+func (v *venue) rollOver(session, name string) (replay, next string) {
+	v.t.Helper()
+	v.db.Advance(10 * time.Minute)
+	next = uuid.NewString()
+	created, err := v.RollOver(v.t.Context(), catalog.Rollover{
+		Session: session, Next: next, Segment: 300, At: v.db.Now(), ReplayName: name, Recording: catalog.Recording{Duration: 10 * time.Minute, Bytes: 10},
+	})
+	v.must(err)
+	return created.UUID, next
+}
+
+// finish ends a session on the board with a replay of ten minutes.
+func (v *venue) finish(session, name string) (replay string) {
+	v.t.Helper()
+	v.db.Advance(10 * time.Minute)
+	created, err := v.EndSession(v.t.Context(), catalog.EndSession{
+		UUID: session, At: v.db.Now(), ReplayName: name, Recording: &catalog.Recording{Duration: 10 * time.Minute, Bytes: 10},
+	})
+	v.must(err)
+	return created.UUID
+}
+
+// giveUp ends a session on the server, which has recorded the given length of it.
+func (v *venue) giveUp(session string, length time.Duration) {
+	v.t.Helper()
+	v.claim("server")
+	end := catalog.EndSession{UUID: session, At: v.db.Now(), UnreachableNode: "board", ReplayName: "First"}
+	if length > 0 {
+		end.Recording = &catalog.Recording{Duration: length, Bytes: 1}
+	}
+	_, err := v.majority.EndSession(v.t.Context(), end)
+	v.must(err)
+}
+
+func (v *venue) claim(node string) {
+	_, err := v.db.Propose(v.t.Context(), catalogtest.SQLCommand{SQL: fmt.Sprintf(`INSERT OR REPLACE INTO claim VALUES ('%s', 2, '%s')`, v.stream.UUID, node)})
+	v.must(err)
+}
+
+func (v *venue) edit(in *catalog.Catalog, video string, change catalog.VideoChange) {
+	v.t.Helper()
+	_, err := in.UpdateVideo(v.asUser(), video, change)
+	v.must(err)
+}
+
+func (v *venue) delete(in *catalog.Catalog, video string) {
+	v.t.Helper()
+	_, err := in.DeleteVideo(v.asUser(), video)
+	v.must(err)
+}
+
+var privacyNames = map[catalog.Privacy]string{
+	catalog.Public: "public", catalog.Unlisted: "unlisted", catalog.Private: "private", catalog.Internal: "internal", catalog.PasswordProtected: "password",
+}
+
+// describeMedia says what has become of each session.
+func (v *venue) describeMedia(in *catalog.Catalog, sessions ...string) string {
+	v.t.Helper()
+	var all []string
+	for _, session := range sessions {
+		status, err := in.RecordingStatus(v.t.Context(), session)
+		v.must(err)
+		text := map[catalog.RecordingState]string{
+			catalog.RecordingUnknown: "unknown", catalog.RecordingOpen: "open", catalog.RecordingAwaited: "awaited", catalog.RecordingDiscarded: "deleted",
+		}[status.State]
+		if status.State == catalog.RecordingSaved {
+			replay, err := in.VideoOfRecording(v.t.Context(), session)
+			v.must(err)
+			text = fmt.Sprint(privacyNames[replay.Privacy], " ", replay.Duration.Minutes())
+		}
+		all = append(all, text)
+	}
+	return strings.Join(all, ", ")
+}
+
+func (v *venue) wantMedia(when string, in *catalog.Catalog, want string, sessions ...string) {
+	v.t.Helper()
+	if got := v.describeMedia(in, sessions...); got != want {
+		v.t.Errorf("%s: the sessions are %q, want %q", when, got, want)
+	}
+}
+
+// reconnectWith checks that the board shows the result once it has caught up, and then commits it.
+func (v *venue) reconnectWith(want string, sessions ...string) {
+	v.t.Helper()
+	v.wantMedia("caught up", v.Catalog, want, sessions...)
+	v.reconnect()
+	v.wantMedia("committed", v.majority, want, sessions...)
+}
+
+// runDay records four parts on the board. The first began online, and the last is still running.
+func (v *venue) runDay() (sessions []string) {
+	first := v.beginOn(v.majority)
+	kept, second := v.rollOver(first, "First")
+	v.edit(v.Catalog, kept, catalog.VideoChange{Privacy: new(catalog.Unlisted)})
+	v.must(v.PutCaption(v.t.Context(), kept, "en", []byte("WEBVTT")))
+	mistake, third := v.rollOver(second, "Mistake")
+	v.delete(v.Catalog, mistake)
+	v.restart()
+	v.finish(third, "Last")
+	sessions = []string{first, second, third, v.beginOn(v.Catalog)}
+	v.queue.setRunning(sessions[3:])
+	v.wantMedia("without quorum", v.Catalog, "unlisted 10, deleted, public 10, open", sessions...)
+	v.wantMedia("on the server", v.majority, "open, unknown, unknown, unknown", sessions...)
+	return sessions
+}
+
+func TestEventCorpus(t *testing.T) {
+	own := func(reg *state.Registry) { reg.AddSince(eventCommandSet, &batch{}) }
+	fsmtest.CorpusOf(t, "testdata/event", *update, registerEvent, own, fsmtest.Script{Name: "offline-2", Run: func(t *testing.T, db *fsmtest.State) {
+		v := newEventOn(t, db, true)
+		sessions := v.runDay()
+		v.must(v.setPrivacy(v.Catalog, catalog.Internal))
+		v.giveUp(sessions[0], time.Minute)
+		v.must(v.setPrivacy(v.majority, catalog.Unlisted))
+		v.reconnect()
+	}})
+}
+
+func TestDayWithoutServer(t *testing.T) {
+	for name, c := range map[string]struct {
+		server func(v *venue, first string)
+		want   string
+	}{
+		"nothing happens":        {func(*venue, string) {}, "unlisted 10, deleted, public 10, open"},
+		"gives up":               {func(v *venue, s string) { v.giveUp(s, time.Minute) }, "unlisted 10, deleted, public 10, open"},
+		"gives up without media": {func(v *venue, s string) { v.giveUp(s, 0) }, "unlisted 10, deleted, public 10, open"},
+		"restricts the stream": {
+			func(v *venue, _ string) { v.must(v.setPrivacy(v.majority, catalog.Internal)) },
+			"internal 10, deleted, internal 10, open",
+		},
+		"restricts the first part": {func(v *venue, s string) {
+			v.giveUp(s, time.Minute)
+			replay, err := v.majority.VideoOfRecording(v.t.Context(), s)
+			v.must(err)
+			v.edit(v.majority, replay.UUID, catalog.VideoChange{Privacy: new(catalog.Private)})
+		}, "private 10, deleted, public 10, open"},
+		"deletes the first part": {func(v *venue, s string) {
+			v.giveUp(s, time.Minute)
+			replay, err := v.majority.VideoOfRecording(v.t.Context(), s)
+			v.must(err)
+			v.delete(v.majority, replay.UUID)
+		}, "deleted, deleted, public 10, open"},
+		"deletes the stream": {func(v *venue, s string) {
+			v.giveUp(s, 0)
+			v.delete(v.majority, v.stream.UUID)
+		}, "deleted, deleted, deleted, deleted"},
+		"turns replays off": {func(v *venue, s string) {
+			v.giveUp(s, time.Minute)
+			_, err := v.majority.UpdateLive(v.t.Context(), v.stream.UUID, catalog.LiveChange{SaveReplay: new(false)})
+			v.must(err)
+		}, "unlisted 10, deleted, private 10, awaited"},
+		"has an encoder of its own": {func(v *venue, _ string) { v.claim("server") }, "open, unknown, unknown, unknown"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := newEvent(t, true)
+			sessions := v.runDay()
+			c.server(v, sessions[0])
+			v.reconnectWith(c.want, sessions...)
+
+			first, err := v.majority.VideoOfRecording(t.Context(), sessions[0])
+			if err == nil {
+				if _, err := v.majority.Caption(t.Context(), first.UUID, "en"); err != nil {
+					t.Errorf("the first replay's captions: %v", err)
+				}
+			}
+			if strings.HasPrefix(c.want, "open") { // the board's recordings will be merged into this one
+				_, err := v.majority.EndSession(t.Context(), catalog.EndSession{UUID: sessions[0], At: v.db.Now(), Recording: &catalog.Recording{Duration: time.Minute}})
+				v.must(err)
+				v.wantMedia("ended by the server", v.majority, "private 1", sessions[0])
+			}
+		})
+	}
+}
+
+func TestNarrowerAudienceWins(t *testing.T) {
+	const public, unlisted, internal, private = catalog.Public, catalog.Unlisted, catalog.Internal, catalog.Private
+	const password = catalog.PasswordProtected
+	for _, c := range []struct{ board, server, want catalog.Privacy }{
+		{board: private, server: public, want: private},
+		{board: private, server: unlisted, want: private},
+		{board: unlisted, server: private, want: private},
+		{board: password, server: unlisted, want: password},
+		{board: password, server: internal, want: private},
+		{board: password, server: password, want: private}, // with different passwords
+	} {
+		t.Run(privacyNames[c.board]+" against "+privacyNames[c.server], func(t *testing.T) {
+			v := newEvent(t, true)
+			v.edit(v.Catalog, v.stream.UUID, catalog.VideoChange{Privacy: &c.board, PasswordHashes: &[]string{"board"}})
+			session := v.beginOn(v.Catalog)
+			v.finish(session, "Talk")
+			v.edit(v.majority, v.stream.UUID, catalog.VideoChange{Privacy: &c.server, PasswordHashes: &[]string{"server"}})
+			v.must(v.updateUser(catalog.UserChange{PasswordHash: new("new")}))
+			v.reconnectWith(privacyNames[c.want]+" 10", session)
+			if got, err := v.majority.Video(t.Context(), v.stream.UUID); got.Privacy != c.want {
+				t.Errorf("the stream's privacy is %v (%v), want %v", got.Privacy, err, c.want)
+			}
+		})
+	}
+}
+
+func TestPrivateBroadcastStaysPrivate(t *testing.T) {
+	v := newEvent(t, true)
+	v.must(v.setPrivacy(v.majority, catalog.Private))
+	ended := v.beginOn(v.Catalog)
+	v.finish(ended, "Sound check")
+	running := v.beginOn(v.Catalog)
+	v.queue.setRunning([]string{running})
+	v.must(v.setPrivacy(v.majority, catalog.Public))
+	v.reconnectWith("private 10, awaited", ended, running)
+	replay, err := v.majority.RecoverRecording(t.Context(), catalog.FoundRecording{Recording: catalog.Recording{Session: running, Duration: time.Minute}})
+	if err != nil || replay.Privacy != catalog.Private {
+		t.Errorf("the running part becomes %+v, %v", replay, err)
+	}
+}
+
+// A replay that the server has never seen can be published on the board, unless the server disagrees.
+func TestPublishingWithoutServer(t *testing.T) {
+	for want, restricted := range map[string]bool{"public 10": false, "private 10": true} {
+		v := newEvent(t, true)
+		session := v.beginOn(v.Catalog)
+		replay := v.finish(session, "Talk")
+		v.edit(v.Catalog, replay, catalog.VideoChange{Privacy: new(catalog.Private)})
+		v.edit(v.Catalog, replay, catalog.VideoChange{Privacy: new(catalog.Public)})
+		if restricted {
+			v.must(v.setPrivacy(v.majority, catalog.Private))
+		}
+		v.reconnectWith(want, session)
+	}
+}
+
+// The line returns long after the 24 hours in which a stream can continue.
+func TestContinueAfterEnd(t *testing.T) {
+	for _, givesUp := range []bool{false, true} {
+		v := newEvent(t, false)
+		first := v.beginOn(v.majority)
+		v.finish(first, "")
+		_, err := v.Reopen(v.asUser(), v.stream.UUID)
+		v.must(err)
+		second := v.beginOn(v.Catalog)
+		v.finish(second, "")
+		if givesUp {
+			v.giveUp(first, time.Minute)
+		}
+		v.db.Advance(72 * time.Hour)
+		v.reconnectWith("public 10, public 10", first, second)
+		if replay, err := v.majority.VideoOfRecording(t.Context(), second); replay.UUID != v.stream.UUID {
+			t.Errorf("the stream's link has moved to %s: %v", replay.UUID, err)
+		}
+	}
+}
+
+func TestDatesFollowCorrectedClock(t *testing.T) {
+	v := newEvent(t, true)
+	session := v.beginOn(v.Catalog)
+	before, err := v.Session(t.Context(), session)
+	v.must(err)
+	v.db.Advance(72 * time.Hour)
+	v.reconnect()
+	after, err := v.majority.Session(t.Context(), session)
+	if moved := after.Start.Sub(before.Start); err != nil || moved.Round(time.Hour) != 72*time.Hour {
+		t.Errorf("the start has moved by %v, want 72 h: %v", moved, err)
+	}
+}
+
+// Older nodes know no limits, so a restriction or a broadcast must wait for them.
+func TestQueueDuringUpgrade(t *testing.T) {
+	reg := state.NewRegistry()
+	registerEvent(reg)
+	versions := reg.Versions()
+	versions.Commands = eventCommandSet - 1
+	v := newEventOn(t, fsmtest.NewAt(t, registerEvent, versions), true)
+	_, beginErr := v.BeginSession(t.Context(), catalog.NewSession{Video: v.stream.UUID, At: v.db.Now()})
+	_, deleteErr := v.DeleteVideo(v.asUser(), v.stream.UUID)
+	for _, err := range []error{beginErr, deleteErr, v.setPrivacy(v.Catalog, catalog.Private)} {
+		if !errors.Is(err, state.ErrNoQuorum) || v.Pending() {
+			t.Errorf("got %v, pending %v", err, v.Pending())
+		}
+	}
+	v.set(v.local(), "restream", 1)
+	v.reconnect()
+	v.wantSettings("committed", v.remote(), "restream=1")
+}
+
+func TestMediaWaitsForQueue(t *testing.T) {
+	v := newEvent(t, true)
+	var served []string
+	serve := v.queue.Gated(func(node string, c net.Conn) {
+		stream, err := v.majority.Video(context.Background(), v.stream.UUID)
+		v.must(err)
+		served = append(served, node+" "+privacyNames[stream.Privacy])
+		if len(served) == 1 {
+			v.must(v.setPrivacy(v.Catalog, catalog.Private))
+			if _, err := c.Write(nil); !errors.Is(err, io.ErrClosedPipe) {
+				t.Errorf("a restriction has left the connection open: %v", err)
+			}
+		}
+	})
+	request := func(node string) {
+		c, _ := net.Pipe()
+		v.must(c.SetDeadline(time.Now()))
+		serve(node, c)
+	}
+	request("server")
+	request("server")
+	request("hall")
+	open := v.queue.GatedOpen(func(context.Context, string, string) (net.Conn, error) { return nil, nil })
+	if _, err := open(t.Context(), "server", "replica"); !errors.Is(err, state.ErrNoQuorum) {
+		t.Errorf("connecting to the server: %v", err)
+	}
+	v.quorum = true
+	request("server")
+	if want := []string{"server public", "hall public", "server private"}; !slices.Equal(served, want) {
+		t.Errorf("served %q, want %q", served, want)
+	}
+}

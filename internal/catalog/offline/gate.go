@@ -1,0 +1,100 @@
+package offline
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"shoal/internal/network/carrier"
+	"shoal/internal/network/rpc"
+)
+
+// gateTimeout is how long a request for media waits for the queue to be committed.
+const gateTimeout = 10 * time.Second
+
+// gate tracks the connections that carry media out of the venue.
+type gate struct {
+	mu    sync.Mutex
+	conns map[net.Conn]bool
+}
+
+// add tracks a connection until remove is called.
+func (g *gate) add(c net.Conn) (remove func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.conns == nil {
+		g.conns = map[net.Conn]bool{}
+	}
+	g.conns[c] = true
+	return func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		delete(g.conns, c)
+	}
+}
+
+// resetAll closes the connections, and discards what they have not delivered.
+func (g *gate) resetAll() {
+	g.mu.Lock()
+	conns := g.conns
+	g.conns = nil
+	g.mu.Unlock()
+	for c := range conns {
+		if s, ok := c.(carrier.Stream); ok {
+			s.Reset(0)
+		}
+		_ = c.Close()
+	}
+}
+
+// Gated wraps the handler of a service that sends media to other nodes. A node outside the venue is
+// served only once the queue is committed, and is disconnected if a user withdraws media meanwhile.
+func (q *Queue) Gated(serve func(node string, c net.Conn)) func(node string, c net.Conn) {
+	return func(node string, c net.Conn) {
+		if !q.isOutside(node) {
+			serve(node, c)
+			return
+		}
+		defer q.gate.add(c)()
+		ctx, cancel := context.WithTimeout(context.Background(), gateTimeout)
+		err := q.commitVideos(ctx)
+		cancel()
+		if err != nil {
+			_ = c.Close()
+			return
+		}
+		serve(node, c)
+	}
+}
+
+// GatedOpen wraps the function with which this node connects to others in order to send them media.
+// It connects to a node outside the venue only once the queue is committed.
+func (q *Queue) GatedOpen(open rpc.Open) rpc.Open {
+	return func(ctx context.Context, node, service string) (net.Conn, error) {
+		if q.isOutside(node) {
+			if err := q.commitVideos(ctx); err != nil {
+				return nil, err
+			}
+		}
+		return open(ctx, node, service)
+	}
+}
+
+func (q *Queue) isOutside(node string) bool { return q.Enabled() && !q.InVenue(node) }
+
+// ChangesVideos reports whether the queue has changes to streams or replays.
+func (q *Queue) ChangesVideos() bool {
+	return slices.ContainsFunc(q.entries(), func(e entry) bool { return e.Video != "" })
+}
+
+// commitVideos commits the queue if it has changes to streams or replays.
+func (q *Queue) commitVideos(ctx context.Context) error {
+	for q.ChangesVideos() {
+		if err := q.commit(ctx, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}

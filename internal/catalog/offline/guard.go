@@ -1,0 +1,71 @@
+package offline
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+)
+
+var errConflict = &state.Refusal{Code: "constraint", Text: "The stream or the user was changed on another server."}
+
+// guard is the state on which a user based a change.
+type guard struct {
+	By       credential `json:"by"`
+	Audience string     `json:"audience"` // digest of who can get the media; "" without a stream
+	Setting  string     `json:"setting,omitempty"`
+	Value    string     `json:"value,omitempty"` // digest of that setting
+}
+
+// readGuard returns the current guard for a user, a stream and one of its settings.
+func readGuard(q state.Querier, user int64, video, setting string) (guard, error) {
+	var login, audience, value string
+	err := q.QueryRowContext(context.Background(), `SELECT
+		coalesce((SELECT role || ' ' || password FROM user WHERE id = ?1 AND NOT blocked), ''),
+		coalesce((SELECT json_array(v.privacy, v.account_id, v.download, l.save_replay, l.replay_privacy, coalesce(e.rehearsal, 0),
+				(SELECT group_concat(hash ORDER BY position) FROM video_password WHERE video_id = v.id))
+			FROM video v JOIN live l ON l.video_id = v.id LEFT JOIN live_event e ON e.video_id = v.id WHERE v.uuid = ?2), ''),
+		coalesce((SELECT c.value FROM video v JOIN stream_config c ON c.video_id = v.id WHERE v.uuid = ?2 AND c.name = ?3), '')`,
+		user, video, setting).Scan(&login, &audience, &value)
+	if err != nil {
+		return guard{}, err
+	}
+	crew, err := catalog.CrewChannels(context.Background(), q, user)
+	return guard{
+		By:       credential{User: user, Digest: digest(login + string(crew))},
+		Audience: digest(audience),
+		Setting:  setting,
+		Value:    digest(value),
+	}, err
+}
+
+func digest(s string) string {
+	if s == "" {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(s)))
+}
+
+// videoID returns a video's numeric ID, or 0 if there is no such video.
+func videoID(q state.Querier, uuid string) (int64, error) {
+	return state.One(context.Background(), q, "video ID", nil, state.ScanColumn[int64], `SELECT id FROM video WHERE uuid = ?`, uuid)
+}
+
+// readTrim returns a digest of a recording's trim.
+func readTrim(q state.Querier, session string) (string, error) {
+	trim, err := state.Value[string](context.Background(), q, "trim",
+		`SELECT coalesce((SELECT json_array(start_at, end_at) FROM trim WHERE session = ?), '[0,0]')`, session)
+	return digest(trim), err
+}
+
+// readClaim returns the node and the epoch of a stream's latest claim (see cluster/session).
+func readClaim(q state.Querier, stream string) (node string, epoch int64, err error) {
+	ok, err := state.HasTable(context.Background(), q, "claim")
+	if err != nil || !ok {
+		return "", 0, err
+	}
+	err = q.QueryRowContext(context.Background(), `SELECT node, epoch FROM claim WHERE live = ?`, stream).Scan(&node, &epoch)
+	return node, epoch, state.RowError(err, "claim", nil)
+}

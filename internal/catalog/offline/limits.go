@@ -1,0 +1,112 @@
+package offline
+
+import (
+	"context"
+	"slices"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+)
+
+// snapshot is the state of an entry's video before its command.
+type snapshot struct {
+	owner     int64
+	audiences []catalog.Audience
+}
+
+func readOwner(q state.Querier, video string) (int64, error) {
+	return state.One(context.Background(), q, "owner", nil, state.ScanColumn[int64], `SELECT account_id FROM video WHERE uuid = ?`, video)
+}
+
+// takeSnapshot reads the audiences that an entry's command can change.
+func (e *entry) takeSnapshot(q state.Querier, r rule) (s snapshot, err error) {
+	if s.owner, err = readOwner(q, e.Video); err != nil || s.owner == 0 || e.Basis == nil {
+		return s, err
+	}
+	if s.audiences, err = sessionAudiences(q, e.Video); err != nil || r.subject == session {
+		return s, err
+	}
+	own, err := catalog.ReadAudience(context.Background(), q, e.Video, e.Basis.Session)
+	s.audiences = slices.DeleteFunc(s.audiences, func(a catalog.Audience) bool { return a.Session == own.Session })
+	s.audiences = append(s.audiences, own)
+	return s, err
+}
+
+// sessionAudiences returns the audiences of a stream's last two sessions. No command changes others.
+func sessionAudiences(q state.Querier, stream string) (all []catalog.Audience, err error) {
+	ctx := context.Background()
+	sessions, err := state.List(ctx, q, "sessions", state.ScanColumn[string],
+		`SELECT uuid FROM session WHERE video_id = (SELECT id FROM video WHERE uuid = ?) ORDER BY id DESC LIMIT 2`, stream)
+	if err != nil {
+		return nil, err
+	}
+	for _, session := range sessions {
+		a, err := catalog.ReadAudience(ctx, q, "", session)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, a)
+	}
+	return all, nil
+}
+
+// recordLimits compares the state after an entry's command with the snapshot, and records what has
+// changed. It reports whether a user has withdrawn something from viewers, and returns errNeedsQuorum
+// for a change that must wait.
+func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdrawn bool, err error) {
+	if e.Basis == nil {
+		return false, checkAudienceUnchanged(q, e.queued)
+	}
+	e.Basis.InTime = r.hasDeadline
+	owner, err := readOwner(q, e.Video)
+	if err != nil {
+		return false, err
+	}
+	if owner != before.owner && owner != 0 && before.owner != 0 && !e.Basis.New {
+		return false, errNeedsQuorum
+	}
+	ended, begun := e.sessions()
+	for _, old := range before.audiences {
+		a, err := catalog.ReadAudience(context.Background(), q, old.Video, old.Session)
+		if err != nil {
+			return false, err
+		}
+		hasEnded := ended != "" && a.Session == ended
+		if a.Equal(old) && !hasEnded {
+			continue
+		}
+		e.Basis.Limits = append(e.Basis.Limits, a)
+		if r.subject != session {
+			e.Basis.Widens = e.Basis.Widens || a.WiderThan(old)
+			withdrawn = true
+		}
+	}
+	if e.Basis.Widens && !e.Basis.New {
+		return false, errNeedsQuorum
+	}
+	if begun != "" {
+		a, err := catalog.ReadAudience(context.Background(), q, "", begun)
+		if err != nil {
+			return false, err
+		}
+		e.Basis.Limits = append(e.Basis.Limits, a)
+	}
+	return withdrawn || r.subject == trim, nil
+}
+
+// checkAudienceUnchanged refuses a command that has changed the audience of a committed stream. It
+// applies while the cluster has nodes that know no limits.
+func checkAudienceUnchanged(q state.Querier, c queued) error {
+	if c.Guard == nil {
+		return nil
+	}
+	id, err := videoID(q, c.Video)
+	if err != nil || id >= catalog.FirstProvisionalID {
+		return err
+	}
+	after, err := readGuard(q, 0, c.Video, "")
+	if err == nil && c.Guard.Audience != "" && after.Audience != c.Guard.Audience {
+		err = errNeedsQuorum
+	}
+	return err
+}

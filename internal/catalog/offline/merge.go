@@ -1,0 +1,235 @@
+package offline
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+)
+
+var errTakenOver = &state.Refusal{Code: "constraint", Text: "The broadcast has continued on another server."}
+
+// A Restrictor is a command of which the part that withdraws media must apply even if the command is
+// refused because of a conflict.
+type Restrictor interface {
+	// Restrict applies that part. It is a step of a Raft command.
+	Restrict(*state.Tx) error
+}
+
+// merge applies a node's entries to a state that the cluster may have changed. In a conflict, the
+// deletion or the narrower audience wins, and otherwise the cluster. It is part of a Raft command.
+type merge struct {
+	tx   *state.Tx
+	node string
+	// begun holds the sessions that the entries have begun. The value is true if the cluster's
+	// settings would have given the replay a wider audience than the node's.
+	begun     map[string]bool
+	contested map[string]bool // videos that have had a conflict
+}
+
+// apply returns the result of an entry's command. The state may have changed even after a refusal.
+func (m *merge) apply(e entry) (value any, err error) {
+	if e.Basis == nil {
+		return m.run(e.queued, "video")
+	}
+	if step, ok := e.command.(catalog.SessionStep); ok {
+		value, err = m.applySessionStep(e, step)
+	} else {
+		value, err = m.applyChange(e)
+	}
+	refusal := err
+	if refusal != nil && !state.IsRefusal(refusal) {
+		return nil, refusal
+	}
+	conflict := refusal != nil
+	for _, limit := range e.Basis.Limits {
+		changed, err := limit.Enforce(m.tx)
+		if err != nil {
+			return nil, err
+		}
+		if _, ok := m.begun[limit.Session]; ok && changed {
+			m.begun[limit.Session] = true
+		}
+		conflict = conflict || changed
+	}
+	m.contested[e.Video] = m.contested[e.Video] || conflict
+	return value, refusal
+}
+
+// run checks a command's guard and applies it.
+func (m *merge) run(c queued, idField string) (any, error) {
+	if c.ByID {
+		id, err := videoID(m.tx, c.Video)
+		if err == nil {
+			err = json.Unmarshal(fmt.Appendf(nil, `{%q:%d}`, idField, id), c.command)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if g := c.Guard; g != nil {
+		current, err := readGuard(m.tx, g.By.User, c.Video, g.Setting)
+		if err != nil {
+			return nil, err
+		}
+		if current != *g {
+			return nil, errConflict
+		}
+	}
+	return c.command.Apply(m.tx)
+}
+
+// applyChange applies anything but a session step.
+func (m *merge) applyChange(e entry) (value any, err error) {
+	err = m.checkBasis(&e)
+	if err == nil {
+		value, err = m.runInTime(e)
+	}
+	if !state.IsRefusal(err) {
+		return value, err
+	}
+	var restrictErr error
+	if r, ok := e.command.(Restrictor); ok {
+		restrictErr = r.Restrict(m.tx)
+	} else if e.Basis.Trim != "" { // the part that the node has trimmed away is still there
+		_, restrictErr = catalog.Audience{
+			Video: e.Video, Session: e.Basis.Session, Privacy: catalog.Private, Download: true, SaveReplay: true, ReplayPrivacy: catalog.Private,
+		}.Enforce(m.tx)
+	}
+	if state.IsRefusal(restrictErr) {
+		return nil, err // the video is gone
+	}
+	return nil, cmp.Or(restrictErr, err)
+}
+
+// runInTime is like run. A command that has met its deadline on the node meets it again, because it
+// is applied at the time when the stream's last broadcast ended.
+func (m *merge) runInTime(e entry) (any, error) {
+	if e.Basis.InTime {
+		end, err := state.Value[int64](context.Background(), m.tx, "end of the last broadcast",
+			`SELECT coalesce(max(end_at), 0) FROM session WHERE video_id = (SELECT id FROM video WHERE uuid = ?)`, e.Video)
+		if err != nil {
+			return nil, err
+		}
+		defer m.tx.SetNow(m.tx.Now())
+		m.tx.SetNow(state.Time(end))
+	}
+	return m.run(e.queued, cmp.Or(e.Basis.IDField, "video"))
+}
+
+// checkBasis returns a refusal if the cluster has changed what an entry relies on. It also points the
+// entry to the cluster's version of its replay.
+func (m *merge) checkBasis(e *entry) error {
+	b := e.Basis
+	if b.Widens && m.contested[e.Video] {
+		return errConflict
+	}
+	if b.Session == "" {
+		return nil
+	}
+	current, err := catalog.ReadAudience(context.Background(), m.tx, e.Video, b.Session)
+	switch {
+	case err != nil:
+		return err
+	case current.Video == "":
+		return catalog.ErrNotFound
+	case b.Audience != nil && !current.Equal(*b.Audience):
+		return errConflict
+	}
+	if b.Trim != "" {
+		trim, err := readTrim(m.tx, b.Session)
+		if err != nil {
+			return err
+		}
+		if trim != b.Trim {
+			return errConflict
+		}
+	}
+	return e.renameVideo(current.Video)
+}
+
+// renameVideo makes an entry's command refer to another video.
+func (e *entry) renameVideo(uuid string) error {
+	if uuid == e.Video {
+		return nil
+	}
+	text, err := json.Marshal(e.command)
+	if err != nil {
+		return err
+	}
+	text = bytes.ReplaceAll(text, fmt.Appendf(nil, "%q", e.Video), fmt.Appendf(nil, "%q", uuid))
+	e.Video = uuid
+	return json.Unmarshal(text, e.command)
+}
+
+func (m *merge) applySessionStep(e entry, step catalog.SessionStep) (value any, err error) {
+	ended, begun := step.Sessions()
+	err = m.checkOwner(e, ended)
+	if err == nil {
+		value, err = catalog.ApplyLate(m.tx, step, e.Basis.Shift)
+	}
+	switch {
+	case begun == "":
+	case err == nil:
+		m.begun[begun] = false
+	case state.IsRefusal(err):
+		err = cmp.Or(m.protectUnknown(e, ended, begun), err)
+	}
+	return value, err
+}
+
+// checkOwner returns errTakenOver if another node has claimed a session's stream and kept it open.
+func (m *merge) checkOwner(e entry, session string) error {
+	if _, own := m.begun[session]; own || session == "" {
+		return nil
+	}
+	node, epoch, err := readClaim(m.tx, e.Video)
+	if err != nil || node == "" || node == m.node || epoch <= e.Basis.Epoch {
+		return err
+	}
+	open, err := state.Value[bool](context.Background(), m.tx, "open session",
+		`SELECT EXISTS (SELECT 1 FROM session WHERE uuid = ? AND end_at = 0)`, session)
+	if open {
+		return errTakenOver
+	}
+	return err
+}
+
+// protectUnknown decides what becomes of a session that could not begin. Its media is deleted with
+// its stream. Otherwise the node recovers it as a private video or, after a rollover, merges it into
+// the previous session, which must therefore be private.
+func (m *merge) protectUnknown(e entry, previous, session string) error {
+	id, err := videoID(m.tx, e.Video)
+	switch {
+	case err != nil:
+		return err
+	case id == 0 && !e.Basis.New:
+		return catalog.DiscardSessionTx(m.tx, session)
+	case previous == "":
+		return nil
+	}
+	err = catalog.WithdrawReplayTx(m.tx, previous)
+	if errors.Is(err, catalog.ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+// endWithheld ends the running sessions that the cluster's settings would have made more public. Their
+// broadcasts continue in new sessions, so that viewers cannot rewind into the old ones.
+func (m *merge) endWithheld(running []string) error {
+	for _, session := range running {
+		if !m.begun[session] {
+			continue
+		}
+		if err := catalog.EndWithoutMediaTx(m.tx, session); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,29 @@
+package talks
+
+import (
+	"shoal/cluster/state"
+	"shoal/internal/catalog/offline"
+)
+
+var _ offline.Restrictor = saveProgram{}
+
+// Restrict implements offline.Restrictor. A board's program can lose against the server's, but its
+// speakers' refusals to be recorded still apply.
+func (c saveProgram) Restrict(tx *state.Tx) error {
+	p, err := loadProgram(tx, c.Stream)
+	if err != nil {
+		return err
+	}
+	changed := false
+	for _, t := range c.Talks {
+		i := p.index(t.ID)
+		if t.DoNotRecord && i >= 0 && !p.Talks[i].DoNotRecord {
+			p.Talks[i].DoNotRecord, changed = true, true
+		}
+	}
+	if !changed {
+		return nil
+	}
+	_, err = saveProgram{Stream: c.Stream, Revision: p.Revision, Talks: p.Talks}.Apply(tx)
+	return err
+}
