@@ -19,7 +19,7 @@ func (n *streams) attachCaptions() {
 	n.captions = livecaptions.New(livecaptions.Options{
 		Dir: filepath.Join(n.cfg.Data, "captions"), MaxReaders: int(min(n.cfg.Limits.MemoryBytes()/memoryPerCaptionReader, 1<<20)),
 		Hub: n.hub, Lives: n.lives, Catalog: n.catalog, Library: n.library, Settings: n.settings, Talks: n.register.Talks,
-		Timeline: n.captionTimeline, Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log,
+		Timeline: n.captionTimeline, Peers: n.agent.OnlinePeers, Open: n.queue.GatedOpen(n.agent.Open), Log: n.log,
 		Delayed: func(id media.LiveID) bool {
 			return n.relay != nil && (n.delays.Setting(id) > 0 || n.delays.InEffect(id) > 0)
 		},

@@ -33,14 +33,14 @@ type storage struct {
 
 // openStorage opens the store of recordings, and builds the parts that manage its files.
 func openStorage(id *identity) (_ *storage, err error) {
-	n := &storage{identity: id, uplink: new(uplink.Scheduler), hub: live.NewHub(id.cfg.Live), trims: trim.NewStore(id.cluster, id.cluster)}
+	n := &storage{identity: id, uplink: new(uplink.Scheduler), hub: live.NewHub(id.cfg.Live), trims: trim.NewStore(id.queue, id.queue)}
 	if n.store, err = blob.Open(n.cfg.Data, n.cfg.Storage, n.log, n.metrics); err != nil {
 		return nil, err
 	}
 	n.serve(untilCanceled("recordings disk", n.store.Run))
 	o := replica.Options{
-		Self: n.agent.ID(), Config: n.cfg.Recordings, Proposer: n.cluster, State: n.cluster, Catalog: n.catalog,
-		Store: n.store, Sections: n.trims.Section, Nodes: n.replicaNodes, Network: n.agent, Log: n.log, Metrics: n.metrics,
+		Self: n.agent.ID(), Config: n.cfg.Recordings, Proposer: n.queue, State: n.queue, Catalog: n.catalog,
+		Store: n.store, Sections: n.trims.Section, Nodes: n.replicaNodes, Network: n.gatedNetwork(), Log: n.log, Metrics: n.metrics,
 	}
 	if !n.agent.Standalone() {
 		if n.proxy, err = forward.New(n.agent.Open, n.metrics); err != nil {
@@ -71,6 +71,9 @@ func openStorage(id *identity) (_ *storage, err error) {
 func (n *database) mayRecover(ctx context.Context) (bool, error) {
 	if err := n.cluster.Consistent(ctx); err != nil {
 		return false, err
+	}
+	if n.queue.ChangesVideos() {
+		return false, nil // a conflict may yet change which sessions the catalog knows
 	}
 	isNew, err := n.isNew(ctx)
 	return !isNew && (n.agent.Standalone() || n.agent.Carries()), err

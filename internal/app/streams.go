@@ -103,8 +103,8 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		n.source.Lives = n.relay
 		// Register these services before Recover, because other nodes may need them to finish their
 		// own recovery.
-		n.agent.Handle(replica.Service, n.uplink.Handler(n.replicas.Handle))
-		n.agent.Handle(peer.Service, n.relay.Serve)
+		n.agent.Handle(replica.Service, n.queue.Gated(n.uplink.Handler(n.replicas.Handle)))
+		n.agent.Handle(peer.Service, n.queue.Gated(n.relay.Serve))
 	}
 	n.claims.SetLocal(n.lives) // lets the ownership store query this node's streams
 	if err := n.lives.Recover(ctx); err != nil {
@@ -154,7 +154,7 @@ func (n *streams) buildBroadcasts() {
 	shows := station.Shows{Store: n.stations, Catalog: n.catalog, Status: status, Now: n.cluster.Now}
 	reg.Shows = shows
 	n.replicas.Lifecycle.ExcludesFallback, n.replicas.Lifecycle.OnFallbackRecovered = shows.ExcludesMusic, shows.MusicRecovered
-	reg.Talks, n.register = talks.New(n.cluster, n.cluster), reg
+	reg.Talks, n.register = talks.New(n.queue, n.queue), reg
 	reg.OnReplay = n.replaySaved
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}
 	n.languages = languages.Register{
@@ -193,7 +193,7 @@ func (n *streams) buildBroadcasts() {
 		o.Shadows, o.InUse, o.Folder = n.relay, n.relay.Follows, filepath.Join(n.cfg.Data, "cluster")
 		// Command version 7 means that all nodes run 0.3.0 or later.
 		o.SupportsFillers = func() bool { return n.cluster.Versions().Commands >= 7 }
-		o.AtVenue = n.agent.AtVenue
+		o.AtVenue, o.Queue = n.agent.AtVenue, n.queue
 		o.OnUncommittedEnd = func(ctx context.Context, id media.LiveID, session string) {
 			if err := n.offline.BroadcastEnded(ctx, string(id), session); err != nil {
 				n.log.Warn("failed to return stream to rehearsal", "video", id, "error", err)
@@ -229,7 +229,7 @@ func (n *streams) newRelay() *peer.Relay {
 	// Owners sets the standby nodes, and Shadow reads them under the same router lock.
 	var shadows map[media.LiveID]string
 	router := &peer.Router{
-		Self: n.agent.ID(), Index: n.cluster.Index, Topology: n.statusBoard.Topology,
+		Self: n.agent.ID(), Index: n.queue.Index, Topology: n.statusBoard.Topology,
 		Shadow: func(id media.LiveID) string { return shadows[id] },
 		Owners: func() map[media.LiveID]string {
 			owners := map[media.LiveID]string{}

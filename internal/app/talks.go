@@ -15,7 +15,7 @@ const postponedTalksFile = "postponed-talks.json"
 // attachTalks serves the programs of conference rooms.
 func (n *streams) attachTalks() {
 	n.mount(program.NewRoutes(program.Options{
-		Store: n.register.Talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.cluster.Index,
+		Store: n.register.Talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
 	}))
 	n.serve(task("postponed talks", n.talkStarter.Run))
 }

@@ -2,16 +2,37 @@ package app
 
 import (
 	"context"
+	"net"
 	"slices"
 
 	"shoal/cluster"
+	"shoal/cluster/agent"
 	"shoal/cluster/state"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/network/nodes"
+	"shoal/internal/network/rpc"
 )
 
 // atVenue reports whether this node queues changes while it is cut off from the chosen voter.
 func (n *database) atVenue() bool { return n.agent.AtVenue(n.agent.ID()) }
+
+// inVenue reports whether another node is one of the venue's boards.
+func (n *database) inVenue(node string) bool { return slices.Contains(n.venueNodes(), node) }
+
+// gatedNetwork connects to the nodes outside the venue only once the queue is committed, so that they
+// get no media before its restrictions.
+type gatedNetwork struct {
+	*agent.Agent
+	open rpc.Open
+}
+
+func (n *database) gatedNetwork() gatedNetwork {
+	return gatedNetwork{Agent: n.agent, open: n.queue.GatedOpen(n.agent.Open)}
+}
+
+func (g gatedNetwork) Open(ctx context.Context, node, service string) (net.Conn, error) {
+	return g.open(ctx, node, service)
+}
 
 // venueNodes lists the nodes that can reach a venue's cameras, whether or not they are online.
 func (n *database) venueNodes() (ids []string) {
@@ -33,3 +54,6 @@ type queuedWrites struct {
 func (w queuedWrites) Propose(ctx context.Context, c state.Command) (any, error) {
 	return w.queue.Propose(ctx, c)
 }
+
+// Index also grows with the queue, so that feeds drop a video that was withdrawn without quorum.
+func (w queuedWrites) Index() uint64 { return w.queue.Index() }

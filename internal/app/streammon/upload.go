@@ -64,7 +64,7 @@ func (m *Monitor) upload(ctx context.Context, parts []part) *replayUpload {
 // progressOf returns false if the server does not need a recording. It waits for the server's reply
 // until the deadline, and otherwise relies on the catalog.
 func (m *Monitor) progressOf(ctx context.Context, session, server string, deadline time.Time) (progress, bool) {
-	t, ok := m.o.Replicas.TransferTo(ctx, session, server, m.o.Lives.IsUncommitted(session))
+	t, ok := m.o.Replicas.TransferTo(ctx, session, server, m.o.Lives.AwaitsCommit(session))
 	p := progress{bytes: t.Bytes()}
 	if t.SeemsDone {
 		p.percent = new(100)
@@ -107,7 +107,7 @@ func (m *Monitor) Uploads(ctx context.Context) (n int) {
 	askCtx, cancel := context.WithTimeout(ctx, uploadTimeout)
 	defer cancel()
 	for _, session := range m.o.Replicas.Unconfirmed(server) {
-		t, ok := m.o.Replicas.TransferTo(ctx, session, server, m.o.Lives.IsUncommitted(session))
+		t, ok := m.o.Replicas.TransferTo(ctx, session, server, m.o.Lives.AwaitsCommit(session))
 		if !ok {
 			continue
 		}

@@ -88,7 +88,9 @@ func (l *Lives) commitEntry(ctx context.Context, entry *journalEntry) (mergeTarg
 	if c != nil {
 		timeoutCtx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 		defer cancel()
-		if err := c.ReadBarrier(timeoutCtx); err != nil {
+		err := c.ReadBarrier(timeoutCtx)
+		isQueued := entry.Opened && l.queues(&entry.Live) // an end that was waiting for a safety delay
+		if err != nil && !isQueued {
 			return "", err
 		}
 	}

@@ -49,6 +49,8 @@ type Options struct {
 	// Folder is an existing directory for the journal of uncommitted broadcasts. If it is empty,
 	// the journal is kept in memory.
 	Folder string
+	// Queue reports on the register's writes that wait on this node. May be nil.
+	Queue Queue
 	// OnUncommittedEnd is called when the end of a broadcast must wait for quorum. May be nil.
 	OnUncommittedEnd func(ctx context.Context, id media.LiveID, session string)
 	// AtVenue reports whether a node keeps broadcasting while it is cut off from the cluster. It
@@ -106,6 +108,9 @@ type Lives struct {
 func New(o Options) *Lives {
 	if o.Delays == nil {
 		o.Delays = noDelays{}
+	}
+	if o.Queue == nil {
+		o.Queue = noQueue{}
 	}
 	f := obs.Must(o.Metrics)
 	l := &Lives{

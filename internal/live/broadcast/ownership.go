@@ -107,6 +107,9 @@ func (a *actor) checkMayEnd(ctx context.Context, reason EndReason) error {
 	if owner == "" || c.Dead(ctx, owner) {
 		epoch, _, err = c.ClaimIf(ctx, a.id, ClaimConditions{Last: &epoch, May: requireNoEncoders})
 	}
+	if isQuorumError(err) {
+		epoch, err = a.claimAfterRestart(ctx, c, owner, err)
+	}
 	if uncommitted && reason == ReasonEndedByUser && errors.Is(err, state.ErrNoQuorum) {
 		return nil // the broadcast began here before a restart, and no other node knows of it
 	}
@@ -166,8 +169,8 @@ func requireNoEncoders(others []Encoder) error {
 }
 
 // checkOwnership checks that this node still owns the stream, and commits its claim and its
-// broadcast if necessary. It returns ErrSuperseded if another node has taken over. The caller must
-// hold a.transition.
+// broadcast if necessary. It returns ErrSuperseded if another node has taken over. Without quorum,
+// it leaves the check to the Queue, if there is one. The caller must hold a.transition.
 func (a *actor) checkOwnership(ctx context.Context) error {
 	a.mu.Lock()
 	epoch := a.epoch
@@ -179,6 +182,9 @@ func (a *actor) checkOwnership(ctx context.Context) error {
 		err = a.commitEpoch(ctx, c)
 	default:
 		err = a.confirmOwnership(ctx, c, epoch)
+	}
+	if isQuorumError(err) && ctx.Err() == nil && a.isQueued() {
+		err = nil
 	}
 	if err != nil {
 		return err

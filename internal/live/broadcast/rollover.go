@@ -130,12 +130,8 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 		return err
 	}
 	defer a.unlockTransition()
-	a.mu.Lock()
-	// Roll over only a running broadcast whose start and claim are both committed.
-	settled := a.recording == recording && a.state == Running && !a.stopped && !a.takenOver && !a.uncommitted && a.epoch.P == 0
-	a.mu.Unlock()
 	// A pause refers to the session UUID, so a rollover would cancel the pause.
-	if !settled || a.isPaused() {
+	if !a.canRollOver(recording) || a.isPaused() {
 		return nil
 	}
 	err := a.checkOwnership(ctx)
@@ -146,6 +142,16 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 		return err
 	}
 	return a.commitRollover(ctx, pending)
+}
+
+// canRollOver reports whether the broadcast is still running with the given recording, and the
+// register can accept its rollover.
+func (a *actor) canRollOver(recording Recording) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	isRunning := a.recording == recording && a.state == Running && !a.stopped && !a.takenOver
+	hasClaim := a.epoch.P == 0 || a.lives.queues(&a.settings)
+	return isRunning && hasClaim && !a.uncommitted
 }
 
 // splitPoint returns the segment that starts the next recording, and whether the rollover is due.

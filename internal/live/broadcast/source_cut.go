@@ -28,18 +28,18 @@ type SourceCuts interface {
 // cutAndUnlock rolls the recording over before a new session's first segment, if that is necessary,
 // and then releases a.transition.
 func (a *actor) cutAndUnlock(ctx context.Context, s *Session) {
-	done, hasQuorum := make(chan struct{}), s.epoch.P == 0
+	done, canCommit := make(chan struct{}), s.epoch.P == 0 || a.isQueued()
 	ctx = context.WithoutCancel(ctx)
 	cuts, ok := a.lives.Rollovers.(SourceCuts)
 	mayNeedCut := ok && s.continues && cuts.SeparatesFallback(ctx, a.id)
-	if !mayNeedCut || !a.commitPending(ctx, hasQuorum) {
+	if !mayNeedCut || !a.commitPending(ctx, canCommit) {
 		a.unlockTransition()
 		return
 	}
 	started := a.lives.goBackground(func(ctx context.Context) {
 		defer close(done)
 		defer a.unlockTransition()
-		if err := a.cutBefore(ctx, cuts, s, hasQuorum); err != nil {
+		if err := a.cutBefore(ctx, cuts, s, canCommit); err != nil {
 			a.lives.Log.Warn("failed to roll over recording for a new source", "live", a.id, "error", err)
 		}
 	})
@@ -55,19 +55,19 @@ func (a *actor) cutAndUnlock(ctx context.Context, s *Session) {
 
 // commitPending commits an earlier rollover, if there is one, and reports whether another may follow.
 // The new source must wait for all of it, or its media would reach the recording before the cut.
-func (a *actor) commitPending(ctx context.Context, hasQuorum bool) bool {
+func (a *actor) commitPending(ctx context.Context, canCommit bool) bool {
 	a.mu.Lock()
 	pending, isPending := a.recording.(*splitRecording)
 	a.mu.Unlock()
 	// checkRollover retries a failed commit, and logs its error.
-	return !isPending || hasQuorum && a.commitRollover(ctx, pending) == nil
+	return !isPending || canCommit && a.commitRollover(ctx, pending) == nil
 }
 
 // cutBefore implements cutAndUnlock. If no cut is possible, Recorded.Fallback later tells the
 // register that the recording is mixed.
-func (a *actor) cutBefore(ctx context.Context, cuts SourceCuts, s *Session, hasQuorum bool) error {
+func (a *actor) cutBefore(ctx context.Context, cuts SourceCuts, s *Session, canCommit bool) error {
 	pending, err := a.restartRecording(ctx, cuts, s)
-	if pending == nil || !hasQuorum { // checkRollover commits it later
+	if pending == nil || !canCommit { // checkRollover commits it later
 		return err
 	}
 	return a.commitRollover(ctx, pending)

@@ -1,0 +1,51 @@
+package broadcast
+
+import (
+	"context"
+
+	"shoal/internal/media"
+)
+
+// Queue describes a register that accepts writes without quorum, as on a venue's board. Such a register
+// checks who owns the stream when it commits them, and its broadcasts need no journal. The methods
+// must answer from memory.
+type Queue interface {
+	// AcceptsSessions reports whether broadcasts can begin, roll over and end without quorum.
+	AcceptsSessions() bool
+	// HasSession reports whether the start or the end of a session is waiting to be committed.
+	HasSession(session string) bool
+}
+
+type noQueue struct{}
+
+func (noQueue) AcceptsSessions() bool  { return false }
+func (noQueue) HasSession(string) bool { return false }
+
+// AwaitsCommit reports whether the other nodes have yet to learn of a broadcast's start or end.
+func (l *Lives) AwaitsCommit(session string) bool {
+	return l.IsUncommitted(session) || l.Queue.HasSession(session)
+}
+
+// queues reports whether the register accepts a stream's sessions without quorum.
+func (l *Lives) queues(settings *Live) bool {
+	return l.Queue.AcceptsSessions() && !settings.leavesNoRecord()
+}
+
+// isQueued is like Lives.queues for the actor's stream. The caller must not hold a.mu.
+func (a *actor) isQueued() bool {
+	a.mu.Lock()
+	settings := a.settings
+	a.mu.Unlock()
+	return a.lives.queues(&settings)
+}
+
+// claimAfterRestart makes a provisional claim in order to end a broadcast that ran here before a
+// restart. It returns the given quorum error for a broadcast that may be running on another node.
+func (a *actor) claimAfterRestart(ctx context.Context, c Cluster, owner string, quorumErr error) (media.Epoch, error) {
+	ranHere := owner == "" || a.lives.Queue.HasSession(a.currentBroadcast())
+	if !ranHere || !a.isQueued() {
+		return media.Epoch{}, quorumErr
+	}
+	epoch, _, err := c.Provisional(ctx, a.id)
+	return epoch, err
+}
