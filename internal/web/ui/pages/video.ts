@@ -1,6 +1,7 @@
 // One of my videos: what is said of it, who may see it, its poster, and its end.
 import { getLive } from "../api/lives.ts";
 import { privacy } from "../api/lives.ts";
+import { getMe } from "../api/session.ts";
 import { changeVideo, cardOf, deleteVideo, getVideo, putPoster, stateOf, type Video, type VideoDetails } from "../api/videos.ts";
 import { startCaptions } from "../captions.ts";
 import { picture } from "../card.ts";
@@ -61,6 +62,7 @@ async function begin(): Promise<void> {
       const channelId = Number(field<HTMLSelectElement>(form, "channel").value);
       await changeVideo(video.uuid, { ...change, commentsPolicy, ...(mine ? { channelId } : {}), ...(passwords ? { videoPasswords: passwords } : {}) });
       who.saved();
+      void waitsForUplink().then((waits) => (find("#saved-later").hidden = !waits));
       name(change.name);
       video.description = change.description;
       void sharing.then((panel) => panel.refresh());
@@ -137,10 +139,17 @@ function startPoster(video: Video): void {
   });
 }
 
+/** Reports whether changes stay on this board for now, because its public server is unreachable. */
+async function waitsForUplink(): Promise<boolean> {
+  const now = await getMe().catch(() => undefined);
+  return Boolean(now?.noQuorum && now.queuesChanges);
+}
+
 function startDelete(video: Video): void {
   const said = find("#deleted");
   find("#delete").addEventListener("click", async () => {
-    if (!(await confirmed({ title: "video.delete.title", text: "video.delete.text", args: { name: video.name }, yes: "video.delete" }))) return;
+    const text = (await waitsForUplink()) ? "video.delete.text.noUplink" : "video.delete.text";
+    if (!(await confirmed({ title: "video.delete.title", text, args: { name: video.name }, yes: "video.delete" }))) return;
     try {
       await deleteVideo(video.uuid);
       location.assign("/my/videos");
