@@ -69,6 +69,20 @@ func (s *Store) ClaimIf(ctx context.Context, live media.LiveID, terms broadcast.
 	}
 }
 
+// NextSegment returns the media sequence number at which a claim would now continue a stream that
+// has no source. It needs no quorum.
+func (s *Store) NextSegment(ctx context.Context, live media.LiveID) (uint64, error) {
+	c, _, err := s.prepareClaim(ctx, live, broadcast.ClaimConditions{})
+	if err != nil {
+		return 0, err
+	}
+	row, err := s.cachedClaim(ctx, live)
+	if err != nil {
+		return 0, err
+	}
+	return c.start(&row).Segment, nil
+}
+
 // prepareClaim builds a claim from what this node and its peers know about a stream. It also
 // returns the Omitted field of the peers' position, which is not part of the claim.
 func (s *Store) prepareClaim(ctx context.Context, live media.LiveID, terms broadcast.ClaimConditions) (claimCommand, media.Omitted, error) {

@@ -76,16 +76,7 @@ func (c claimCommand) Apply(tx *state.Tx) (any, error) {
 	if c.Last != nil && *c.Last != r.Epoch {
 		return nil, errSuperseded
 	}
-	m := r.streamMark
-	// A cursor from before the start of the last epoch says nothing about that epoch.
-	if c.Cursor != nil && c.Cursor.Epoch == m.Epoch && c.Cursor.Segment >= r.startSegment {
-		cursor := *c.Cursor
-		if !c.Exact {
-			cursor = newMark("", m.Epoch, maxPosition(cursor.position(), m.position()))
-		}
-		cursor.Live = c.Live
-		m = cursor
-	}
+	m := c.start(&r)
 	m.Epoch++
 	if err := m.advanced(c.Spare).save(tx); err != nil {
 		return nil, err
@@ -93,6 +84,21 @@ func (c claimCommand) Apply(tx *state.Tx) (any, error) {
 	_, err = tx.Exec(`UPDATE claim SET node = ?, nonce = ?, shadow = ?, began = ?, began_discontinuities = ? WHERE live = ?`,
 		c.Node, c.Nonce, c.Shadow, int64(m.Segment), int64(m.Discontinuities), c.Live)
 	return m, err
+}
+
+// start returns the position at which the claim continues a stream.
+func (c claimCommand) start(r *claimRow) streamMark {
+	m := r.streamMark
+	// A cursor from before the start of the last epoch says nothing about that epoch.
+	if c.Cursor == nil || c.Cursor.Epoch != m.Epoch || c.Cursor.Segment < r.startSegment {
+		return m
+	}
+	cursor := *c.Cursor
+	if !c.Exact {
+		cursor = newMark("", m.Epoch, maxPosition(cursor.position(), m.position()))
+	}
+	cursor.Live = c.Live
+	return cursor
 }
 
 // releaseCommand releases streams at a clean shutdown. A released stream has no owner, and its next

@@ -23,7 +23,6 @@ func (n *streams) attachCaptions() {
 		Delayed: func(id media.LiveID) bool {
 			return n.relay != nil && (n.delays.Setting(id) > 0 || n.delays.InEffect(id) > 0)
 		},
-		Needed: func(session string) bool { return n.talkStarter.Needs(session) },
 		Follow: func(ctx context.Context, id media.LiveID) { _, _ = n.relay.Follow(ctx, id) },
 	})
 	n.agent.Handle(livecaptions.ServiceName, n.captions.Serve)

@@ -36,7 +36,7 @@ func (n *Node) RunWithoutSockets(ctx context.Context) error {
 }
 
 // RunTalks does the background work for talks, which RunWithoutSockets leaves out so that holds last.
-func (n *Node) RunTalks(ctx context.Context) { n.talkStarter.Run(ctx) }
+func (n *Node) RunTalks(ctx context.Context) { n.releaseHeldRecordings(ctx) }
 
 // SetTitle does what the Icecast port does with a title and a password.
 func (n *Node) SetTitle(ctx context.Context, password, title string) error {

@@ -27,7 +27,6 @@ import (
 	"shoal/internal/live/titles"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
-	"shoal/internal/storage/holds"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
 	"shoal/internal/sys/ffmpeg"
@@ -52,7 +51,7 @@ type streams struct {
 	library         *library.Library
 	languages       languages.Register
 	register        *register.Register
-	talkStarter     *holds.Starter
+	talkStarter     *talks.Starter
 	recorder        replay.Recorder
 	relay           *peer.Relay        // nil on a standalone node
 	statusBoard     *nodes.Board       // all nodes' load and health
@@ -89,9 +88,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	}
 	n.buildBroadcasts()
 	n.attachCaptions()
-	if err := n.loadTalkStarter(); err != nil {
-		return nil, err
-	}
+	n.talkStarter = n.newTalkStarter()
 	n.source = relay.Source{
 		Lives: n.hub, Gate: lookup.Gate{Library: n.library},
 		Capacity: relay.Capacity{Reserve: n.capacity.AdmitViewer, Sent: &n.capacity.Sent, ReserveCPU: n.capacity.ReserveCPU},
@@ -107,6 +104,10 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		n.agent.Handle(peer.Service, n.queue.Gated(n.relay.Serve))
 	}
 	n.claims.SetLocal(n.lives) // lets the ownership store query this node's streams
+	err = n.convertPostponedTalks(ctx)
+	if err != nil {
+		return nil, err
+	}
 	if err := n.lives.Recover(ctx); err != nil {
 		return nil, err
 	}
@@ -155,7 +156,7 @@ func (n *streams) buildBroadcasts() {
 	reg.Shows = shows
 	n.replicas.Lifecycle.ExcludesFallback, n.replicas.Lifecycle.OnFallbackRecovered = shows.ExcludesMusic, shows.MusicRecovered
 	reg.Talks, n.register = talks.New(n.queue, n.queue), reg
-	reg.OnReplay = n.replaySaved
+	reg.OnReplay, reg.LengthFrom = n.replaySaved, n.replicas.LengthFrom
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}
 	n.languages = languages.Register{
 		Rehearsals: rehearsals, Store: languages.NewStore(n.queue, n.settings, n.library), Open: streamconfig.New(n.cluster, n.cluster), Status: status,
@@ -171,7 +172,6 @@ func (n *streams) buildBroadcasts() {
 			if s.LanguageOf != "" {
 				return
 			}
-			n.talkStarter.Track(s.ID, s.Session)
 			n.gallery.Want(string(s.ID))
 			n.titles.Begin(s.ID, s.Session, s.FromRehearsal)
 			n.playLog.Connected(s.ID)

@@ -2,34 +2,29 @@ package app
 
 import (
 	"net/http"
-	"path/filepath"
 
 	"shoal/internal/api"
 	"shoal/internal/event/program"
+	"shoal/internal/event/talks"
 	"shoal/internal/network/forward"
-	"shoal/internal/storage/holds"
 )
-
-const postponedTalksFile = "postponed-talks.json"
 
 // attachTalks serves the programs of conference rooms.
 func (n *streams) attachTalks() {
 	n.mount(program.NewRoutes(program.Options{
 		Store: n.register.Talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
 	}))
-	n.serve(task("postponed talks", n.talkStarter.Run))
+	n.serve(task("postponed talks", n.releaseHeldRecordings))
 }
 
-// loadTalkStarter must run before broadcasts are recovered, because one may end at once.
-func (n *streams) loadTalkStarter() error {
-	n.talkStarter = &holds.Starter{
-		Store: n.register.Talks, Lives: n.lives, Hub: n.hub, Files: n.store, Lifecycle: n.replicas.Lifecycle, IsPristine: n.catalog.IsPristine,
-		Node: n.cluster.Status().ID, Path: filepath.Join(n.cfg.Data, postponedTalksFile), Log: n.log, CopyCaptions: n.captions.CopyAfterUnrecorded,
-	}
-	err := n.talkStarter.Load()
-	n.register.Held, n.library.Held = n.talkStarter.Held, n.talkStarter.Held
-	n.replicas.Lifecycle.Needed, n.replicas.Withheld = n.talkStarter.Needs, n.talkStarter.Withholds
-	return err
+func (n *streams) newTalkStarter() *talks.Starter {
+	return talks.NewStarter(talks.StarterOptions{
+		Store:       n.register.Talks,
+		Lives:       n.lives,
+		Hub:         n.hub,
+		Library:     n.library,
+		NextSegment: n.claims.NextSegment,
+	})
 }
 
 // forwardToIngestNode passes a call to the node that receives its stream, unless that is this node.

@@ -143,7 +143,6 @@ func (r *talkRoom) moveCut(v talkReplay, seconds int) {
 func TestTalks(t *testing.T) {
 	runRadio(t, func(t *testing.T, node *radio) {
 		r := newTalkRoom(node)
-		stopTalks := r.runTalks()
 		r.say("doors", 7)
 		r.press("one")
 		r.say("doors", 4)
@@ -161,7 +160,6 @@ func TestTalks(t *testing.T) {
 		r.say("three", 14)
 		r.expectRewind("three")
 		r.end()
-		stopTalks()
 		all := r.expect("private[doors] Talk one[doors one two] Talk two[two] Talk three[three]")
 		one, two := all[1], all[2]
 		frames := func() int { return strings.Count(r.original(all[0])+r.original(one)+r.original(two), "<<") }
@@ -270,8 +268,8 @@ func TestUnrecordedTalkSurvivesFaults(t *testing.T) {
 	})
 }
 
-// TestUnrecordedTalkPostponed fails to start an unrecorded talk, which takes place all the same.
-func TestUnrecordedTalkPostponed(t *testing.T) {
+// TestTalkStartsWithoutEncoder starts talks while the stream waits for its encoder after a restart.
+func TestTalkStartsWithoutEncoder(t *testing.T) {
 	runRadio(t, func(_ *testing.T, node *radio) {
 		r := newTalkRoom(node)
 		r.say("doors", 3)
@@ -279,7 +277,7 @@ func TestUnrecordedTalkPostponed(t *testing.T) {
 		r.say("doors", 4)
 		r.say("one", 6)
 		r.powerCut(time.Second)
-		r.refuses("PUT", r.api+"/now", `{"talk": "secret"}`, "stays private")
+		r.press("secret")
 		frame, err := poster.Card("secret", "")
 		r.must(err)
 		w := r.request("PUT", "/api/v1/shoal/videos/"+r.uuid+"/poster?auto=true", "image/jpeg", string(frame.Preview))
@@ -290,14 +288,26 @@ func TestUnrecordedTalkPostponed(t *testing.T) {
 		r.source = r.connect(r.key, true)
 		r.say("secret", 7)
 		r.expectRewind()
-		r.end()
-		r.expect("private[doors] private[doors one secret]")
-		r.source = r.connect(r.key, true)
-		r.say("secret", 7)
+		r.powerCut(time.Second)
 		r.press("three")
+		r.source = r.connect(r.key, true)
 		r.say("three", 14)
 		r.expectRewind("three")
 		r.end()
-		r.expect("private[doors] private[doors one secret] private[secret] Talk three[three]")
+		r.expect("private[doors] Talk one[doors one] Talk three[three]")
+	})
+}
+
+// TestShortTalkAfterUnrecorded ends the broadcast before the rollover that follows an unrecorded talk.
+func TestShortTalkAfterUnrecorded(t *testing.T) {
+	runRadio(t, func(_ *testing.T, node *radio) {
+		r := newTalkRoom(node)
+		r.say("doors", 5)
+		r.press("secret")
+		r.say("secret", 8)
+		r.press("three")
+		r.say("three", 3)
+		r.end()
+		r.expect("private[doors] private[three]")
 	})
 }

@@ -127,11 +127,15 @@ func talksCutoff(ctx context.Context, q state.Querier, stream *Video) (c Cutoff,
 	if err != nil {
 		return c, err
 	}
-	first, err := state.Value[uint64](ctx, q, "unrecorded talks", `SELECT CASE
-		WHEN (SELECT unrecorded FROM talk_mark WHERE video_id = ?1 ORDER BY number DESC LIMIT 1) THEN ?2
-		ELSE coalesce((SELECT rewind_from FROM talk_session WHERE session = (
-			SELECT uuid FROM session WHERE id = (SELECT max(id) FROM session WHERE video_id = ?1))), 0) END`, stream.ID, int64(math.MaxInt64))
-	if first == math.MaxInt64 {
+	var first uint64
+	var inUnrecordedTalk bool
+	row := q.QueryRowContext(ctx, `SELECT coalesce((SELECT unrecorded FROM talk_current WHERE video_id = ?1), 0),
+		coalesce((SELECT rewind_from FROM talk_session WHERE session = (
+			SELECT uuid FROM session WHERE id = (SELECT max(id) FROM session WHERE video_id = ?1))), 0)`, stream.ID)
+	err = row.Scan(&inUnrecordedTalk, &first)
+	// Only the mark decides this. The last session may have ended in such a talk, and been followed
+	// by a broadcast that began without quorum.
+	if inUnrecordedTalk {
 		first = math.MaxUint64
 	}
 	c.firstKept, c.firstRecorded = first, first

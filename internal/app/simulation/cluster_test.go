@@ -18,6 +18,8 @@ import (
 	"shoal/cluster/session"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/offline"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/talks"
 	"shoal/internal/storage/replica"
 )
@@ -54,7 +56,10 @@ func newCluster(t *testing.T, ids ...string) *cluster {
 		c.root = dir
 		t.Cleanup(func() { c.must(os.RemoveAll(dir)) })
 	}
-	for _, register := range []func(*state.Registry){fsm.Register, catalog.Register, catalog.RegisterWithheld, talks.Register, session.Register, replica.Register} {
+	for _, register := range []func(*state.Registry){
+		fsm.Register, catalog.Register, catalog.RegisterEvents, catalog.RegisterWithheld, streamconfig.Register,
+		offline.Register, talks.Register, session.Register, replica.Register,
+	} {
 		register(c.registry)
 	}
 	for _, id := range ids {

@@ -16,7 +16,10 @@ import (
 
 	"shoal/cluster/fsm"
 	"shoal/cluster/session"
+	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/library"
+	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/event/talks"
 	"shoal/internal/live"
@@ -24,7 +27,6 @@ import (
 	"shoal/internal/live/broadcast/register"
 	"shoal/internal/media"
 	"shoal/internal/storage/blob"
-	"shoal/internal/storage/holds"
 	"shoal/internal/storage/lifecycle"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
@@ -57,7 +59,9 @@ type process struct {
 	replicas *replica.Manager
 	relay    *peer.Relay
 	lives    *broadcast.Lives
-	starter  *holds.Starter
+	store    *blob.Store
+	talks    *talks.Store
+	starter  *talks.Starter
 	handlers map[string]func(string, net.Conn)
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
@@ -82,8 +86,11 @@ func (n *node) start() {
 	c, metrics, hub := n.cluster, prometheus.NewRegistry(), live.NewHub(live.DefaultConfig())
 	log := slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("at", n.id)
 	p := &process{node: n, handlers: map[string]func(string, net.Conn){}}
-	p.catalog = catalog.New(p, n.db)
 	folder := filepath.Join(n.data, "cluster")
+	queueOptions := offline.Options{Node: queueNode{process: p, Reader: n.db}, Self: n.id, Registry: c.registry, Enabled: func() bool { return false }}
+	pending, queue := offline.OpenWithQueue(queueOptions, filepath.Join(folder, "offline.json"), log)
+	p.catalog, p.talks = pending.Catalog, talks.New(queue, queue)
+	lookups := library.New(p.catalog, nil, log)
 	store, err := blob.Open(n.data, blob.Config{}, log, metrics)
 	c.must(errors.Join(err, os.MkdirAll(folder, 0o700)))
 	p.replicas, err = replica.New(replica.Options{
@@ -105,7 +112,8 @@ func (n *node) start() {
 	reg := register.New(p.catalog, p.replicas)
 	p.lives = broadcast.New(broadcast.Options{
 		Config: broadcast.Config{Grace: grace, Takeover: 3 * time.Second}, Hub: hub, Register: reg, Claims: claims,
-		Recorder: observedRecorder{replay.Recorder{Store: store, Replicas: p.replicas, Catalog: p.catalog, Log: log}, c.ledger},
+		InUnrecordedTalk: lookups.InUnrecordedTalk,
+		Recorder:         observedRecorder{replay.Recorder{Store: store, Replicas: p.replicas, Catalog: p.catalog, Log: log}, c.ledger},
 		NewCutter: func(id media.LiveID, e media.Epoch, at media.Position, out broadcast.Output) broadcast.Cutter {
 			return cutter.New(id, e, at, out, cutter.DefaultConfig())
 		},
@@ -119,25 +127,36 @@ func (n *node) start() {
 		Ready: func(ctx context.Context) (bool, error) { return true, p.barrier(ctx) }, Uncommitted: p.lives.IsUncommitted,
 		ReplayName: func(context.Context, string) string { return "" }, OnVideo: func(string) {},
 	}
-	p.starter = &holds.Starter{
-		Store: talks.New(p, n.db), Lives: p.lives, Hub: hub, Files: store, Lifecycle: p.replicas.Lifecycle, Path: filepath.Join(n.data, "talks.json"), Log: log,
-		IsPristine:   p.catalog.IsPristine,
-		CopyCaptions: func(context.Context, []string, string, uint64, uint64) error { return nil },
-	}
-	c.must(p.starter.Load())
-	reg.Talks, reg.Held, p.replicas.Lifecycle.Needed = p.starter.Store, p.starter.Held, p.starter.Needs
-	p.replicas.Withheld = p.starter.Withholds
+	p.store = store
+	p.starter = talks.NewStarter(talks.StarterOptions{Store: p.talks, Lives: p.lives, Hub: hub, Library: lookups, NextSegment: claims.NextSegment})
+	reg.Talks, reg.LengthFrom = p.talks, p.replicas.LengthFrom
 	claims.SetLocal(p.lives)
 	ctx, cancel := context.WithCancel(context.Background())
 	p.cancel = cancel
 	c.change(func() { n.process = p })
 	c.must(p.lives.Recover(ctx))
-	p.running.Go(func() { p.starter.Run(ctx) })
+	p.running.Go(func() { _ = pending.Run(ctx, queueNode{process: p}, func(string) bool { return false }) })
 	for _, run := range []func(context.Context) error{
 		p.lives.Run, p.replicas.Run, limits.Run, store.Run, func(ctx context.Context) error { return claims.Run(ctx, log) },
 	} {
 		p.running.Go(func() { _ = run(ctx) })
 	}
+}
+
+// queueNode is a process as package offline sees it.
+type queueNode struct {
+	*process
+	state.Reader
+}
+
+func (q queueNode) Consistent(ctx context.Context) error { return q.barrier(ctx) }
+func (q queueNode) Quorum() bool                         { return q.barrier(context.Background()) == nil }
+func (q queueNode) Isolated() bool                       { return !q.Quorum() }
+func (q queueNode) Now() time.Time                       { return time.Now() }
+func (q queueNode) Versions() state.Versions             { return q.node.db.Versions() }
+
+func (q queueNode) Preview(c state.Command, f func(state.Querier, any, error) error) error {
+	return q.node.db.Preview(c, time.Now(), f)
 }
 
 // kill stops a node abruptly. Its next process gets a copy of the files, so that nothing counts that

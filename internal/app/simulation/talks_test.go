@@ -43,27 +43,26 @@ func TestTalksWithoutQuorum(t *testing.T) {
 // TestTalksInUncommittedBroadcast starts a broadcast without quorum. Before it is committed, the talk
 // changes, or a spare encoder gives the other nodes a session that it could be merged into.
 func TestTalksInUncommittedBroadcast(t *testing.T) {
-	const held = "one isolate connect 10s secret 10s "
+	const begun = "one isolate connect 10s secret 10s "
 	for name, script := range map[string]string{
-		"target has ended":          held + "spare 10s stop-spare two 10s stop 5s",
-		"target is open":            held + "two 10s stop spare 5s heal 10s stop-spare",
-		"venue is superseded":       held + "two 10s spare 5s heal 10s stop-spare",
-		"talk is removed":           held + "spare 10s stop-spare two 10s stop 5s remove-secrets",
-		"node restarts":             held + "spare 10s stop-spare two 10s stop 5s restart",
-		"joins after the talk":      held + "two 10s spare 5s lose-spare heal 50s",
-		"joins during the talk":     held + "spare 5s lose-spare heal 15s two 50s",
-		"joins and stops":           held + "two 10s spare 5s lose-spare heal 5s stop",
-		"talk needed no hold":       "secret isolate connect 10s two-elsewhere spare 10s stop-spare stop 5s heal 10s two",
+		"target has ended":          begun + "spare 10s stop-spare two 10s stop 5s",
+		"target is open":            begun + "two 10s stop spare 5s heal 10s stop-spare",
+		"venue is superseded":       begun + "two 10s spare 5s heal 10s stop-spare",
+		"talk is removed":           begun + "spare 10s stop-spare two 10s stop 5s remove-secrets",
+		"node restarts":             begun + "spare 10s stop-spare two 10s stop 5s restart",
+		"joins after the talk":      begun + "two 10s spare 5s lose-spare heal 50s",
+		"joins during the talk":     begun + "spare 5s lose-spare heal 15s two 50s",
+		"joins and stops":           begun + "two 10s spare 5s lose-spare heal 5s stop",
+		"begins in the talk":        "secret isolate connect 10s two-elsewhere spare 10s stop-spare stop 5s heal 10s two",
 		"talk ends elsewhere":       "secret isolate connect 10s stop 5s two-elsewhere heal 10s two",
 		"talk starts before commit": "one isolate connect 20s heal secret 20s two 20s",
 		"talk ends before commit":   "secret isolate connect 20s heal two 20s",
 		"both end before commit":    "secret isolate connect 20s stop 5s heal two 20s",
-		"no other session":          held + "two 20s heal 20s",
+		"no other session":          begun + "two 20s heal 20s",
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRoom(t)
-				r.mayKeepPrivately = true
 				r.play(script)
 				r.verifyTalks()
 			})
@@ -76,8 +75,6 @@ type room struct {
 	*scenario
 	venue   *node
 	presses []press
-	// mayKeepPrivately allows an unrecorded talk in a private video.
-	mayKeepPrivately bool
 }
 
 type press struct {
@@ -93,7 +90,7 @@ func newRoom(t *testing.T) *room {
 	s := &scenario{cluster: newCluster(t, "a", "b", "c")}
 	r := &room{scenario: s, venue: s.nodes[2]}
 	program := []talks.Talk{talkNamed("secret"), talkNamed("secret2"), talkNamed("one"), talkNamed("two"), talkNamed("three")}
-	s.must(r.venue.process.starter.Store.Save(t.Context(), s.stream.ID, 0, program))
+	s.must(r.venue.process.talks.Save(t.Context(), s.stream.ID, 0, program))
 	return r
 }
 
@@ -104,7 +101,7 @@ func (r *room) play(script string) {
 		"stop-spare": func() { spare.disconnect(broadcast.CleanStop) },
 		"lose-spare": func() { spare.disconnect(broadcast.Lost) },
 		"remove-secrets": func() {
-			r.must(other.process.starter.Store.Save(r.t.Context(), r.stream.ID, 1, []talks.Talk{talkNamed("one"), talkNamed("two")}))
+			r.must(other.process.talks.Save(r.t.Context(), r.stream.ID, 1, []talks.Talk{talkNamed("one"), talkNamed("two")}))
 		},
 		"two-elsewhere":  func() { r.must(other.process.starter.Start(r.t.Context(), &r.stream, talkNamed("two"))) },
 		"isolate":        func() { r.change(func() { r.isolated = r.venue }) },
@@ -121,7 +118,7 @@ func (r *room) play(script string) {
 			fault()
 		} else {
 			r.presses = append(r.presses, press{talkNamed(word), time.Now()})
-			r.t.Log(word, r.venue.process.starter.Start(r.t.Context(), &r.stream, talkNamed(word)))
+			r.must(r.venue.process.starter.Start(r.t.Context(), &r.stream, talkNamed(word)))
 		}
 		r.scanDisks()
 	}
@@ -129,10 +126,10 @@ func (r *room) play(script string) {
 	r.scanDisks() // for the last segment
 }
 
-// servedFrames counts the videos that have each frame, and reports whether one of them is published.
-func (r *room) servedFrames() (served map[uint32]int, published map[uint32]bool) {
+// servedFrames counts the videos that have each frame, and names the one that is published.
+func (r *room) servedFrames() (served map[uint32]int, published map[uint32]string) {
 	ctx, p := r.t.Context(), r.venue.process
-	served, published = map[uint32]int{}, map[uint32]bool{}
+	served, published = map[uint32]int{}, map[uint32]string{}
 	recordings, err := p.catalog.Recordings(ctx, "", 1000)
 	r.must(err)
 	for _, rec := range recordings {
@@ -140,14 +137,12 @@ func (r *room) servedFrames() (served map[uint32]int, published map[uint32]bool)
 		if r.must(err); strings.HasPrefix(v.Name, "Recovered") && v.Privacy != catalog.Private {
 			r.t.Errorf("%s is not private", v.Name)
 		}
-		hidden, err := p.starter.Store.HiddenFrom(ctx, rec.Session)
-		r.must(err)
 		for f, err := range p.replicas.Fragments(ctx, rec.Session, media.Main) {
 			r.must(err)
 			for _, number := range frameNumbers(f.Data) {
-				if hidden == nil || r.ledger.frames[number].segment < *hidden {
-					served[number]++
-					published[number] = published[number] || v.Privacy != catalog.Private
+				served[number]++
+				if v.Privacy != catalog.Private {
+					published[number] = v.Name
 				}
 			}
 		}
@@ -167,10 +162,17 @@ func (r *room) verifyTalks() {
 				talk = p.talk
 			}
 		}
-		atChange := slices.ContainsFunc(r.presses, func(p press) bool { return p.at.Sub(f.sentAt).Abs() < 5*time.Second })
+		nearChange := func(d time.Duration) bool {
+			return slices.ContainsFunc(r.presses, func(p press) bool { return p.at.Sub(f.sentAt).Abs() < d })
+		}
 		n := served[uint32(i)]
-		exposed := published[uint32(i)] || n > 0 && !r.mayKeepPrivately
-		if n > 1 || talk.DoNotRecord && exposed || !talk.DoNotRecord && n == 0 && len(f.sessions) > 0 && !atChange {
+		name, isPublished := published[uint32(i)]
+		if isPublished && name != talk.Title && !nearChange(15*time.Second) {
+			problem := fmt.Sprintf("of talk %s are published as %s", talk.ID, name)
+			problems[problem] = append(problems[problem], f.sentAt)
+		}
+		isLost := !talk.DoNotRecord && n == 0 && len(f.sessions) > 0 && !nearChange(5*time.Second)
+		if n > 1 || talk.DoNotRecord && n > 0 || isLost {
 			problem := fmt.Sprintf("of talk %s are in %d videos", talk.ID, n)
 			problems[problem] = append(problems[problem], f.sentAt)
 		}
@@ -179,11 +181,11 @@ func (r *room) verifyTalks() {
 		r.t.Errorf("from %s on, %d frames %s", times[0].Format(time.TimeOnly), len(times), problem)
 	}
 	p := r.venue.process
-	program, err := p.starter.Store.Get(r.t.Context(), r.stream.ID)
+	program, err := p.talks.Get(r.t.Context(), r.stream.ID)
 	if want := r.presses[len(r.presses)-1].talk.ID; program.Now == nil || program.Now.ID != want {
 		r.t.Errorf("current talk is %+v (%v), want %s", program.Now, err, want)
 	}
-	stored, err := p.starter.Files.Sessions()
+	stored, err := p.store.Sessions()
 	r.must(err)
 	for _, session := range stored {
 		if status, err := p.catalog.RecordingStatus(r.t.Context(), session); status.State != catalog.RecordingSaved {

@@ -46,9 +46,6 @@ type Library struct {
 	// stream that is attached to it, such as a language. It returns catalog.ErrNotFound for any
 	// other ID.
 	Attached func(context.Context, media.LiveID) (catalog.Video, error)
-	// Held, if set before first use, reports whether a stream has an unrecorded talk that the catalog
-	// does not know of yet.
-	Held func(media.LiveID) bool
 
 	catalog Catalog
 	tokens  Tokens
@@ -59,6 +56,8 @@ type Library struct {
 	mu    sync.RWMutex
 	index uint64 // state index at which the cache was filled
 	cache map[string]*entry
+	// suspended counts the calls of SuspendRecording that are in effect.
+	suspended map[media.LiveID]int
 }
 
 // entry is the cached state of one video.
@@ -70,7 +69,7 @@ type entry struct {
 
 // New returns a Library.
 func New(c Catalog, t Tokens, log *slog.Logger) *Library {
-	return &Library{catalog: c, tokens: t, log: log, cache: map[string]*entry{}}
+	return &Library{catalog: c, tokens: t, log: log, cache: map[string]*entry{}, suspended: map[media.LiveID]int{}}
 }
 
 // Video returns the video with a UUID. The result is shared and must not be modified.
@@ -208,17 +207,17 @@ func (l *Library) FirstSegment(id media.LiveID) (buffered, recorded uint64) {
 	if err != nil {
 		return math.MaxUint64, math.MaxUint64
 	}
-	if buffered, recorded = e.cutoff.FirstSegment(); l.Held != nil && l.Held(id) {
-		recorded = math.MaxUint64
-	}
-	return buffered, recorded
+	return e.cutoff.FirstSegment()
 }
 
 // FirstKept returns the first segment after a stream's last unrecorded talk (see
 // catalog.Cutoff.FirstKept).
 func (l *Library) FirstKept(id media.LiveID) uint64 {
+	if l.isSuspended(id) { // first, because a suspension ends when the catalog has its mark
+		return math.MaxUint64
+	}
 	e, err := l.lookup(string(id))
-	if err != nil || l.Held != nil && l.Held(id) {
+	if err != nil {
 		return math.MaxUint64
 	}
 	return e.cutoff.FirstKept()

@@ -68,8 +68,6 @@ func (s *Service) runSaver(ctx context.Context) {
 			return
 		case <-s.saveNow:
 			sweptAt = time.Time{}
-		case job := <-s.fileJobs:
-			job()
 		case <-flush:
 		}
 		if err := s.journals.flush(); time.Since(sweptAt) >= sweepInterval {
@@ -122,9 +120,6 @@ func (s *saver) process(ctx context.Context, id journalID) error {
 		}
 		s.carried[id] = from.journalBytes
 		signal(s.saveNow)
-	}
-	if discarded && s.opts.Needed(id.Session) {
-		return nil
 	}
 	if !discarded && time.Since(s.refused[id]) < refusedInterval {
 		return nil

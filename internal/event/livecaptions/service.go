@@ -86,8 +86,6 @@ type Options struct {
 	Delayed func(media.LiveID) bool
 	// Follow keeps a stream's media coming to this node for a few seconds.
 	Follow func(context.Context, media.LiveID)
-	// Needed reports whether a discarded session may still be a source for CopyAfterUnrecorded.
-	Needed func(session string) bool
 	// Timeline reads a finished recording. It returns nil if this node has no copy.
 	Timeline func(ctx context.Context, session string) (*Timeline, error)
 	Peers    func() []string // the other nodes that are online
@@ -104,7 +102,6 @@ type Service struct {
 	links    atomic.Pointer[linkCache]
 	wake     chan struct{} // the outbox has grown
 	saveNow  chan struct{}
-	fileJobs chan func() // for the saver, which owns the journals' files
 
 	mu      sync.Mutex // taken before the locks of the feeds, journals and outbox
 	streams map[media.LiveID]*stream
@@ -124,7 +121,7 @@ type stream struct {
 func New(o Options) *Service {
 	s := &Service{
 		opts: o, journals: journals{dir: o.Dir}, wake: make(chan struct{}, 1), saveNow: make(chan struct{}, 1),
-		fileJobs: make(chan func()), streams: map[media.LiveID]*stream{}, cursors: map[string]cursor{},
+		streams: map[media.LiveID]*stream{}, cursors: map[string]cursor{},
 	}
 	s.outbox.process = newID()
 	s.Feeds = newFeeds(o.MaxReaders, s.admit, s.isVisible)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"time"
 
 	"shoal/internal/catalog"
@@ -33,28 +32,6 @@ func (s *saver) firstSafeTime(ctx context.Context, session string) (time.Duratio
 		}
 	}
 	return math.MinInt64, err
-}
-
-// CopyAfterUnrecorded gives the target session the sources' cues for the segments in [from, to), where
-// from is the end of an unrecorded talk. It may be repeated, and waits for Run.
-func (s *Service) CopyAfterUnrecorded(ctx context.Context, sources []string, target string, from, to uint64) error {
-	selects := func(c cue) bool { return !c.mayPrecede(from) && c.Segment < to }
-	result := make(chan error, 1)
-	job := func() {
-		err := s.journals.flush()
-		for _, id := range s.journals.list(journalExt) {
-			if slices.Contains(sources, id.Session) {
-				err = errors.Join(err, s.journals.carry(id, target, selects))
-			}
-		}
-		result <- err
-	}
-	select {
-	case s.fileJobs <- job:
-		return <-result
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // redaction is the removal of the start of one version of a replay's track.

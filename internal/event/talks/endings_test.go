@@ -51,7 +51,7 @@ func (r *room) wait(d time.Duration) { r.now = r.now.Add(d) }
 
 func (r *room) start(talk string, at Position) {
 	r.t.Helper()
-	r.must(r.talks.Start(r.t.Context(), r.stream.ID, talk, at))
+	r.must(r.talks.Start(r.t.Context(), &r.stream, Talk{ID: talk, DoNotRecord: talk == "unrecorded"}, at))
 }
 
 func (r *room) begin() string {

@@ -5,6 +5,13 @@ import "shoal/cluster/state"
 // Register adds the tables and commands. The catalog and its withheld replays must be registered
 // first.
 func Register(reg *state.Registry) {
+	registerPrograms(reg)
+	reg.AddSchema(state.Schema{Package: "unwritten", Steps: []string{unwrittenTables}})
+	reg.AddSince(9, startTalkV2{})
+}
+
+// registerPrograms adds the part of the state that Shoal 0.4.0 has.
+func registerPrograms(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "talks", Steps: []string{tables}})
 	reg.AddSince(8, saveProgram{}, startTalk{}, holdSession{})
 }
@@ -90,4 +97,43 @@ CREATE TRIGGER talk_session_deleted AFTER DELETE ON session WHEN NOT EXISTS (SEL
 END;
 CREATE TRIGGER talk_recording_deleted AFTER DELETE ON recording WHEN NOT EXISTS (SELECT 1 FROM session WHERE uuid = OLD.session) BEGIN
 	DELETE FROM talk_session WHERE session = OLD.session;
+END;`
+
+// lateMarksTable exists once every node leaves unrecorded talks out of its recordings.
+const lateMarksTable = "talk_marked_late"
+
+// unwrittenTables is the schema from then on. New sessions get no hidden_from, because whatever a
+// recording has after an unrecorded talk's mark is something else. Older sessions keep theirs.
+const unwrittenTables = `
+-- Marks whose talk became unrecorded after it had started, so that some node may have written it.
+CREATE TABLE talk_marked_late (
+	video_id INTEGER NOT NULL,
+	number INTEGER NOT NULL,
+	PRIMARY KEY (video_id, number),
+	FOREIGN KEY (video_id, number) REFERENCES talk_mark ON DELETE CASCADE
+) STRICT, WITHOUT ROWID;
+
+CREATE TRIGGER talk_mark_unrecorded AFTER UPDATE OF unrecorded ON talk_mark WHEN NEW.unrecorded AND NOT OLD.unrecorded BEGIN
+	INSERT INTO talk_marked_late VALUES (NEW.video_id, NEW.number);
+END;
+
+-- The session of an unrecorded talk saves no replay, unless the talk was marked late.
+DROP TRIGGER talk_session_assigned;
+CREATE TRIGGER talk_session_assigned AFTER UPDATE OF mark ON talk_session WHEN NEW.saves BEGIN
+	UPDATE session SET save_replay = NOT EXISTS (
+		SELECT 1 FROM talk_mark m WHERE m.video_id = session.video_id AND m.number = NEW.mark AND m.unrecorded
+			AND (m.video_id, m.number) NOT IN talk_marked_late)
+	WHERE uuid = NEW.session;
+END;
+
+-- That replay is private, even if the node that ends the session does not know why.
+CREATE TRIGGER talk_marked_late_ended AFTER UPDATE OF end_at ON session WHEN OLD.end_at = 0 AND NEW.end_at <> 0 BEGIN
+	INSERT INTO withheld_session SELECT session FROM talk_session
+		WHERE session = NEW.uuid AND (NEW.video_id, mark) IN talk_marked_late ON CONFLICT DO NOTHING;
+END;
+
+-- The session of an unrecorded talk is withheld if it has recorded other talks, which must be kept.
+CREATE TRIGGER talk_session_withheld AFTER INSERT ON withheld_session BEGIN
+	UPDATE session SET save_replay = 1 WHERE uuid = NEW.session
+		AND EXISTS (SELECT 1 FROM talk_session WHERE session = NEW.session AND saves AND hidden_from IS NULL);
 END;`

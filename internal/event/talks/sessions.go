@@ -2,14 +2,10 @@ package talks
 
 import (
 	"context"
-	"time"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 )
-
-// overrunTolerance is how far a talk may run into the planned time of an unrecorded talk.
-const overrunTolerance = 5 * time.Minute
 
 const sessionTables = ` FROM session s CROSS JOIN talk_session t ON t.session = s.uuid
 	LEFT JOIN talk_mark m ON m.video_id = s.video_id AND m.number = t.mark`
@@ -29,9 +25,11 @@ func rollsOver(ctx context.Context, q state.Querier, session string) (bool, erro
 
 // Session describes a recording of a stream that has a program.
 type Session struct {
-	Stream int64  // video ID
-	Talk   string // "" between talks
-	Title  string
+	UUID       string
+	Stream     int64  // video ID
+	Talk       string // "" between talks
+	Title      string // "" for an unrecorded talk, whose session can only have other media
+	Unrecorded bool
 	// RollsOver reports that the stream saves replays, even if this talk gets none.
 	RollsOver bool
 	// SavesReplay is catalog.Session.SaveReplay.
@@ -41,36 +39,16 @@ type Session struct {
 // Session returns a session's talk, or nil if its stream had no program.
 func (s *Store) Session(ctx context.Context, session string) (*Session, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) (*Session, error) {
-		var found Session
-		if err := q.QueryRowContext(ctx, `SELECT s.video_id, coalesce(m.talk, ''), coalesce(m.title, ''), s.save_replay`+sessionTables+` WHERE s.uuid = ?`, session).
-			Scan(&found.Stream, &found.Talk, &found.Title, &found.SavesReplay); err != nil {
+		found := Session{UUID: session}
+		row := q.QueryRowContext(ctx, `SELECT s.video_id, coalesce(m.talk, ''), iif(m.unrecorded, '', coalesce(m.title, '')),
+			coalesce(m.unrecorded, 0), s.save_replay`+sessionTables+` WHERE s.uuid = ?`, session)
+		err := row.Scan(&found.Stream, &found.Talk, &found.Title, &found.Unrecorded, &found.SavesReplay)
+		if err != nil {
 			return nil, state.RowError(err, "talk of a session", nil)
 		}
-		var err error
 		found.RollsOver, err = rollsOver(ctx, q, session)
 		return &found, err
 	})
-}
-
-// Withheld reports whether a session's replay must be private, given its length or 0 if that is
-// unknown. That is so between talks, and for a talk that ran well into the time of an unrecorded one,
-// because the crew may have missed the change. It compares lengths, so it needs no clock.
-func (s *Store) Withheld(ctx context.Context, session *Session, length time.Duration) (bool, error) {
-	if session.Talk == "" {
-		return true, nil
-	}
-	p, err := s.Get(ctx, session.Stream)
-	i := p.index(session.Talk)
-	if i < 0 {
-		return false, err
-	}
-	for _, later := range p.Talks[i+1:] {
-		if later.DoNotRecord {
-			tolerance := min(overrunTolerance, later.End.Sub(later.Start)/2)
-			return length == 0 || length-tolerance > later.Start.Sub(p.Talks[i].Start), err
-		}
-	}
-	return false, err
 }
 
 // Cut is a place at which a recording must roll over.
@@ -96,14 +74,4 @@ func (s *Store) PendingCut(ctx context.Context, session string) (*Cut, error) {
 		}
 		return &cut, nil
 	})
-}
-
-// HiddenFrom returns the first segment of a session's recording that must not be served, or nil. A
-// recording has such segments if a crash or the end of the broadcast came before the rollover into an
-// unrecorded talk, or if its node missed that rollover.
-func HiddenFrom(ctx context.Context, q state.Querier, session string) (*uint64, error) {
-	if ok, err := state.HasTable(ctx, q, "talk_session"); err != nil || !ok {
-		return nil, err
-	}
-	return state.Value[*uint64](ctx, q, "hidden segments", `SELECT (SELECT hidden_from FROM talk_session WHERE session = ?)`, session)
 }

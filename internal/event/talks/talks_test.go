@@ -20,11 +20,17 @@ func register(reg *state.Registry) {
 	Register(reg)
 }
 
-func TestCorpus(t *testing.T) {
-	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "talks-1", Run: script})
+// registerReleased gives the state of a cluster that still has a node with Shoal 0.4.0.
+func registerReleased(reg *state.Registry) {
+	catalogtest.Register(reg, catalog.RegisterWithheld)
+	registerPrograms(reg)
 }
 
-func TestSessions(t *testing.T) { script(t, fsmtest.New(t, register)) }
+func TestCorpus(t *testing.T) {
+	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "talks-2", Run: latePresses})
+}
+
+func TestSessionsDuringUpgrade(t *testing.T) { script(t, fsmtest.New(t, registerReleased)) }
 
 // script covers the orders of marks and rollovers that a slow commit can cause.
 func script(t *testing.T, db *fsmtest.State) {
@@ -36,6 +42,10 @@ func script(t *testing.T, db *fsmtest.State) {
 		}
 	}
 	apply := func(c state.Command) { t.Helper(); _, err := db.Propose(ctx, c); must(err) }
+	start := func(talk string, at Position) error {
+		_, err := db.Propose(ctx, startTalk{Stream: 1, Talk: talk, At: at})
+		return err
+	}
 	sql := func(format string, args ...any) {
 		t.Helper()
 		apply(catalogtest.SQLCommand{SQL: fmt.Sprintf(format, args...)})
@@ -67,10 +77,10 @@ func script(t *testing.T, db *fsmtest.State) {
 		program = append(program, Talk{ID: id, Title: id, Start: start, End: start.Add(time.Hour), DoNotRecord: id == "secret"})
 	}
 	must(s.Save(ctx, 1, 0, program))
-	must(s.Start(ctx, 1, "a", Position{}))
+	must(start("a", Position{}))
 	begin(1, 0)
 	check("1", "talk=a replay=1 hidden= rewind=0")
-	for i, err := range []error{s.Save(ctx, 1, 0, program), s.Start(ctx, 1, "b", Position{}), s.Start(ctx, 1, "gone", Position{Session: "1"})} {
+	for i, err := range []error{s.Save(ctx, 1, 0, program), start("b", Position{}), start("gone", Position{Session: "1"})} {
 		if !errors.Is(err, errChanged) {
 			t.Errorf("outdated change %d: %v", i, err)
 		}
@@ -79,15 +89,15 @@ func script(t *testing.T, db *fsmtest.State) {
 		t.Errorf("removing the current talk: %v", err)
 	}
 	for length, want := range map[time.Duration]bool{0: true, 64 * time.Minute: false, 66 * time.Minute: true} {
-		if got, err := s.Withheld(ctx, &Session{Stream: 1, Talk: "a"}, length); got != want || err != nil {
+		if got, err := s.Withheld(ctx, &Session{Stream: 1, Talk: "a"}, Recording{Length: length}); got != want || err != nil {
 			t.Errorf("withheld after %v: %v, %v", length, got, err)
 		}
 	}
 
-	must(s.Start(ctx, 1, "secret", Position{"1", 10, 11}))
+	must(start("secret", Position{"1", 10, 11}))
 	check("1", "talk=a replay=1 hidden=10 rewind=no")
-	must(s.Start(ctx, 1, "b", Position{"1", 19, 20}))
-	must(s.Start(ctx, 1, "b", Position{"1", 22, 23}))
+	must(start("b", Position{"1", 19, 20}))
+	must(start("b", Position{"1", 22, 23}))
 	rollOver(2, 8) // planned before both marks
 	check("2", "talk=a replay=1 hidden=10 rewind=21")
 	rollOver(3, 12)
@@ -101,16 +111,16 @@ func script(t *testing.T, db *fsmtest.State) {
 	check("5", "talk=b replay=1 hidden= rewind=0")
 	begin(6, time.Hour)
 	check("6", "talk= replay=1 hidden= rewind=0")
-	must(s.Start(ctx, 1, "secret", Position{"6", 30, 31}))
+	must(start("secret", Position{"6", 30, 31}))
 	begin(7, time.Hour)
 	begin(8, 24*time.Hour)
 	check("8", "talk=secret replay=0 hidden=30 rewind=no")
 
-	must(s.Start(ctx, 1, "a", Position{"8", 38, 39}))
+	must(start("a", Position{"8", 38, 39}))
 	rollOver(9, 40)
-	must(s.Start(ctx, 1, "b", Position{"9", 44, 45})) // quorum is lost before this cut
+	must(start("b", Position{"9", 44, 45})) // quorum is lost before this cut
 	must(errors.Join(s.Hold(ctx, "9"), s.Hold(ctx, "unknown")))
-	must(s.Start(ctx, 1, "secret", Position{"9", 90, 91}))
+	must(start("secret", Position{"9", 90, 91}))
 	rollOver(10, 60)
 	rollOver(11, 90)
 	held, err := state.Get(ctx, db, func(q state.Querier) (string, error) {

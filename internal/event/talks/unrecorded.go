@@ -20,12 +20,15 @@ type sessionSpan struct {
 	stream     int64
 	start, end int64         // Unix milliseconds
 	length     time.Duration // differs from end - start once a cut has moved
-	unrecorded bool          // it ended with an unrecorded talk
+	unrecorded bool          // it ended with an unrecorded talk, or spans one
 }
+
+// sessionRewindStart is the highest rewind_from that session s can have inherited at its start.
+const sessionRewindStart = `coalesce((SELECT segment FROM session_continuation WHERE session = s.uuid), 0)`
 
 // AfterUnrecorded lists the sessions of all streams that came after an unrecorded talk.
 func (s *Store) AfterUnrecorded(ctx context.Context) ([]Successor, error) {
-	const isUnrecorded = `(coalesce(m.unrecorded, 0) OR t.hidden_from IS NOT NULL)`
+	const isUnrecorded = `(coalesce(m.unrecorded, 0) OR t.hidden_from IS NOT NULL OR coalesce(t.rewind_from, 0) > ` + sessionRewindStart + `)`
 	spans, err := state.Get(ctx, s.reader, func(q state.Querier) ([]sessionSpan, error) {
 		return state.List(ctx, q, "sessions after unrecorded talks", func(row state.Row) (s sessionSpan, err error) {
 			err = row.Scan(&s.Session, &s.Replay, &s.stream, &s.start, &s.end, &s.unrecorded, &s.length)

@@ -275,7 +275,7 @@ func (a *actor) beginBroadcast(ctx context.Context, settings *Live, now time.Tim
 	open = OpenBroadcast{Session: a.broadcastUUID, Live: *settings, Start: a.startedAt}
 	// The recording settings were fixed when the broadcast started.
 	open.Live.Record, open.Live.Keep, open.Live.ReplayPrivacy = a.settings.Record, a.settings.Keep, a.settings.ReplayPrivacy
-	open.Live.InUnrecordedTalk = a.settings.InUnrecordedTalk
+	open.Live.TalkMark = a.settings.TalkMark
 	isOpen := a.state == Running || a.state == Interrupted
 	uncommitted = a.uncommitted
 	a.mu.Unlock()

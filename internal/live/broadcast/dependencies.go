@@ -25,8 +25,8 @@ type Live struct {
 	Limits Limits
 	// ReplayPrivacy is the catalog.Privacy that a replay would get, or 0 if it is unknown.
 	ReplayPrivacy int `json:",omitempty"`
-	// InUnrecordedTalk is set if the broadcast began during a talk that must not be recorded.
-	InUnrecordedTalk bool `json:",omitempty"`
+	// TalkMark identifies the talk during which the broadcast began. It is "" before the first talk.
+	TalkMark string `json:",omitempty"`
 	// Provisional is set if the stream was created without quorum, so the cluster may reject it.
 	Provisional bool `json:",omitempty"`
 	// Free exempts the stream from the limits on concurrent streams, because the node's operator
@@ -83,7 +83,7 @@ type Register interface {
 type ReplayGuard interface {
 	// ReplayConflicts reports whether the given session, or a new one if session is "", has a more
 	// public replay than l, or differs from l in whether it saves one. It also reports whether
-	// using that session could publish an unrecorded talk, or discard other media with one.
+	// that session belongs to a talk that l's media cannot join.
 	ReplayConflicts(ctx context.Context, l *Live, session string) (bool, error)
 }
 

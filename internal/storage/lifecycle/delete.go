@@ -32,7 +32,7 @@ func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	}
 	m.sweep.settled.forget(session) // if the files remain, Sweep tries again
 	m.Rescan()
-	if m.opts.Store.IsGrowing(session) || m.hasViewers(session) || m.IsNeeded(session) || m.mayHaveCorruptTail(session, status.EndSegment) {
+	if m.opts.Store.IsGrowing(session) || m.hasViewers(session) || m.mayHaveCorruptTail(session, status.EndSegment) {
 		return false, nil
 	}
 	if runs, err := m.runsWithTail(ctx, session, status.EndSegment); err != nil || len(runs) > 0 {
@@ -41,9 +41,6 @@ func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	err = m.opts.Store.EraseRecording(session)
 	return err == nil, err
 }
-
-// IsNeeded calls Needed, if it is set.
-func (m *Manager) IsNeeded(session string) bool { return m.Needed != nil && m.Needed(session) }
 
 // hasViewers reports whether a recording that is only for rewind is still being watched.
 func (m *Manager) hasViewers(session string) bool {

@@ -92,9 +92,6 @@ type Manager struct {
 	// Rewinding, if set before first use, reports whether viewers are still watching the rewind
 	// window of an ended broadcast. A recording that is only for rewind is kept until then.
 	Rewinding func(session string) bool
-	// Needed, if set before first use, reports whether part of a recording has yet to be copied to
-	// another one. The recording is kept until then, even if it is discarded.
-	Needed func(session string) bool
 
 	opts  Options
 	locks sync.Map // by session, a channel that is closed when its files have been changed

@@ -99,7 +99,7 @@ func (p *pass) settle(ctx context.Context, session string) error {
 	switch {
 	case err != nil:
 		return err
-	case p.opts.Store.IsGrowing(session), status.State == catalog.RecordingOpen, p.hasViewers(session), p.IsNeeded(session),
+	case p.opts.Store.IsGrowing(session), status.State == catalog.RecordingOpen, p.hasViewers(session),
 		status.State == catalog.RecordingUploading && status.UploadNode == p.opts.Self:
 		return errLater
 	case status.State == catalog.RecordingDiscarded:
@@ -218,7 +218,7 @@ func (p *pass) undoRollover(ctx context.Context, previous, next string) error {
 	switch err := errors.Join(err1, err2); {
 	case err != nil:
 		return err
-	case before.State == catalog.RecordingOpen, after.State != catalog.RecordingUnknown, p.IsNeeded(previous):
+	case before.State == catalog.RecordingOpen, after.State != catalog.RecordingUnknown:
 		return errLater
 	case before.State == catalog.RecordingDiscarded:
 		return p.opts.Store.EraseRecording(next)

@@ -22,7 +22,7 @@ const deletionInterval = 10 * time.Second
 // uploadRecording uploads the runs that the bucket lacks and registers its replica. This node must
 // have a complete replica.
 func (m *Manager) uploadRecording(ctx context.Context, session string) error {
-	if m.store.IsGrowing(session) || m.isWithheld(session) {
+	if m.store.IsGrowing(session) {
 		return lifecycle.ErrInProgress
 	}
 	local, err := m.listings(session)

@@ -303,9 +303,6 @@ func (m *Manager) removeLocal(ctx context.Context, input *planInput, planned *st
 
 // removeSurplus removes the local replica; see lifecycle.Manager.DeleteDuplicate.
 func (m *Manager) removeSurplus(session string, copies [][]recording.Listing, unregister func() error) error {
-	if m.Lifecycle.IsNeeded(session) {
-		return fmt.Errorf("recording %s has talks that have yet to be copied", session)
-	}
 	if err := m.Lifecycle.DeleteDuplicate(session, copies, unregister); err != nil {
 		return err
 	}

@@ -91,9 +91,6 @@ type Manager struct {
 	// Running lists the nodes that are recording a live broadcast, best first. It is optional, and
 	// must be set before the Manager is used.
 	Running func(session string) []string
-	// Withheld, if set before the Manager is used, reports whether a recording is more private than
-	// the catalog says so far. Until that changes, it is sent to no viewer, node or bucket.
-	Withheld func(session string) bool
 	// Uplink, if set before the Manager is used, makes uploads to the bucket yield to live media.
 	Uplink *uplink.Scheduler
 	// Lifecycle deletes and recovers the local recordings. Run drives its sweeps.

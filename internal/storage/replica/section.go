@@ -1,8 +1,11 @@
 package replica
 
 import (
+	"errors"
 	"math"
+	"time"
 
+	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
 )
 
@@ -10,12 +13,7 @@ import (
 // any trim.
 type Sections func(session string) (recording.Section, error)
 
-func (m *Manager) isWithheld(session string) bool { return m.Withheld != nil && m.Withheld(session) }
-
 func (m *Manager) section(session string) (recording.Section, error) {
-	if m.isWithheld(session) {
-		return recording.Section{}, ErrUnreachable
-	}
 	if m.sections == nil {
 		return recording.Section{}, nil
 	}
@@ -64,4 +62,22 @@ func EndsBefore(rec *recording.Recording, end uint64) bool {
 		}
 	}
 	return true
+}
+
+// LengthFrom returns the length of the local recording from its first keyframe at or after a segment.
+func (m *Manager) LengthFrom(session string, segment uint64) (time.Duration, error) {
+	rec, err := m.store.Open(session)
+	if errors.Is(err, blob.ErrNotFound) {
+		return 0, m.store.Err()
+	}
+	if err != nil || EndsBefore(rec, segment) {
+		return 0, err
+	}
+	points, end, err := rec.CutPoints()
+	for _, p := range points {
+		if p.Number >= segment && p.Keyframe {
+			return end - p.Time, err
+		}
+	}
+	return 0, err
 }

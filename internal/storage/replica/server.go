@@ -43,9 +43,6 @@ func (m *Manager) serve(conn net.Conn, r *request) error {
 	default:
 		return m.respond(conn, nil, 0, errBusy)
 	}
-	if m.isWithheld(r.Session) {
-		return m.respond(conn, nil, 0, errBusy)
-	}
 	if r.Type == requestBytes {
 		if !r.Growing && !m.store.IsGrowing(r.Session) && uplink.Classify(conn, uplink.Replay) != nil {
 			return m.respond(conn, nil, 0, errBusy)

@@ -63,9 +63,9 @@ type Register struct {
 	Shows Shows
 	// Talks, if set before first use, gives the talks of a program their own replays.
 	Talks *talks.Store
-	// Held, which must be set with Talks, reports whether a stream has an unrecorded talk that Talks
-	// does not know of yet.
-	Held func(media.LiveID) bool
+	// LengthFrom, which must be set with Talks, returns the length of a session's local recording from
+	// its first keyframe at or after a segment.
+	LengthFrom func(session string, segment uint64) (time.Duration, error)
 
 	catalog    Catalog
 	recordings Recordings
@@ -111,11 +111,11 @@ func (r *Register) ByKey(ctx context.Context, key string) (broadcast.Live, error
 	if err != nil {
 		return broadcast.Live{}, err
 	}
-	program, err := r.program(ctx, v.ID)
+	mark, err := r.currentMark(ctx, v.LiveID())
 	if err != nil {
-		return broadcast.Live{}, fmt.Errorf("read the program: %w", err)
+		return broadcast.Live{}, fmt.Errorf("read the current talk: %w", err)
 	}
-	l.Presenter, l.InUnrecordedTalk = presenter, program.InUnrecordedTalk()
+	l.Presenter, l.TalkMark = presenter, markID(mark)
 	if v.State == catalog.LiveEnded {
 		return broadcast.Live{}, errEnded
 	}
@@ -170,7 +170,15 @@ func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string,
 	if l.Free {
 		request.MaxLives, request.MaxUser = catalog.Unlimited, catalog.Unlimited
 	}
+	mark, err := r.currentMark(ctx, l.ID)
+	if err != nil {
+		return broadcast.OpenBroadcast{}, fmt.Errorf("read the current talk: %w", err)
+	}
 	s, err := r.catalog.BeginSession(ctx, request)
+	if err == nil && s.UUID == session && markID(mark) != l.TalkMark {
+		// The broadcast began without quorum and has run past a mark, but it gets the last talk.
+		err = r.catalog.WithholdReplay(ctx, session)
+	}
 	var refused *state.Refusal
 	switch {
 	case errors.As(err, &refused):
@@ -208,11 +216,8 @@ func (r *Register) End(ctx context.Context, session string, outcome broadcast.Ou
 	}
 	request.Empty = outcome.Empty
 	request.UnreachableNode = outcome.UnreachableNode
-	if outcome.UnreachableNode != "" {
-		known = broadcast.Recorded{} // that node may have recorded on, into music or an unrecorded talk
-	}
 	var replay *catalog.Video
-	err := r.withholdReplay(ctx, session, known)
+	err := r.withholdReplay(ctx, session, known, outcome.UnreachableNode != "")
 	if err == nil {
 		request.ReplayName = r.ReplayName(ctx, session)
 		replay, err = r.catalog.EndSession(ctx, request)
@@ -249,7 +254,7 @@ func (r *Register) ReplayConflicts(ctx context.Context, l *broadcast.Live, sessi
 	if l.ReplayPrivacy == 0 || !l.Permanent {
 		return false, nil
 	}
-	if conflict, err := r.talksConflict(ctx, l, session); conflict || err != nil {
+	if conflict, err := r.joinsOtherTalk(ctx, l, session); conflict || err != nil {
 		return conflict, err
 	}
 	s, err := r.catalog.Session(ctx, session)

@@ -98,7 +98,7 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, split *broa
 	if err != nil {
 		return broadcast.OpenBroadcast{}, fmt.Errorf("read settings: %w", err)
 	}
-	if err := r.Register.withholdReplay(ctx, split.Session, split.Recorded); err != nil {
+	if err := r.Register.withholdReplay(ctx, split.Session, split.Recorded, false); err != nil {
 		return broadcast.OpenBroadcast{}, err
 	}
 	recorded := &split.Recorded

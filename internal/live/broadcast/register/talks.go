@@ -2,9 +2,13 @@ package register
 
 import (
 	"context"
+	"fmt"
+	"time"
 
+	"shoal/internal/catalog"
 	"shoal/internal/event/talks"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/media"
 )
 
 var _ broadcast.Cuts = (*Rollovers)(nil)
@@ -24,4 +28,50 @@ func (r *Register) talk(ctx context.Context, session string) (*talks.Session, er
 		return nil, nil
 	}
 	return r.Talks.Session(ctx, session)
+}
+
+// talkRecording describes a session's media for talks.Store.Withheld.
+func (r *Register) talkRecording(session string, length time.Duration, unreachable bool) talks.Recording {
+	if unreachable {
+		length = talks.Unknown
+	}
+	lengthFrom := func(segment uint64) time.Duration {
+		rest, err := r.LengthFrom(session, segment)
+		if err != nil || unreachable {
+			return talks.Unknown
+		}
+		return rest
+	}
+	return talks.Recording{Length: length, LengthFrom: lengthFrom}
+}
+
+// currentMark returns a stream's last mark, or the zero Mark if it has none.
+func (r *Register) currentMark(ctx context.Context, id media.LiveID) (talks.Mark, error) {
+	if r.Talks == nil {
+		return talks.Mark{}, nil
+	}
+	stream, err := r.catalog.Video(ctx, string(id))
+	if err != nil {
+		return talks.Mark{}, catalog.IgnoreNotFound(err)
+	}
+	return r.Talks.CurrentMark(ctx, stream.ID)
+}
+
+// markID returns the value of broadcast.Live.TalkMark.
+func markID(m talks.Mark) string {
+	if m == (talks.Mark{}) {
+		return ""
+	}
+	return fmt.Sprintf("%d:%s", m.Number, m.Talk)
+}
+
+// joinsOtherTalk is the part of ReplayConflicts that concerns talks. Marks do not follow media into
+// another session. A new session gets the current talk, and may be deleted if that is unrecorded.
+func (r *Register) joinsOtherTalk(ctx context.Context, l *broadcast.Live, session string) (bool, error) {
+	if session != "" {
+		talk, err := r.talk(ctx, session)
+		return talk != nil, err
+	}
+	mark, err := r.currentMark(ctx, l.ID)
+	return mark.Unrecorded && markID(mark) != l.TalkMark, err
 }

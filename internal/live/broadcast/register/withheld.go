@@ -2,20 +2,16 @@ package register
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 
-	"shoal/internal/catalog"
-	"shoal/internal/event/talks"
 	"shoal/internal/live/broadcast"
-	"shoal/internal/media"
 )
 
 // withholdReplay causes a session's replay to be created private if Talks or Shows requires that.
-// After an error, the session must not end until the call has been repeated.
-func (r *Register) withholdReplay(ctx context.Context, session string, recorded broadcast.Recorded) error {
-	withheld, err := r.withheld(ctx, session, recorded)
+// After an error, the session must not end until the call has been repeated. If unreachable is set,
+// the ingest node may have recorded on, into music or another talk.
+func (r *Register) withholdReplay(ctx context.Context, session string, recorded broadcast.Recorded, unreachable bool) error {
+	withheld, err := r.withheld(ctx, session, recorded, unreachable)
 	if withheld && err == nil {
 		err = r.catalog.WithholdReplay(ctx, session)
 	}
@@ -25,40 +21,15 @@ func (r *Register) withholdReplay(ctx context.Context, session string, recorded 
 	return nil
 }
 
-func (r *Register) withheld(ctx context.Context, session string, recorded broadcast.Recorded) (bool, error) {
-	switch talk, err := r.talk(ctx, session); {
+func (r *Register) withheld(ctx context.Context, session string, recorded broadcast.Recorded, unreachable bool) (bool, error) {
+	talk, err := r.talk(ctx, session)
+	switch {
 	case talk != nil:
-		if s, err := r.catalog.Session(ctx, session); err != nil {
-			return true, err
-		} else if r.Held(media.LiveID(s.Video)) {
-			return true, r.Talks.Hold(ctx, session)
-		}
-		return r.Talks.Withheld(ctx, talk, recorded.Duration)
+		return r.Talks.Withheld(ctx, talk, r.talkRecording(session, recorded.Duration, unreachable))
 	case err != nil || r.Shows == nil:
 		return false, err
+	case unreachable:
+		return r.Shows.Finish(ctx, session, broadcast.Recorded{})
 	}
 	return r.Shows.Finish(ctx, session, recorded)
-}
-
-// talksConflict is the part of ReplayConflicts that concerns unrecorded talks.
-func (r *Register) talksConflict(ctx context.Context, l *broadcast.Live, session string) (bool, error) {
-	stream, err := r.catalog.Video(ctx, string(l.ID))
-	if r.Talks == nil || errors.Is(err, catalog.ErrNotFound) {
-		return false, nil
-	} else if err != nil {
-		return false, err
-	}
-	p, err := r.program(ctx, stream.ID)
-	if session == "" { // a new session is assigned to the current talk
-		return p.InUnrecordedTalk() != l.InUnrecordedTalk, err
-	}
-	// Neither holds nor marks follow media into another session.
-	return l.InUnrecordedTalk || r.Held(l.ID) || slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return t.DoNotRecord }), err
-}
-
-func (r *Register) program(ctx context.Context, stream int64) (talks.Program, error) {
-	if r.Talks == nil {
-		return talks.Program{}, nil
-	}
-	return r.Talks.Get(ctx, stream)
 }

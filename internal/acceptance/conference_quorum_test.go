@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -29,9 +28,9 @@ func (h *site) decodedSums(input string) (sums []string) {
 	return sums
 }
 
-// TestTalkRescuedWithoutQuorum loses quorum during an unrecorded talk, and identifies every frame of the
+// TestTalkAfterUnrecordedWithoutQuorum loses quorum during an unrecorded talk, and identifies every frame of the
 // resulting videos.
-func TestTalkRescuedWithoutQuorum(t *testing.T) {
+func TestTalkAfterUnrecordedWithoutQuorum(t *testing.T) {
 	testenv.SoakOnly(t)
 	parallel(t, 70*time.Second)
 	const rate = 10
@@ -68,7 +67,7 @@ func TestTalkRescuedWithoutQuorum(t *testing.T) {
 	c.kill(2)
 	h.sleep(5 * time.Second)
 	secretEnd := int(sent.Load())
-	h.expectStatus(h.Account, http.StatusServiceUnavailable, http.MethodPut, route, map[string]any{"talk": "three"})
+	h.mustCall(http.MethodPut, route, map[string]any{"talk": "three"}, nil)
 	h.sleep(10 * time.Second)
 	c.restart(1)
 	c.restart(2)
@@ -77,20 +76,6 @@ func TestTalkRescuedWithoutQuorum(t *testing.T) {
 	end := int(sent.Load())
 	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
 	replays := h.awaitTalks(v.UUID, "two", "three")
-
-	var rescued talkReplay
-	h.waitFor("the rescued video", func() bool {
-		var list struct{ Data []talkReplay }
-		h.mustCall(http.MethodGet, "/api/v1/users/me/videos?isLive=false", nil, &list)
-		for _, r := range list.Data {
-			if strings.HasPrefix(r.Name, "Recovered") {
-				rescued = r
-			}
-		}
-		return rescued.UUID != "" && len(list.Data) == 3
-	})
-	h.expectStatus(h.node.Anonymous(), http.StatusUnauthorized, http.MethodGet, "/api/v1/videos/"+rescued.UUID, nil)
-	h.mustCall(http.MethodPut, "/api/v1/videos/"+rescued.UUID, map[string]any{"privacy": 1}, nil)
 	c.awaitConverged()
 
 	for i, n := range c.nodes {
@@ -108,14 +93,13 @@ func TestTalkRescuedWithoutQuorum(t *testing.T) {
 			return numbers[sums[0]], numbers[sums[len(sums)-1]] + 1
 		}
 		_, twoEnd := frames(replays[0])
-		from, to := frames(rescued)
 		threeStart, threeEnd := frames(replays[1])
-		t.Logf("node %d: two ends at %d, unrecorded %d-%d, rescued %d-%d, three %d-%d of %d", i, twoEnd, secretStart, secretEnd, from, to, threeStart, threeEnd, end)
-		if twoEnd > secretStart || from < secretEnd {
+		t.Logf("node %d: two ends at %d, unrecorded %d-%d, three %d-%d of %d", i, twoEnd, secretStart, secretEnd, threeStart, threeEnd, end)
+		if twoEnd > secretStart || threeStart < secretEnd {
 			t.Error("a video has frames of the unrecorded talk")
 		}
 		// Two segments after the unrecorded talk are dropped, and a third if it has no keyframe.
-		if from > secretEnd+7*rate || to != threeStart || threeEnd < end-rate {
+		if threeStart > secretEnd+7*rate || threeEnd < end-rate {
 			t.Error("frames of the last talk are missing or repeated")
 		}
 	}

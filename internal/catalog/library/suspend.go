@@ -1,0 +1,25 @@
+package library
+
+import "shoal/internal/media"
+
+// SuspendRecording treats a stream as being in an unrecorded talk until resume is called. It covers
+// the time until the catalog has that talk's mark.
+func (l *Library) SuspendRecording(id media.LiveID) (resume func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.suspended[id]++
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.suspended[id]--
+		if l.suspended[id] == 0 {
+			delete(l.suspended, id)
+		}
+	}
+}
+
+func (l *Library) isSuspended(id media.LiveID) bool {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.suspended[id] > 0
+}

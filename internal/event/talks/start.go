@@ -1,0 +1,175 @@
+package talks
+
+import (
+	"context"
+	"slices"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+)
+
+// Position is how far a broadcast has come. It is zero for a stream that is not live.
+type Position struct {
+	Session string `json:"session,omitempty"`
+	// Current is the first segment that can still receive media, and Next is the first that has none
+	// yet. They are equal while no media arrives.
+	Current uint64 `json:"current,omitempty"`
+	Next    uint64 `json:"next,omitempty"`
+}
+
+// markSegment returns the first segment of a talk that starts at p. The segment in progress goes to
+// whichever side of the cut is not recorded.
+func (p Position) markSegment(startsUnrecorded, endsUnrecorded bool) uint64 {
+	switch {
+	case startsUnrecorded:
+		return p.Current
+	case endsUnrecorded && p.Next > p.Current:
+		return p.Next + 1 // its last words may still be in the encoder or the segmenter
+	}
+	return p.Next
+}
+
+// Start makes a talk the current one, or finishes the current talk if talk is zero. Repeating the
+// call has no effect, so two crew members who press at once do not skip a talk.
+func (s *Store) Start(ctx context.Context, stream *catalog.Video, talk Talk, at Position) error {
+	current, err := s.CurrentMark(ctx, stream.ID)
+	if err != nil {
+		return err
+	}
+	command := startTalkV2{
+		UUID:    stream.UUID,
+		Talk:    talk,
+		Session: at.Session,
+		Segment: at.markSegment(talk.DoNotRecord, current.Unrecorded),
+		Follows: current,
+	}
+	fallback := startTalk{Stream: stream.ID, Talk: talk.ID, At: at}
+	_, err = state.Newest(ctx, s.proposer, command, fallback)
+	return err
+}
+
+// startTalkV2 adds a mark. It may wait for days in a node's offline queue, so it carries everything
+// that the mark needs and is never refused.
+type startTalkV2 struct {
+	UUID    string `json:"uuid"` // of the stream
+	Talk    Talk   `json:"talk"`
+	Session string `json:"session,omitempty"`
+	Segment uint64 `json:"segment"`
+	Follows Mark   `json:"follows"` // the mark that the crew saw as current
+}
+
+func (startTalkV2) Kind() string { return "talks.talk.start/2" }
+
+func (c startTalkV2) Apply(tx *state.Tx) (any, error) {
+	err := tx.RequireTable(lateMarksTable)
+	if err != nil {
+		return nil, err
+	}
+	ctx := context.Background()
+	stream, err := state.One(ctx, tx, "stream", nil, state.ScanColumn[int64],
+		`SELECT v.id FROM video v JOIN live l ON l.video_id = v.id WHERE v.uuid = ?`, c.UUID)
+	if err != nil || stream == 0 {
+		return nil, err
+	}
+	planned, err := c.plannedTalk(tx, stream)
+	if err != nil {
+		return nil, err
+	}
+	current, err := currentMark(ctx, tx, stream)
+	if err != nil {
+		return nil, err
+	}
+	unrecorded := c.Talk.DoNotRecord || planned.DoNotRecord
+	if current.Talk == c.Talk.ID && current.Unrecorded == unrecorded {
+		return nil, nil
+	}
+	resumes, err := c.interruptsUnrecorded(tx, stream, current)
+	if err != nil {
+		return nil, err
+	}
+	mark, err := c.mark(tx)
+	if err != nil {
+		return nil, err
+	}
+	err = addLateMark(tx, stream, mark, planned.Title, unrecorded)
+	if err == nil && resumes {
+		err = resumeUnrecorded(tx, stream, current)
+	}
+	if err == nil {
+		err = c.withdrawIfEnded(tx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return nil, limitRewind(tx, stream, c.Session)
+}
+
+// mark returns the press as a mark. A broadcast that began without quorum is committed after its
+// marks, so they must wait for it like those of a stream that is not live.
+func (c startTalkV2) mark(tx *state.Tx) (Mark, error) {
+	m := Mark{Talk: c.Talk.ID, Unrecorded: c.Talk.DoNotRecord}
+	known, err := state.Value[bool](context.Background(), tx, "session",
+		`SELECT EXISTS (SELECT 1 FROM session WHERE uuid = ?)`, c.Session)
+	if known {
+		m.Segment = c.Segment
+	}
+	return m, err
+}
+
+// plannedTalk returns the program's version of the talk. A talk that was removed meanwhile is added
+// again, because it has taken place, and the crew needs it in the program to finish it.
+func (c startTalkV2) plannedTalk(tx *state.Tx, stream int64) (Talk, error) {
+	p, err := loadProgram(tx, stream)
+	if err != nil || c.Talk.ID == "" {
+		return Talk{}, err
+	}
+	i := p.index(c.Talk.ID)
+	if i >= 0 {
+		return p.Talks[i], nil
+	}
+	all := append(p.Talks, c.Talk)
+	slices.SortStableFunc(all, func(a, b Talk) int { return a.Start.Compare(b.Start) })
+	_, err = saveProgram{Stream: stream, Revision: p.Revision, Talks: all}.Apply(tx)
+	return c.Talk, err
+}
+
+// interruptsUnrecorded reports whether an unrecorded talk is on the air that the crew did not know
+// of, because it was started on another node.
+func (c startTalkV2) interruptsUnrecorded(tx *state.Tx, stream int64, current Mark) (bool, error) {
+	wasSeen := current.Talk == c.Follows.Talk && current.Segment == c.Follows.Segment
+	if !current.Unrecorded || wasSeen {
+		return false, nil
+	}
+	return isLive(tx, stream)
+}
+
+// addLateMark adds a mark. If the program has forbidden recording since the press, it changes the
+// mark as saving the program would have, so that what was recorded is kept private.
+func addLateMark(tx *state.Tx, stream int64, m Mark, title string, unrecorded bool) error {
+	err := addMark(tx, stream, m, title)
+	if err != nil || m.Unrecorded == unrecorded {
+		return err
+	}
+	_, err = tx.Exec(`UPDATE talk_mark SET unrecorded = 1
+		WHERE video_id = ?1 AND number = (SELECT number FROM talk_current WHERE video_id = ?1)`, stream)
+	return err
+}
+
+// resumeUnrecorded makes an unrecorded talk current again. The node that did not know of it has
+// kept recording, so the new mark counts as a late one.
+func resumeUnrecorded(tx *state.Tx, stream int64, m Mark) error {
+	m.Unrecorded = false
+	return addLateMark(tx, stream, m, "", true)
+}
+
+// withdrawIfEnded makes the session's replay private if the cluster has ended the session without
+// its node. The cut was never made, so the recording continues past the mark.
+func (c startTalkV2) withdrawIfEnded(tx *state.Tx) error {
+	ended, err := state.Value[bool](context.Background(), tx, "ended session", `SELECT EXISTS (
+		SELECT 1 FROM session WHERE uuid = ?1 AND end_at <> 0
+			AND NOT EXISTS (SELECT 1 FROM session_continuation WHERE previous = ?1))`, c.Session)
+	if err != nil || !ended {
+		return err
+	}
+	return catalog.WithdrawReplayTx(tx, c.Session)
+}

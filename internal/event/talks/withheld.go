@@ -1,0 +1,93 @@
+package talks
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"shoal/cluster/state"
+)
+
+const (
+	// overrunTolerance is how far a talk may run into the planned time of an unrecorded talk.
+	overrunTolerance = 5 * time.Minute
+	// cutTolerance is how much a talk's replay may have of what follows its last mark, as when the
+	// crew finishes the talk and ends the stream before the rollover.
+	cutTolerance = 10 * time.Second
+	// Unknown is the length of a recording that is on an unreachable node.
+	Unknown = time.Duration(math.MaxInt64)
+)
+
+// Recording describes the media of a session that is about to end.
+type Recording struct {
+	Length time.Duration // 0 if there is none, or Unknown
+	// LengthFrom returns the length from the first keyframe at or after a segment, or Unknown.
+	LengthFrom func(segment uint64) time.Duration
+}
+
+// Withheld reports whether a session's replay must be private. That is so between talks, for a
+// session that ran past a mark, and for a talk that ran well into the time of an unrecorded one.
+//
+// The session of an unrecorded talk is normally empty and gets no replay. Withholding it keeps the
+// other talks that it has recorded.
+func (s *Store) Withheld(ctx context.Context, session *Session, r Recording) (bool, error) {
+	if session.Talk == "" {
+		return true, nil
+	}
+	next, err := s.nextMark(ctx, session.UUID)
+	switch {
+	case err != nil:
+		return false, err
+	case next != nil && session.ranPast(next, r):
+		return true, nil
+	case session.Unrecorded:
+		// It has a talk's worth of media only if its node did not know of the mark.
+		return next == nil && r.Length > cutTolerance && r.Length != Unknown, nil
+	}
+	return s.overlapsUnrecorded(ctx, session, r.Length)
+}
+
+// nextMark returns the first mark after the one that a session began with, or nil.
+func (s *Store) nextMark(ctx context.Context, session string) (*Mark, error) {
+	return state.Get(ctx, s.reader, func(q state.Querier) (*Mark, error) {
+		var m Mark
+		row := q.QueryRowContext(ctx, `SELECT m.segment, m.talk, m.unrecorded
+			FROM talk_session t CROSS JOIN session s ON s.uuid = t.session
+			CROSS JOIN talk_mark m ON m.video_id = s.video_id AND m.number > t.mark
+			WHERE t.session = ? AND (t.hidden_from IS NULL OR m.segment < t.hidden_from) ORDER BY m.number LIMIT 1`, session)
+		err := row.Scan(&m.Segment, &m.Talk, &m.Unrecorded)
+		if err != nil {
+			return nil, state.RowError(err, "next mark", nil)
+		}
+		return &m, nil
+	})
+}
+
+// ranPast reports whether the session has missed the cut at a mark. There is no tolerance next to
+// an unrecorded talk, where the media would be either lost or published against a speaker's will.
+func (s *Session) ranPast(m *Mark, r Recording) bool {
+	if s.Unrecorded {
+		return r.LengthFrom(m.Segment) > 0
+	}
+	if m.Unrecorded {
+		return r.LengthFrom(m.Segment+1) > 0 // the mark's own segment was in progress at the press
+	}
+	return r.LengthFrom(m.Segment) > cutTolerance
+}
+
+// overlapsUnrecorded reports whether a talk is so long that the crew may have missed the change to
+// an unrecorded talk. It compares lengths, so it needs no clock.
+func (s *Store) overlapsUnrecorded(ctx context.Context, session *Session, length time.Duration) (bool, error) {
+	p, err := s.Get(ctx, session.Stream)
+	i := p.index(session.Talk)
+	if i < 0 {
+		return false, err
+	}
+	for _, later := range p.Talks[i+1:] {
+		if later.DoNotRecord {
+			tolerance := min(overrunTolerance, later.End.Sub(later.Start)/2)
+			return length == 0 || length-tolerance > later.Start.Sub(p.Talks[i].Start), err
+		}
+	}
+	return false, err
+}
