@@ -99,7 +99,8 @@ func TestActorUpdates(t *testing.T) {
 		}
 	}
 	name := "Alice A."
-	if _, err := s.catalog.UpdateAccount(t.Context(), "alice", catalog.AccountChange{DisplayName: &name}); err != nil {
+	_, err := s.catalog.UpdateUser(t.Context(), s.channel.Account.UserID, catalog.UserChange{Display: &name})
+	if err != nil {
 		t.Fatal(err)
 	}
 	changes, err := s.catalog.News(t.Context(), 0, 10)

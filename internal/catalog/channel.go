@@ -26,13 +26,7 @@ type ChannelChange struct {
 	Support     *string
 }
 
-// AccountChange is an update to an account. Nil fields are left unchanged.
-type AccountChange struct {
-	DisplayName *string
-	Description *string
-}
-
-// updateAccount is the Raft command behind UpdateAccount.
+// updateAccount is a released Raft command that is no longer proposed. It must still replay.
 type updateAccount struct {
 	Name        string  `json:"name"`
 	Display     *string `json:"display,omitempty"`
@@ -40,17 +34,6 @@ type updateAccount struct {
 }
 
 func (updateAccount) Kind() string { return "catalog.account.update/1" }
-
-// UpdateAccount updates an account. It can return ErrNotFound, ErrInvalid or ErrRemote.
-func (c *Catalog) UpdateAccount(ctx context.Context, name string, change AccountChange) (Account, error) {
-	var check checker
-	check.line("display name", change.DisplayName, 1, maxDisplayName)
-	check.text("description", change.Description, 0, maxDescription)
-	if err := check.err(); err != nil {
-		return Account{}, err
-	}
-	return state.Do[Account](ctx, c.proposer, updateAccount{name, change.DisplayName, change.Description})
-}
 
 func (u updateAccount) Apply(tx *state.Tx) (any, error) {
 	if isRemote(u.Name) {

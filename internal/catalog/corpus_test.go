@@ -52,7 +52,7 @@ func usersScript(t *testing.T, s *fsmtest.State) {
 	s.Advance(time.Hour)
 	ok(second(c.UpdateUser(ctx, root.ID, UserChange{MustChange: ptr(false), PasswordHash: ptr("other"), Display: ptr("Root"), Description: ptr("d")})))
 	wantRefusal(t, "the last", second(c.UpdateUser(ctx, root.ID, UserChange{Role: ptr(Moderator)})), ErrLastAdmin)
-	ok(second(c.UpdateAccount(ctx, "alice", AccountChange{DisplayName: ptr("Alice")})))
+	ok(second(c.proposer.Propose(ctx, updateAccount{Name: "alice", Display: ptr("Alice")})))
 	ok(second(c.CreateChannel(ctx, NewChannel{AccountID: alice.Account.ID, Name: "Gigs", Description: "d"})))
 	ok(second(c.UpdateChannel(ctx, "gigs", ChannelChange{Support: ptr("s")})))
 	token := func(name string, of int64) NewToken {
@@ -63,7 +63,7 @@ func usersScript(t *testing.T, s *fsmtest.State) {
 	wantRefusal(t, "again", second(c.Refresh(ctx, "r1", token("3", 0))), ErrNotFound)
 	ok(c.Issue(ctx, token("4", root.ID)))
 	ok(c.Revoke(ctx, "a4"))
-	ok(c.RevokeUser(ctx, root.ID))
+	ok(second(c.proposer.Propose(ctx, revokeUser{User: root.ID})))
 	s.Advance(48 * time.Hour)
 	ok(c.Issue(ctx, token("5", root.ID)))
 	ok(second(c.Secret(ctx, "media.token", func() string { return "secret" })))

@@ -177,7 +177,7 @@ func TestRemoteVideosAreReadOnly(t *testing.T) {
 	wantRefusal(t, "a channel of an account", second(c.CreateChannel(ctx, NewChannel{AccountID: stored.Channel.Account.ID, Name: "mine"})), ErrNotFound)
 	wantRefusal(t, "a channel's name", second(c.UpdateChannel(ctx, stored.Channel.Name, ChannelChange{DisplayName: ptr("Mine")})), ErrRemote)
 	wantRefusal(t, "a channel's deletion", second(c.DeleteChannel(ctx, stored.Channel.Name)), ErrRemote)
-	wantRefusal(t, "an account's name", second(c.UpdateAccount(ctx, stored.Channel.Account.Name, AccountChange{DisplayName: ptr("Mine")})), ErrRemote)
+	wantRefusal(t, "an account's name", second(c.proposer.Propose(ctx, updateAccount{Name: stored.Channel.Account.Name, Display: ptr("Mine")})), ErrRemote)
 	wantRefusal(t, "a privacy", second(c.UpdateVideo(ctx, own.UUID, VideoChange{Privacy: ptr(RemotePublic)})), ErrInvalid)
 	wantRefusal(t, "a name", second(c.CreateUser(ctx, NewUser{Name: "bob@tube.example"})), ErrInvalid)
 	wantRefusal(t, "a log-in", third(c.UserByName(ctx, stored.Channel.Account.Name)), ErrNotFound)
@@ -354,9 +354,9 @@ func TestNamesHaveNoBidiControls(t *testing.T) {
 	t.Parallel()
 	s := fsmtest.New(t, Register)
 	c := New(s, s)
-	user(t, c, "alice")
+	alice := user(t, c, "alice")
 	trick := "Al\u202Emoc.evil@\u2066"
-	wantRefusal(t, "a display name", second(c.UpdateAccount(t.Context(), "alice", AccountChange{DisplayName: &trick})), ErrInvalid)
+	wantRefusal(t, "a display name", second(c.UpdateUser(t.Context(), alice.ID, UserChange{Display: &trick})), ErrInvalid)
 	v := newRemoteVideo("tube.example", 1)
 	v.Name, v.Channel.DisplayName, v.Channel.Account.DisplayName = trick, trick, trick
 	if rejected, err := c.PutElsewhere(t.Context(), []Video{v}); err != nil || len(rejected) > 0 {

@@ -149,18 +149,13 @@ func (r revokeToken) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// revokeUser is the Raft command behind RevokeUser.
+// revokeUser ends all of a user's logins. This released Raft command is no longer proposed, but
+// must still replay.
 type revokeUser struct {
 	User int64 `json:"user"`
 }
 
 func (revokeUser) Kind() string { return "catalog.token.revoke-user/1" }
-
-// RevokeUser ends all of a user's logins.
-func (c *Catalog) RevokeUser(ctx context.Context, userID int64) error {
-	_, err := c.proposer.Propose(ctx, revokeUser{userID})
-	return err
-}
 
 func (r revokeUser) Apply(tx *state.Tx) (any, error) {
 	_, err := tx.Exec(`DELETE FROM token WHERE user_id = ?`, r.User)

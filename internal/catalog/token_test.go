@@ -53,7 +53,8 @@ func TestTokens(t *testing.T) {
 		t.Errorf("again: %v", err)
 	}
 	wantRefusal(t, "revoked", second(c.TokenByAccess(ctx, "a-5")), ErrNotFound)
-	if err := c.RevokeUser(ctx, root.ID); err != nil {
+	_, err = c.proposer.Propose(ctx, revokeUser{User: root.ID})
+	if err != nil {
 		t.Error(err)
 	}
 	if n := count(t, c, "token"); n != 2 {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
 )
 
 func TestUsers(t *testing.T) {
@@ -163,7 +164,7 @@ func TestChannels(t *testing.T) {
 		"read an unknown channel":   {second(c.Channel(ctx, "none")), ErrNotFound},
 		"unknown channel ID":        {second(c.ChannelByID(ctx, 99)), ErrNotFound},
 		"no such account":           {second(c.Account(ctx, "none")), ErrNotFound},
-		"update an unknown account": {second(c.UpdateAccount(ctx, "none", AccountChange{})), ErrNotFound},
+		"update an unknown account": {second(c.proposer.Propose(ctx, updateAccount{Name: "none"})), ErrNotFound},
 		"delete an unknown channel": {second(c.DeleteChannel(ctx, "none")), ErrNotFound},
 		"delete the last":           {second(c.DeleteChannel(ctx, "bob_channel")), ErrLastChannel},
 	} {
@@ -173,8 +174,9 @@ func TestChannels(t *testing.T) {
 	if got, err := c.UpdateChannel(ctx, "gigs-2", ChannelChange{DisplayName: ptr("Gigs")}); err != nil || got.DisplayName != "Gigs" || got.Description != "d" || !got.Updated.After(ch.Updated) {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if got, err := c.UpdateAccount(ctx, "ALICE", AccountChange{Description: ptr("x")}); err != nil || got.Description != "x" || got.DisplayName != "alice" {
-		t.Errorf("%+v, %v", got, err)
+	account, err := state.Do[Account](ctx, c.proposer, updateAccount{Name: "ALICE", Description: ptr("x")})
+	if err != nil || account.Description != "x" || account.DisplayName != "alice" {
+		t.Errorf("%+v, %v", account, err)
 	}
 	for _, tc := range []struct {
 		f     ChannelFilter

@@ -64,7 +64,6 @@ func TestInvalid(t *testing.T) {
 		"user reason":      {second(c.UpdateUser(ctx, u.ID, UserChange{Reason: ptr(text(251))})), "250"},
 		"user display":     {second(c.UpdateUser(ctx, u.ID, UserChange{Display: ptr(" ")})), "at least 1"},
 		"user description": {second(c.UpdateUser(ctx, u.ID, UserChange{Description: ptr(text(1001))})), "1000"},
-		"account display":  {second(c.UpdateAccount(ctx, "alice", AccountChange{DisplayName: ptr("")})), "at least 1"},
 
 		"channel name":        {second(c.CreateChannel(ctx, NewChannel{AccountID: u.Account.ID, Name: "a b"})), "hyphen"},
 		"channel reserved":    {second(c.CreateChannel(ctx, NewChannel{AccountID: u.Account.ID, Name: "PeerTube"})), "choose another"},

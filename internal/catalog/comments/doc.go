@@ -3,9 +3,9 @@
 // reading one row per video.
 //
 // SQL triggers delete comments and ratings with their video or account. They also add a comment on
-// a public local video to the change log (see catalog.News and ChangeKey), unless it is a remote
-// comment that is not forwarded. This package's tables must therefore be registered after the
-// catalog's.
+// a public local video to the change log (see catalog.News and ParseChangeKey), unless it is a
+// remote comment that is not forwarded. This package's tables must therefore be registered after
+// the catalog's.
 //
 // In table, command and field names, a "remark" is a comment, and a "letter" is a remote activity
 // that is kept for forwarding.

@@ -123,12 +123,10 @@ type Comment struct {
 	OwnerReplies int
 }
 
-// ChangeKey returns the comment's key in the change log (see catalog.News).
-func (c *Comment) ChangeKey() string { return c.Video + keySeparator + strconv.FormatInt(c.ID, 10) }
-
 const keySeparator = "/comments/"
 
-// ParseChangeKey parses the result of ChangeKey. It returns false for other keys of the change log.
+// ParseChangeKey parses a comment's key in the change log (see catalog.News), which has the form
+// VIDEO/comments/ID. It returns false for other keys.
 func ParseChangeKey(s string) (video string, id int64, ok bool) {
 	video, number, ok := strings.Cut(s, keySeparator)
 	if !ok {
