@@ -90,7 +90,7 @@ type (
 )
 
 // JoinRoutes describes the routes that join this node to a cluster, add another node to this
-// node's cluster, and choose its voter.
+// node's cluster, and choose or replace its voter.
 type JoinRoutes struct{ *Service }
 
 // Operations implements api.Routes.
@@ -103,6 +103,7 @@ func (r JoinRoutes) Operations() []api.Operation {
 		api.Handle(api.Operation{ID: "addNode", Method: "POST", Path: "/nodes", Access: api.Admin, Summary: "Add the node that shows a pairing code."}, r.postNode),
 		api.Handle(api.Operation{ID: "getVoter", Method: "GET", Path: "/cluster/voter", Access: api.Admin, Summary: "Get the node that was chosen as the only voter."}, r.getVoter),
 		api.Handle(api.Operation{ID: "chooseVoter", Method: "PUT", Path: "/cluster/voter", Access: api.Admin, Summary: "Make one node the only voter, so that it accepts changes while the others are off."}, r.putVoter),
+		api.Handle(api.Operation{ID: "takeOver", Method: "POST", Path: "/cluster/takeover", Access: api.Admin, Summary: "Restart this node as the only voter, and remove the voter that is lost for good. Stream keys and sessions stay valid."}, r.postTakeover),
 	}
 }
 

@@ -76,6 +76,9 @@ func (a *Agent) Promote(ctx context.Context, id string) error {
 	if a.Standalone() {
 		return ErrStandalone
 	}
+	if a.UnreachableVoter() != "" {
+		return errVoterUnreachable
+	}
 	view := autopilotCluster{a}
 	pilotMembers, err := view.Members(ctx)
 	if err != nil {
@@ -101,6 +104,14 @@ func (a *Agent) Promote(ctx context.Context, id string) error {
 // PromoteAlone requests a forced promotion, which makes this node the only voter at the next Open.
 // It fails while the cluster has a quorum.
 func (a *Agent) PromoteAlone() error {
+	err := a.checkForcedPromotion()
+	if err != nil {
+		return err
+	}
+	return a.requestPromotion("")
+}
+
+func (a *Agent) checkForcedPromotion() error {
 	switch {
 	case a.Standalone():
 		return ErrStandalone
@@ -109,18 +120,22 @@ func (a *Agent) PromoteAlone() error {
 	case a.node.Status().Incomplete:
 		return errors.New("this node has lost its copy of the data: start the other nodes, promote one of them, or restore a backup")
 	}
-	return a.requestPromotion()
-}
-
-// requestPromotion creates the file that makes the next Open force a promotion.
-func (a *Agent) requestPromotion() error {
-	if err := atomicfile.Write(filepath.Join(a.opts.Data, promoteFile), nil, 0o600); err != nil {
-		return fmt.Errorf("prepare forced promotion: %w", err)
-	}
 	return nil
 }
 
-// Remove removes a node from the cluster and returns the IDs of the remaining nodes.
+// requestPromotion creates the file that makes the next Open force a promotion. The file holds
+// the ID of the voter to remove afterwards, if there is one.
+func (a *Agent) requestPromotion(lostVoter string) error {
+	err := atomicfile.Write(filepath.Join(a.opts.Data, promoteFile), []byte(lostVoter), 0o600)
+	if err != nil {
+		return fmt.Errorf("prepare forced promotion: %w", err)
+	}
+	a.promotionRequested.Store(true)
+	return nil
+}
+
+// Remove removes a node from the cluster and returns the IDs of the remaining nodes. If that node is
+// the chosen voter, this node first takes its vote.
 func (a *Agent) Remove(ctx context.Context, id string) (remaining []string, err error) {
 	if a.Standalone() {
 		return nil, ErrStandalone
@@ -132,10 +147,15 @@ func (a *Agent) Remove(ctx context.Context, id string) (remaining []string, err 
 	if len(records) < 2 {
 		return nil, errors.New("cannot remove the only node")
 	}
-	if chosen, _ := a.ChosenVoter(ctx); chosen == id && a.votes(id) {
-		return nil, errors.New("this node is the only voter: choose another one under Admin > Machines > Nodes first")
+	if id != "" && id == a.UnreachableVoter() {
+		return nil, errVoterUnreachable
 	}
-	if err := a.members.Remove(ctx, id); err != nil {
+	if chosen, _ := a.ChosenVoter(ctx); chosen == id && a.votes(id) {
+		err = a.removeChosenVoter(ctx, id)
+	} else {
+		err = a.members.Remove(ctx, id)
+	}
+	if err != nil {
 		return nil, err
 	}
 	for _, n := range records {

@@ -13,6 +13,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"os"
@@ -70,6 +71,7 @@ type Options struct {
 // Agent manages one node's membership of a cluster. It is safe for concurrent use.
 type Agent struct {
 	promoted        bool
+	lostVoter       string // the node that the promotion replaced; see TakeOver
 	opts            Options
 	log             *slog.Logger
 	id              string
@@ -86,6 +88,8 @@ type Agent struct {
 	peersMu      sync.Mutex
 	savedPeers   savedPeers
 	peersUnsaved bool
+
+	promotionRequested atomic.Bool
 
 	// These are nil on a standalone node.
 	udp         *net.UDPConn
@@ -130,9 +134,9 @@ func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
 			return nil, fmt.Errorf("complete forced promotion: %w", err)
 		}
 	}
-	if _, err := os.Stat(filepath.Join(opts.Data, promotedFile)); err == nil {
-		a.promoted = true
-	}
+	marker, markerErr := os.ReadFile(filepath.Join(opts.Data, promotedFile))
+	a.promoted = !errors.Is(markerErr, fs.ErrNotExist)
+	a.lostVoter = string(marker)
 	a.id, a.members = a.node.Status().ID, members.New(a.node, a.node)
 	a.voterChoice = siteconfig.Cached[string](siteconfig.New(a.node, a.node), voterSetting)
 	if !a.Standalone() {

@@ -133,7 +133,7 @@ func (a *Agent) Rotate(ctx context.Context, keep, drop []string) error {
 		if len(keep) > 1 {
 			return errors.New("the remaining nodes are no longer a majority of the voters")
 		}
-		if err := a.requestPromotion(); err != nil {
+		if err := a.requestPromotion(""); err != nil {
 			return err
 		}
 		return ErrMustRestart

@@ -3,8 +3,10 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
+	"time"
 
 	"shoal/cluster"
 	"shoal/cluster/members"
@@ -12,6 +14,7 @@ import (
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/network/listen"
 	"shoal/internal/network/nodes"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -19,6 +22,8 @@ const (
 	voterSetting = "voter"
 	// voterCommandSet is the first command set whose nodes can run an event without their voter.
 	voterCommandSet = 8
+
+	handOverPollInterval = 100 * time.Millisecond
 )
 
 // ChosenVoter returns the member that an administrator has made the only voter, or "" if the
@@ -42,6 +47,8 @@ func (a *Agent) ChooseVoter(ctx context.Context, id string) error {
 		return ErrStandalone
 	case err != nil:
 		return err
+	case a.UnreachableVoter() != "":
+		return errVoterUnreachable
 	case id == "":
 		return settings.Delete(ctx, voterSetting)
 	case i < 0:
@@ -54,6 +61,29 @@ func (a *Agent) ChooseVoter(ctx context.Context, id string) error {
 		return state.ErrNotYet
 	}
 	return settings.Set(ctx, voterSetting, id)
+}
+
+// removeChosenVoter moves the vote to this node, removes the old voter, and lets the autopilot choose
+// the voters again.
+func (a *Agent) removeChosenVoter(ctx context.Context, id string) error {
+	if id == a.id || !a.Carries() {
+		return errors.New("that node is the only voter: remove it from another node that stores media")
+	}
+	err := a.ChooseVoter(ctx, a.id)
+	if err != nil {
+		return err
+	}
+	for a.votes(id) {
+		err = retry.Sleep(ctx, handOverPollInterval)
+		if err != nil {
+			return fmt.Errorf("wait for the vote to move: %w", err)
+		}
+	}
+	err = a.members.Remove(ctx, id)
+	if err != nil {
+		return err
+	}
+	return a.ChooseVoter(ctx, "")
 }
 
 // AtVenue reports whether a node is expected to keep working while it is cut off, as a venue's board

@@ -211,7 +211,7 @@ func Advice(members []Member, servers []Server) string {
 		return ""
 	case slices.ContainsFunc(members, func(m Member) bool { return m.Chosen }):
 		return "One node was chosen as the only voter under Admin > Machines > Nodes, so the others may be switched off. " +
-			"If it is lost for good, run \"shoal cluster promote --force\" on another node."
+			"If it is lost for good, choose \"The server is gone for good\" on that page of another node, or run \"shoal cluster promote --force\" there."
 	case nodeCount == 2 && voterCount < 3:
 		return "This cluster has one voter and one standby. If the voter fails, live streams continue, but changes are blocked until you run " +
 			"\"shoal cluster promote --force\" on the standby. A second voter would not help, because quorum would need both. Add a third node for automatic failover; " +

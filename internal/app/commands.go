@@ -92,7 +92,7 @@ var essentialCommands = []string{
 	"catalog.token.issue", "catalog.token.refresh", "catalog.token.revoke", "catalog.token.revoke-user",
 	"catalog.user.update", "catalog.video.update", "catalog.live.update", "catalog.live.rotate-key", "trim.set",
 	"moderation.log.note", "members.authority.replace", "catalog.secret.reset", "subscriptions.feed.put", "catalog.session.withhold",
-	"catalog.crew.remove", "catalog.live.forget-ended",
+	"members.node.remove", "catalog.crew.remove", "catalog.live.forget-ended",
 	"siteconfig.set", // holds the list of invited relays
 	// Broadcasting.
 	"session.live.claim", "session.live.reserve", "session.live.release", "session.live.shadow", "catalog.live.reopen",

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/config"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/storage/replica"
 	"shoal/internal/sys/retry"
 )
 
@@ -54,7 +55,21 @@ func (n *database) prepareState(ctx context.Context) error {
 			return fmt.Errorf("end broadcasts after promotion: %w", err)
 		}
 	}
+	err := n.removeLostVoter(ctx)
+	if err != nil {
+		return err
+	}
 	return n.createDefaults(ctx)
+}
+
+// removeLostVoter removes the voter that this node has taken over from, if there is one, and its
+// copies of recordings. The streams in its configuration file are released later, by provision.
+func (n *database) removeLostVoter(ctx context.Context) error {
+	id, err := n.agent.RemoveLostVoter(ctx)
+	if id == "" {
+		return err
+	}
+	return replica.Forget(ctx, n.cluster, id)
 }
 
 func (n *database) endPromotedSessions(ctx context.Context) error {

@@ -34,6 +34,10 @@ func (g gatedNetwork) Open(ctx context.Context, node, service string) (net.Conn,
 	return g.open(ctx, node, service)
 }
 
+// queuesChanges reports whether changes may wait for quorum. A node that is about to become the only
+// voter commits them after its restart, such as the audit log entry of that very request.
+func (n *database) queuesChanges() bool { return n.atVenue() || n.agent.PromotionRequested() }
+
 // venueNodes lists the nodes that can reach a venue's cameras, whether or not they are online.
 func (n *database) venueNodes() (ids []string) {
 	for _, m := range slices.Concat(n.agent.MediaNodes()) {

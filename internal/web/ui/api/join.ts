@@ -28,9 +28,13 @@ export function addNode(json: Body<"addNode">): Promise<void> {
   return call("POST", "/api/v1/shoal/nodes", { json, patience });
 }
 
-/** Returns the ID of the only voter, or "" if the voters are chosen automatically. */
-export async function getVoter(): Promise<string> {
-  return (await call<Reply<"getVoter">>("GET", `${cluster}/voter`)).node;
+export function getVoter(): Promise<Reply<"getVoter">> {
+  return call("GET", `${cluster}/voter`);
+}
+
+/** Makes this node restart as the only voter, in place of the given one. */
+export function takeOver(node: string): Promise<void> {
+  return call("POST", `${cluster}/takeover`, { json: { node }, patience });
 }
 
 export function chooseVoter(node: string): Promise<void> {

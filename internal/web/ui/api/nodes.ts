@@ -110,7 +110,7 @@ export function undrainNode(id: string): Promise<void> {
 }
 
 export function removeNode(id: string): Promise<void> {
-  return call("DELETE", own + path`/nodes/${id}`, { patience });
+  return call("DELETE", own + path`/nodes/${id}`, { patience: 30_000 }); // the vote may have to move first
 }
 
 export interface NewToken extends JoinToken {

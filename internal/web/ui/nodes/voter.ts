@@ -5,14 +5,18 @@ import { el, find, refill } from "../dom.ts";
 import { field, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
 import { nameOf } from "./card.ts";
+import { showTakeover } from "./takeover.ts";
 
 /** Returns a function that updates the form. An unsaved selection stays unless the choices change. */
 export function startVoterForm(changed: () => Promise<void>): (cluster: Nodes) => Promise<void> {
   const form = find<HTMLFormElement>("#voter-form");
   const select = field<HTMLSelectElement>(form, "node");
   onSubmit(form, { send: () => chooseVoter(select.value).then(changed), done: "voter.saved" });
-  return async ({ nodes }) => {
-    const chosen = nodes.length > 1 ? await getVoter() : "";
+  return async (cluster) => {
+    const { nodes } = cluster;
+    const voter = nodes.length > 1 ? await getVoter() : undefined;
+    const chosen = voter?.node ?? "";
+    showTakeover(cluster, voter?.unreachable ?? "", changed);
     find("#voter").hidden = nodes.length < 2;
     find("#two-nodes").hidden = nodes.length !== 2 || chosen !== "";
     const choices = nodes.filter((n) => n.role === "media").map((n) => ({ id: n.id, name: nameOf(nodes, n.id) }));
