@@ -82,9 +82,6 @@ func (cmd recoverRecording) createReplay(tx *state.Tx) error {
 	if err != nil {
 		return err
 	}
-	if s.ReplayPrivacy, err = lateReplayPrivacy(tx, &stream, s.UUID); err != nil {
-		return err
-	}
 	latest, err := sessionBy(ctx, tx, `s.video_id = ? ORDER BY s.id DESC LIMIT 1`, stream.ID)
 	if err != nil {
 		return err
@@ -98,24 +95,6 @@ func (cmd recoverRecording) createReplay(tx *state.Tx) error {
 		return err
 	}
 	return create(tx, stream, s)
-}
-
-// lateReplayPrivacy returns the privacy that a session's replay would have had. It returns Private
-// if that is unknown, or if the owner has since restricted the stream or changed its passwords.
-func lateReplayPrivacy(tx *state.Tx, stream *Video, session string) (Privacy, error) {
-	var privacy Privacy
-	var access int64
-	err := tx.QueryRow(`SELECT privacy, access FROM pending_replay WHERE session = ?`, session).Scan(&privacy, &access)
-	switch err = state.RowError(err, "a pending replay", ErrNotFound); {
-	case isNotFound(err):
-		return Private, nil
-	case err != nil:
-		return 0, err
-	case access != stream.Access && (privacy == PasswordProtected || privacy.MorePublicThan(stream.Privacy)),
-		stream.Live != nil && privacy.MorePublicThan(stream.Live.ReplayPrivacy):
-		return Private, nil
-	}
-	return privacy, nil
 }
 
 // createUpload creates a video in the first administrator's channel. The video counts as an upload,

@@ -260,20 +260,18 @@ func (e endSession) convertToReplay(tx *state.Tx, v Video, s Session) error {
 		return err
 	}
 	previous := v.Privacy
-	if err := e.publishReplay(tx, &v, s); err != nil {
-		return err
-	}
-	passwords, err := replayPasswords(tx, &v, v.ID)
+	viewers, err := replayAudience(context.Background(), tx, &v, &s)
 	if err != nil {
 		return err
 	}
+	e.publishReplay(tx, &v, viewers.privacy)
 	if v.Privacy != previous {
 		v.Access++
 	}
 	if err := writeVideo(tx, &v); err != nil {
 		return err
 	}
-	if err := writePasswords(tx, v.ID, passwords); err != nil {
+	if err := writePasswords(tx, v.ID, viewers.passwords); err != nil {
 		return err
 	}
 	return e.insertRecording(tx, &v, s)
@@ -287,20 +285,18 @@ func (e endSession) createReplay(tx *state.Tx, stream Video, s Session) error {
 	if v.Name = e.ReplayName; v.Name == "" {
 		v.Name = datedName(stream.Name, s.Start)
 	}
-	if err := e.publishReplay(tx, &v, s); err != nil {
-		return err
-	}
-	passwords, err := replayPasswords(tx, &v, stream.ID)
+	viewers, err := replayAudience(context.Background(), tx, &stream, &s)
 	if err != nil {
 		return err
 	}
+	e.publishReplay(tx, &v, viewers.privacy)
 	if err := writeVideo(tx, &v); err != nil {
 		return err
 	}
 	if err := writeTags(tx, &v); err != nil {
 		return err
 	}
-	if err := writePasswords(tx, v.ID, passwords); err != nil {
+	if err := writePasswords(tx, v.ID, viewers.passwords); err != nil {
 		return err
 	}
 	return e.insertRecording(tx, &v, s)
@@ -313,29 +309,13 @@ func datedName(name string, start time.Time) string {
 }
 
 // publishReplay changes a stream's fields into those of its published replay.
-func (e endSession) publishReplay(tx *state.Tx, v *Video, s Session) (err error) {
-	v.IsLive, v.Live, v.State = false, nil, Published
+func (e endSession) publishReplay(tx *state.Tx, v *Video, privacy Privacy) {
+	v.IsLive, v.Live, v.State, v.Privacy = false, nil, Published, privacy
 	v.Duration = time.Duration(e.Recording.Duration)
 	v.Published, v.Updated = state.Time(e.At), tx.Now()
 	if e.Recording.Height > 0 {
 		v.Aspect = (int64(e.Recording.Width)*10000 + int64(e.Recording.Height)/2) / int64(e.Recording.Height)
 	}
-	v.Privacy, err = privacyOfReplay(tx, s)
-	return err
-}
-
-// replayPasswords returns the stream's password hashes if its replay is PasswordProtected. If there
-// are none, it makes the replay Private, so that it is not exposed.
-func replayPasswords(tx *state.Tx, replay *Video, streamID int64) ([]string, error) {
-	if replay.Privacy != PasswordProtected {
-		return nil, nil
-	}
-	hashes, err := list(context.Background(), tx, "stream passwords", state.ScanColumn[string],
-		`SELECT hash FROM video_password WHERE video_id = ? ORDER BY position`, streamID)
-	if len(hashes) == 0 {
-		replay.Privacy = Private
-	}
-	return hashes, err
 }
 
 // insertRecording inserts the replay's recording row.

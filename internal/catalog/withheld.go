@@ -57,16 +57,12 @@ func (withholdReplay) Kind() string { return "catalog.session.withhold/1" }
 
 func (w withholdReplay) Apply(tx *state.Tx) (any, error) { return nil, WithholdReplayTx(tx, w.Session) }
 
-// privacyOfReplay returns the privacy with which a session's replay is created. Released commands
-// can call it, because the table exists only once every node knows it.
-func privacyOfReplay(tx *state.Tx, s Session) (Privacy, error) {
-	ctx := context.Background()
-	withheld, err := state.HasTable(ctx, tx, "withheld_session")
-	if withheld {
-		withheld, err = state.Value[bool](ctx, tx, "withheld replay", `SELECT ? IN withheld_session`, s.UUID)
+// isWithheld reports whether WithholdReplay was called for a session. Released commands can call it,
+// because the table exists only once every node knows it.
+func isWithheld(ctx context.Context, q state.Querier, session string) (bool, error) {
+	migrated, err := state.HasTable(ctx, q, "withheld_session")
+	if err != nil || !migrated {
+		return false, err
 	}
-	if withheld {
-		return Private, err
-	}
-	return s.ReplayPrivacy, err
+	return state.Value[bool](ctx, q, "withheld replay", `SELECT ? IN withheld_session`, session)
 }
