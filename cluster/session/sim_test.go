@@ -658,6 +658,12 @@ func (r *fakeRecording) Finish(context.Context) (*broadcast.Recorded, error) {
 	return &broadcast.Recorded{Duration: time.Minute, Bytes: 1, Video: true}, nil
 }
 
+func (r *fakeRecording) FinishBefore(ctx context.Context, _ uint64) (*broadcast.Recorded, error) {
+	return r.Finish(ctx)
+}
+
+func (*fakeRecording) LimitEpoch(uint64) {}
+
 func (*fakeRecording) Progress() broadcast.Progress { return broadcast.Progress{} }
 
 // fakeEncoder sends one unit a second until it is stopped or disconnected.

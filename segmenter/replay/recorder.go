@@ -38,10 +38,8 @@ type Recorder struct {
 }
 
 var (
-	_ broadcast.Truncater    = (*activeRecording)(nil)
-	_ broadcast.EpochLimiter = (*activeRecording)(nil)
-	_ broadcast.Joiner       = Recorder{}
-	_ broadcast.Backfiller   = Recorder{}
+	_ broadcast.Joiner     = Recorder{}
+	_ broadcast.Backfiller = Recorder{}
 )
 
 // Backfill completes a recording that this node started at the given segment number. It copies the
@@ -237,7 +235,7 @@ func (a *activeRecording) Progress() broadcast.Progress {
 const cutTimeout = 2 * time.Second
 
 // FinishBefore finishes the recording, and removes the segments from number n onwards once the next
-// session's recording has them. It implements broadcast.Truncater.
+// session's recording has them. It implements broadcast.Recording.
 func (a *activeRecording) FinishBefore(ctx context.Context, n uint64) (*broadcast.Recorded, error) {
 	a.HandOver(n)
 	_, _ = a.Recorder.Finish(ctx) // a.Finish below reports the same error

@@ -104,18 +104,10 @@ type Joiner interface {
 	Join(ctx context.Context, from, dst string) error
 }
 
-// EpochLimiter is a Recording that can be stopped from recording the next broadcast's media. A
-// backup node needs this limit, because it can receive the next broadcast's media before it learns
-// that the current broadcast has ended.
-type EpochLimiter interface {
-	// LimitEpoch defers media of epochs after n until the limit is raised. It must not block.
-	LimitEpoch(n uint64)
-}
-
-// limitEpoch calls LimitEpoch if r is an EpochLimiter. r may be nil.
+// limitEpoch calls r.LimitEpoch, unless r is nil.
 func limitEpoch(r Recording, n uint64) {
-	if l, ok := r.(EpochLimiter); ok {
-		l.LimitEpoch(n)
+	if r != nil {
+		r.LimitEpoch(n)
 	}
 }
 

@@ -14,19 +14,11 @@ type Cut struct {
 	Discarded bool   // the next recording gets no replay, so it needs no keyframe
 }
 
-// Cuts is implemented by Rollovers whose recordings users can cut.
-type Cuts interface {
-	// PendingCut returns the cut that a session has yet to make, or nil. It is called for every
-	// segment.
-	PendingCut(ctx context.Context, session string) (*Cut, error)
-}
-
 // rolloverPolicy returns the policy for a session whose recording has the given length.
 func (a *actor) rolloverPolicy(ctx context.Context, session string, length time.Duration) (RolloverPolicy, error) {
-	if cuts, ok := a.lives.Rollovers.(Cuts); ok {
-		if cut, err := cuts.PendingCut(ctx, session); err != nil || cut != nil {
-			return RolloverPolicy{cut: cut}, err
-		}
+	cut, err := a.lives.Rollovers.PendingCut(ctx, session)
+	if err != nil || cut != nil {
+		return RolloverPolicy{cut: cut}, err
 	}
 	if length < minRolloverLength {
 		return RolloverPolicy{}, nil

@@ -76,14 +76,12 @@ type Register interface {
 	// the given period, or "" if there is none. For a stream that is not permanent, its only
 	// broadcast matches at any time.
 	FindOverlapping(ctx context.Context, l *Live, from, to time.Time) (session string, err error)
-}
-
-// ReplayGuard is a Register that protects broadcasts made without quorum from later changes to their
-// stream's settings.
-type ReplayGuard interface {
 	// ReplayConflicts reports whether the given session, or a new one if session is "", has a more
 	// public replay than l, or differs from l in whether it saves one. It also reports whether
 	// that session belongs to a talk that l's media cannot join.
+	//
+	// After a conflict, a broadcast made without quorum must stay out of the register. Its recording
+	// is then recovered as a private video, or deleted if it was not to be saved.
 	ReplayConflicts(ctx context.Context, l *Live, session string) (bool, error)
 }
 
@@ -135,6 +133,11 @@ type Recording interface {
 	// Finish writes the stream's remaining segments and ends the recording. Even on failure, it
 	// returns what was recorded.
 	Finish(context.Context) (*Recorded, error)
+	// FinishBefore is like Finish, but discards the segments numbered n and later.
+	FinishBefore(ctx context.Context, n uint64) (*Recorded, error)
+	// LimitEpoch defers media of epochs after n until the limit is raised. A backup node can receive
+	// the next broadcast's media before it learns that this broadcast has ended. It must not block.
+	LimitEpoch(n uint64)
 	// Progress returns the current status. It is cheap.
 	Progress() Progress
 }

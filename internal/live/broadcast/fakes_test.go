@@ -102,6 +102,10 @@ func (b *fakeRegister) ListOpen(context.Context) ([]OpenBroadcast, error) {
 
 func (b *fakeRegister) KeepsRecording(context.Context, string) (bool, error) { return false, nil }
 
+func (b *fakeRegister) ReplayConflicts(context.Context, *Live, string) (bool, error) {
+	return false, nil
+}
+
 // FindOverlapping returns b.overlapping.
 func (b *fakeRegister) FindOverlapping(context.Context, *Live, time.Time, time.Time) (string, error) {
 	b.mu.Lock()
@@ -186,6 +190,10 @@ func (r recording) Finish(context.Context) (*Recorded, error) {
 	defer r.r.mu.Unlock()
 	r.r.finished++
 	return &Recorded{Duration: time.Minute}, nil
+}
+
+func (r recording) FinishBefore(ctx context.Context, _ uint64) (*Recorded, error) {
+	return r.Finish(ctx)
 }
 
 func (r recording) Progress() Progress { return Progress{Bytes: 7} }

@@ -120,7 +120,7 @@ func (l *Lives) openAndEnd(ctx context.Context, entry *journalEntry) (mergeTarge
 	if mergeTarget, err = l.findMergeTarget(ctx, entry); mergeTarget != "" || err != nil {
 		return mergeTarget, err
 	}
-	if conflict, err := l.replayConflicts(ctx, &entry.Live, ""); conflict || err != nil {
+	if conflict, err := l.Register.ReplayConflicts(ctx, &entry.Live, ""); conflict || err != nil {
 		return "", err
 	}
 	settings := entry.Live
@@ -147,17 +147,6 @@ func (l *Lives) openAndEnd(ctx context.Context, entry *journalEntry) (mergeTarge
 		return "", nil
 	}
 	return "", l.Register.End(ctx, entry.Session, entry.Outcome)
-}
-
-// replayConflicts implements ReplayGuard.ReplayConflicts for any register. After a conflict, the
-// broadcast must stay out of the register, so that its recording is recovered as a private video, or
-// deleted if it was not to be saved.
-func (l *Lives) replayConflicts(ctx context.Context, settings *Live, target string) (bool, error) {
-	guard, ok := l.Register.(ReplayGuard)
-	if !ok {
-		return false, nil
-	}
-	return guard.ReplayConflicts(ctx, settings, target)
 }
 
 // Values and prefixes of Refusal.Reason from the register.
@@ -217,7 +206,7 @@ func (l *Lives) mergeRecording(ctx context.Context, entry *journalEntry) error {
 	// take the recording away from its own replay.
 	kept, err := l.Register.KeepsRecording(ctx, entry.Session)
 	if err == nil && !kept {
-		kept, err = l.replayConflicts(ctx, &entry.Live, entry.Into)
+		kept, err = l.Register.ReplayConflicts(ctx, &entry.Live, entry.Into)
 	}
 	if err != nil {
 		return err

@@ -278,7 +278,7 @@ func (a *actor) commitOpen(ctx context.Context) error {
 		return err // otherwise the register would resume the previous broadcast
 	}
 	session, start := local.Session, local.Start
-	switch conflict, err := a.lives.replayConflicts(ctx, &local.Live, ""); {
+	switch conflict, err := a.lives.Register.ReplayConflicts(ctx, &local.Live, ""); {
 	case err != nil:
 		return err
 	case conflict && !a.hasSession():

@@ -54,16 +54,14 @@ type Split struct {
 // Rollovers is the part of the register that splits a long broadcast into several replays. It is
 // safe for concurrent use.
 type Rollovers interface {
+	SourceCuts
 	// Policy returns a stream's rollover policy. It is called for every segment.
 	Policy(context.Context, media.LiveID) (RolloverPolicy, error)
+	// PendingCut returns the cut that a session has yet to make, or nil. It is called for every
+	// segment.
+	PendingCut(ctx context.Context, session string) (*Cut, error)
 	// RollOver ends a session, creates its replay and returns the next session. It is idempotent.
 	RollOver(context.Context, *Live, *Split) (OpenBroadcast, error)
-}
-
-// Truncater is a Recording that can end at an earlier segment.
-type Truncater interface {
-	// FinishBefore is like Finish, but discards the segments numbered n and later.
-	FinishBefore(ctx context.Context, n uint64) (*Recorded, error)
 }
 
 // NextSession returns the UUID of the next session after a rollover. The UUID is derived from the
@@ -186,9 +184,8 @@ func splitPoint(stream *live.Stream, p Progress, policy RolloverPolicy) (segment
 // split starts the next recording and truncates the current recording r at the segment where the
 // next recording begins. a.transition must be held.
 func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, policy RolloverPolicy) (*splitRecording, error) {
-	truncater, ok := r.(Truncater)
 	segment, due := splitPoint(stream, r.Progress(), policy)
-	if !ok || !due {
+	if !due {
 		return nil, nil
 	}
 	a.mu.Lock()
@@ -205,7 +202,7 @@ func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, pol
 	a.mu.Lock()
 	a.recording = pending
 	a.mu.Unlock()
-	recorded, err := truncater.FinishBefore(ctx, segment)
+	recorded, err := r.FinishBefore(ctx, segment)
 	if err != nil {
 		a.lives.Log.Error("failed to finalize recording; keeping partial recording", "live", settings.Name, "session", session, "error", err)
 	}
@@ -289,8 +286,7 @@ func (a *actor) adoptRollover(ctx context.Context) {
 // given broadcast at the returned segment. After a rollover, it splits the recording at the same
 // segment as the ingest node.
 func (l *Lives) switchRecording(ctx context.Context, shadow *shadowState, open *OpenBroadcast, stream *live.Stream) (r Recording, from uint64, err error) {
-	truncater, ok := shadow.recording.(Truncater)
-	if !ok || shadow.session != open.Previous || shadow.stream != stream {
+	if shadow.recording == nil || shadow.session != open.Previous || shadow.stream != stream {
 		l.finishShadow(ctx, shadow)
 		// A stream that has just been relayed may start before the last rollover.
 		from = max(stream.Position().Segment, open.Segment)
@@ -300,7 +296,7 @@ func (l *Lives) switchRecording(ctx context.Context, shadow *shadowState, open *
 	r, err = l.Recorder.Record(ctx, stream, &open.Live, open.Session, open.Segment)
 	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 	defer cancel()
-	if _, err := truncater.FinishBefore(ctx, open.Segment); err != nil {
+	if _, err := shadow.recording.FinishBefore(ctx, open.Segment); err != nil {
 		l.Log.Error("failed to finalize recording; keeping partial recording", "session", shadow.session, "error", err)
 	}
 	return r, open.Segment, err

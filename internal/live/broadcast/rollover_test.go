@@ -15,6 +15,12 @@ func (committedRollovers) Policy(context.Context, media.LiveID) (RolloverPolicy,
 	return RolloverPolicy{}, nil
 }
 
+func (committedRollovers) PendingCut(context.Context, string) (*Cut, error) { return nil, nil }
+
+func (committedRollovers) SeparatesFallback(context.Context, media.LiveID) bool { return false }
+
+func (committedRollovers) ShowEnded(context.Context, media.LiveID, string) bool { return false }
+
 func (r committedRollovers) RollOver(context.Context, *Live, *Split) (OpenBroadcast, error) {
 	return r.next, nil
 }

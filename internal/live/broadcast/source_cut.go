@@ -16,7 +16,7 @@ const (
 	maxSourceCuts, sourceCutsWindow = 10, 10 * time.Minute
 )
 
-// SourceCuts is implemented by Rollovers that keep a stream's fallback in replays of its own. Such a
+// SourceCuts is the part of Rollovers that keeps a stream's fallback in replays of its own. Such a
 // rollover happens between two sources, so no frame of one is in the other's replay.
 type SourceCuts interface {
 	// SeparatesFallback reports whether that applies to a stream.
@@ -30,8 +30,8 @@ type SourceCuts interface {
 func (a *actor) cutAndUnlock(ctx context.Context, s *Session) {
 	done, canCommit := make(chan struct{}), s.epoch.P == 0 || a.isQueued()
 	ctx = context.WithoutCancel(ctx)
-	cuts, ok := a.lives.Rollovers.(SourceCuts)
-	mayNeedCut := ok && s.continues && cuts.SeparatesFallback(ctx, a.id)
+	cuts := a.lives.Rollovers
+	mayNeedCut := cuts != nil && s.continues && cuts.SeparatesFallback(ctx, a.id)
 	if !mayNeedCut || !a.commitPending(ctx, canCommit) {
 		a.unlockTransition()
 		return

@@ -4,7 +4,6 @@
 package register
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +32,7 @@ type Catalog interface {
 	RecordingStatus(ctx context.Context, session string) (catalog.RecordingStatus, error)
 	Continuation(ctx context.Context, session string) (catalog.Continuation, error)
 	WithholdReplay(ctx context.Context, session string) error
+	ReplayPrivacy(ctx context.Context, stream, session string) (catalog.Privacy, error)
 }
 
 // Shows reports which recordings belong to scheduled radio shows.
@@ -248,7 +248,7 @@ func (r *Register) discardDeleted(ctx context.Context, session string) error {
 	return nil // a failed disk must not keep the broadcast open
 }
 
-// ReplayConflicts implements broadcast.ReplayGuard. A one-time stream is a single event, so all of it
+// ReplayConflicts implements broadcast.Register. A one-time stream is a single event, so all of it
 // follows the stream's settings.
 func (r *Register) ReplayConflicts(ctx context.Context, l *broadcast.Live, session string) (bool, error) {
 	if l.ReplayPrivacy == 0 || !l.Permanent {
@@ -257,24 +257,32 @@ func (r *Register) ReplayConflicts(ctx context.Context, l *broadcast.Live, sessi
 	if conflict, err := r.joinsOtherTalk(ctx, l, session); conflict || err != nil {
 		return conflict, err
 	}
-	s, err := r.catalog.Session(ctx, session)
-	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
-		return false, err
+	privacy, err := r.catalog.ReplayPrivacy(ctx, string(l.ID), session)
+	if err != nil {
+		return false, catalog.IgnoreNotFound(err)
 	}
-	v, err := r.catalog.Video(ctx, cmp.Or(s.Replay, string(l.ID)))
-	if errors.Is(err, catalog.ErrNotFound) {
-		return false, nil
-	}
-	settings, settingsErr := r.catalog.Settings(ctx)
-	privacy, saves := v.Privacy, s.SaveReplay
-	if v.Live != nil {
-		privacy = v.Live.ReplayPrivacy
-		if session == "" {
-			saves = v.Live.SaveReplay && settings.Replays.Allowed
-		}
+	saves, err := r.savesReplay(ctx, l.ID, session)
+	if err != nil {
+		return false, catalog.IgnoreNotFound(err)
 	}
 	saved := l.Record && l.Keep == 0
-	return saves != saved || saves && privacy.MorePublicThan(catalog.Privacy(l.ReplayPrivacy)), errors.Join(err, settingsErr)
+	widens := saves && privacy.MorePublicThan(catalog.Privacy(l.ReplayPrivacy))
+	return saves != saved || widens, nil
+}
+
+// savesReplay reports whether a session saves a replay. An empty session stands for the stream's
+// next one.
+func (r *Register) savesReplay(ctx context.Context, id media.LiveID, session string) (bool, error) {
+	if session != "" {
+		s, err := r.catalog.Session(ctx, session)
+		return s.SaveReplay, catalog.IgnoreNotFound(err)
+	}
+	v, err := r.catalog.Video(ctx, string(id))
+	if err != nil || v.Live == nil {
+		return false, err
+	}
+	settings, err := r.catalog.Settings(ctx)
+	return v.Live.SaveReplay && settings.Replays.Allowed, err
 }
 
 // ReplayName returns the name of a session's talk or show, or "" for the default name.

@@ -80,8 +80,6 @@ func (r *Rollovers) Policy(ctx context.Context, id media.LiveID) (policy broadca
 	return policy, nil
 }
 
-var _ broadcast.SourceCuts = (*Rollovers)(nil)
-
 // SeparatesFallback implements broadcast.SourceCuts.
 func (r *Rollovers) SeparatesFallback(ctx context.Context, id media.LiveID) bool {
 	return r.Register.Shows != nil && r.Register.Shows.SeparatesFallback(ctx, id)

@@ -11,9 +11,7 @@ import (
 	"shoal/internal/media"
 )
 
-var _ broadcast.Cuts = (*Rollovers)(nil)
-
-// PendingCut implements broadcast.Cuts.
+// PendingCut implements broadcast.Rollovers.
 func (r *Rollovers) PendingCut(ctx context.Context, session string) (*broadcast.Cut, error) {
 	if r.Register.Talks == nil {
 		return nil, nil
