@@ -64,17 +64,19 @@ func audienceOfSession(ctx context.Context, q state.Querier, session string) (Au
 	if err != nil {
 		return Audience{}, err
 	}
-	a := Audience{Session: session, Privacy: s.ReplayPrivacy, SaveReplay: s.SaveReplay}
-	var withheld bool
-	err = q.QueryRowContext(ctx, `SELECT download, ? IN withheld_session FROM video WHERE uuid = ?`, session, s.Video).Scan(&a.Download, &withheld)
+	stream, err := videoByUUID(ctx, q, s.Video)
 	if err != nil {
 		return Audience{}, err
 	}
-	if withheld {
-		a.Privacy = Private
-	}
-	a.ReplayPrivacy = a.Privacy
-	return a, a.readPasswords(ctx, q, s.Video)
+	viewers, err := replayAudience(ctx, q, &stream, &s)
+	return Audience{
+		Session:       session,
+		Privacy:       viewers.privacy,
+		Passwords:     viewers.passwords,
+		Download:      stream.Download,
+		SaveReplay:    s.SaveReplay,
+		ReplayPrivacy: viewers.privacy,
+	}, err
 }
 
 func (a *Audience) readPasswords(ctx context.Context, q state.Querier, video string) (err error) {
