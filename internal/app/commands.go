@@ -57,6 +57,7 @@ func commands(version string) *state.Registry {
 	tracks.Register(reg)
 	podcasts.Register(reg)
 	trim.Register(reg)
+	trim.RegisterCuts(reg)
 	shortlinks.Register(reg)
 	attendance.Register(reg)
 	stations.Register(reg)

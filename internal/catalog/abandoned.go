@@ -106,6 +106,14 @@ func (c *Catalog) HasAbandoned(ctx context.Context, node string) (bool, error) {
 	})
 }
 
+// IsAbandoned reports whether the cluster has ended a session without its ingest node, and that node
+// has not returned yet.
+func (c *Catalog) IsAbandoned(ctx context.Context, session string) (bool, error) {
+	return state.Get(ctx, state.TableReader(c.reader, "abandoned_session"), func(q state.Querier) (bool, error) {
+		return state.Value[bool](ctx, q, "abandoned broadcast", `SELECT ? IN (SELECT session FROM abandoned_session)`, session)
+	})
+}
+
 // ResumeAbandoned is a step of a Raft command, for a node that has returned. If one of its abandoned
 // broadcasts is still running there, the stream is made ready to continue with the same link and
 // key. The others are forgotten. It returns the broadcasts whose streams can continue.

@@ -24,7 +24,7 @@ var (
 )
 
 // Purge deletes a recording's local files if its deletion is recorded, and reports whether it did.
-// A recording that is still being written, or may have media of a later session, is left for Sweep.
+// A recording that is still being written, or may have media of another session, is left for Sweep.
 func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	status, err := m.Status(ctx, session)
 	if err != nil || status.State != catalog.RecordingDiscarded {
@@ -34,6 +34,10 @@ func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	m.Rescan()
 	if m.opts.Store.IsGrowing(session) || m.hasViewers(session) || m.mayHaveCorruptTail(session, status.EndSegment) {
 		return false, nil
+	}
+	replaced, err := m.isReplaced(ctx, session)
+	if err != nil || replaced {
+		return false, err
 	}
 	if runs, err := m.runsWithTail(ctx, session, status.EndSegment); err != nil || len(runs) > 0 {
 		return false, nil
@@ -65,7 +69,7 @@ func (m *Manager) runsWithTail(ctx context.Context, session string, end uint64) 
 	return runs, err
 }
 
-// nextKept returns the first later session of a broadcast that is not discarded, and its first segment.
+// nextKept returns the first later session of a broadcast whose media is kept, and its first segment.
 // It returns "" if there is none.
 func (m *Manager) nextKept(ctx context.Context, session string, end uint64) (next string, start uint64, err error) {
 	for next = session; end != catalog.NoEndSegment; {
@@ -74,7 +78,11 @@ func (m *Manager) nextKept(ctx context.Context, session string, end uint64) (nex
 		if err != nil {
 			return "", 0, err
 		}
-		if status.State != catalog.RecordingDiscarded {
+		replaced, err := m.isReplaced(ctx, next)
+		if err != nil {
+			return "", 0, err
+		}
+		if status.State != catalog.RecordingDiscarded || replaced {
 			return next, end, nil
 		}
 		end = status.EndSegment
@@ -96,8 +104,12 @@ func (m *Manager) mayHaveCorruptTail(session string, end uint64) bool {
 	return damaged > 0
 }
 
-// eraseDiscarded deletes a discarded recording, but keeps what belongs to later sessions.
+// eraseDiscarded deletes a discarded recording, but keeps what belongs to later sessions or to the
+// recordings that have replaced it.
 func (m *Manager) eraseDiscarded(ctx context.Context, session string, end uint64) error {
+	if err := m.completeSuccessors(ctx, session); err != nil {
+		return err
+	}
 	runs, err := m.runsWithTail(ctx, session, end)
 	if err != nil {
 		return err

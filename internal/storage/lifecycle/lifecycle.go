@@ -28,6 +28,8 @@ import (
 type Catalog interface {
 	RecordingStatus(ctx context.Context, session string) (catalog.RecordingStatus, error)
 	EachTrackedSession(ctx context.Context, visit func(session string)) error
+	Replacements(ctx context.Context, session string) ([]catalog.Replacement, error)
+	ReplacedSessions(ctx context.Context) ([]string, error)
 	RecoverRecording(ctx context.Context, f catalog.FoundRecording) (*catalog.Video, error)
 	RecoverRollover(ctx context.Context, r catalog.Recording, next string, segment uint64) error
 	CorrectRecording(ctx context.Context, r catalog.Recording) (changed bool, err error)

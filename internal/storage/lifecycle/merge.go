@@ -177,18 +177,10 @@ func (m *Manager) moveTail(ctx context.Context, session string, runs []recording
 			return err
 		}
 		part := recording.Slice(runs, from, status.EndSegment)
-		if from = status.EndSegment; status.State == catalog.RecordingDiscarded {
-			continue
-		}
-		if part, err = m.withoutExcluded(ctx, next, part); err != nil {
+		if err := m.handOver(ctx, session, next, part); err != nil {
 			return err
 		}
-		if _, hasRoom := m.opts.Store.Free(); hasRoom && status.State != catalog.RecordingOpen && !m.opts.Store.IsGrowing(next) {
-			err = m.copyRuns(ctx, session, next, part)
-		}
-		if err = cmp.Or(err, m.confirmCopy(part, next)); err != nil {
-			return err
-		}
+		from = status.EndSegment
 	}
 	if next == session {
 		return nil

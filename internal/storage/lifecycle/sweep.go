@@ -46,7 +46,7 @@ func (m *Manager) Sweep(ctx context.Context) error {
 		return nil
 	}
 	sessions, err := m.opts.Store.Sessions()
-	if err := cmp.Or(err, m.watchBoundaries(ctx)); err != nil {
+	if err := cmp.Or(err, m.watchBoundaries(ctx), m.revisitReplaced(ctx)); err != nil {
 		return err
 	}
 	m.purgeDamaged(ctx)
@@ -220,7 +220,12 @@ func (p *pass) undoRollover(ctx context.Context, previous, next string) error {
 		return err
 	case before.State == catalog.RecordingOpen, after.State != catalog.RecordingUnknown:
 		return errLater
-	case before.State == catalog.RecordingDiscarded:
+	}
+	replaced, err := p.isReplaced(ctx, previous)
+	if err != nil {
+		return err
+	}
+	if before.State == catalog.RecordingDiscarded && !replaced {
 		return p.opts.Store.EraseRecording(next)
 	}
 	return cmp.Or(p.Merge(ctx, next, previous), errLater) // the next sweep updates the video

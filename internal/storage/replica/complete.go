@@ -21,6 +21,39 @@ func (m *Manager) OpenComplete(ctx context.Context, session string) (*recording.
 	if _, err := m.allPeers(ctx); err != nil {
 		return nil, err
 	}
+	return m.openMerged(session)
+}
+
+// OpenFullLength is like OpenComplete, but while a node is offline it accepts a replica that is as
+// long as the ingest node reported. The offline node may still have more, such as another rendition.
+// A caller that deletes the recording must therefore record a catalog.Replacement.
+func (m *Manager) OpenFullLength(ctx context.Context, session string) (*recording.Recording, error) {
+	_, offlineErr := m.allPeers(ctx)
+	if offlineErr != nil && !errors.Is(offlineErr, ErrIncomplete) {
+		return nil, offlineErr
+	}
+	rec, err := m.openMerged(session)
+	if err != nil || offlineErr == nil {
+		return rec, err
+	}
+	cataloged, err := m.catalog.Recording(ctx, session)
+	if err != nil {
+		return nil, err
+	}
+	// The length of an abandoned broadcast is only what had reached the other nodes.
+	abandoned, err := m.catalog.IsAbandoned(ctx, session)
+	if err != nil {
+		return nil, err
+	}
+	isShort := rec.Summary().Duration+durationTolerance < cataloged.Duration
+	if abandoned || isShort {
+		return nil, offlineErr
+	}
+	return rec, nil
+}
+
+// openMerged opens a finished recording that has all the segments of the reachable nodes.
+func (m *Manager) openMerged(session string) (*recording.Recording, error) {
 	if m.store.IsGrowing(session) || m.Truncated(session) {
 		return nil, ErrIncomplete
 	}

@@ -42,6 +42,7 @@ type Network interface {
 type Catalog interface {
 	lifecycle.Catalog
 	Session(ctx context.Context, uuid string) (catalog.Session, error)
+	IsAbandoned(ctx context.Context, session string) (bool, error)
 	Recording(ctx context.Context, session string) (catalog.Recording, error)
 	Recordings(ctx context.Context, after string, limit int) ([]catalog.Recording, error)
 	Video(ctx context.Context, ref string) (catalog.Video, error)

@@ -75,7 +75,7 @@ func (t Routes) openCut(c *api.Call, open func(session string) (*recording.Recor
 	}
 	err = cut.open(c.Context(), t.Editor.Catalog, open)
 	if errors.Is(err, blob.ErrNotFound) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, replica.ErrUnreachable) || errors.Is(err, replica.ErrIncomplete) {
-		err = api.CodeErrorf(http.StatusServiceUnavailable, "cut_unavailable", "Moving a cut needs all servers online, and one that has both recordings. Try again later.")
+		err = api.CodeErrorf(http.StatusServiceUnavailable, "cut_unavailable", "Some of the recording has not reached this server. Connect the device that recorded it, and try again later.")
 	}
 	return cut, err
 }
@@ -100,7 +100,7 @@ func (c *cut) reply(moveState string) cutReply {
 
 func (t Routes) moveCut(c *api.Call, _ *api.None, body *cutChange) (cutReply, error) {
 	ctx := c.Context()
-	cut, err := t.openCut(c, func(session string) (*recording.Recording, error) { return t.Replicas.OpenComplete(ctx, session) })
+	cut, err := t.openCut(c, func(session string) (*recording.Recording, error) { return t.Replicas.OpenFullLength(ctx, session) })
 	if err != nil {
 		return cutReply{}, err
 	}
@@ -121,7 +121,13 @@ func (t Routes) moveCut(c *api.Call, _ *api.None, body *cutChange) (cutReply, er
 	if err := t.Editor.reader.Read(ctx, func(q state.Querier) error { return talks.CheckMove(ctx, q, from.video.UUID, to.video.UUID) }); err != nil {
 		return cutReply{}, err
 	}
-	if !t.Editor.moves.add(move{cut, target}) {
+	// Before anything is copied, find out whether the cluster has quorum and knows the command. If it
+	// does, it refuses this empty one.
+	_, err = t.Editor.proposer.Propose(ctx, moveCutV2{})
+	if !errors.Is(err, errCutChanged) {
+		return cutReply{}, err
+	}
+	if !t.Editor.moves.add(move{cut: cut, target: target}) {
 		return cutReply{}, api.CodeErrorf(http.StatusServiceUnavailable, api.CodeServerBusy, "Other cuts are being moved. Try again when they are done.")
 	}
 	return cut.reply(moveRunning), nil

@@ -9,10 +9,41 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/catalog"
 	"shoal/internal/event/talks"
 )
 
 var errCutChanged = &state.Refusal{Code: "constraint", Text: "One of the replays has changed. Reload the page and try again."}
+
+// RegisterCuts adds the command that moves a cut, and its table. Register must be called too.
+func RegisterCuts(reg *state.Registry) {
+	catalog.RegisterReplacements(reg)
+	reg.AddSince(9, moveCutV2{})
+}
+
+// moveCutV2 is like moveCut, and also records where the media of the old recordings belongs. Package
+// lifecycle deletes a node's old files only when the new recordings there have that media.
+type moveCutV2 struct {
+	moveCut
+	Replacements []catalog.Replacement `json:"replacements"`
+}
+
+func (moveCutV2) Kind() string { return "trim.cut.move/2" }
+
+func (c moveCutV2) Apply(tx *state.Tx) (any, error) {
+	if err := tx.RequireTable("replacement"); err != nil {
+		return nil, err
+	}
+	if _, err := c.moveCut.Apply(tx); err != nil {
+		return nil, err
+	}
+	for _, r := range c.Replacements {
+		if err := catalog.AddReplacement(tx, r); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
 
 // moveCut is the Raft command that replaces the recordings and captions of two adjacent replays.
 type moveCut struct {

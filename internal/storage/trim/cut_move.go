@@ -9,7 +9,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/media/captions"
 	"shoal/internal/storage/recording"
@@ -21,68 +20,72 @@ type move struct {
 	target recording.CutPoint
 }
 
-// moveCut gives both replays new recordings. The old ones are deleted only after the new ones are on
-// disk and in the catalog, so a crash at any point loses nothing.
+// moveCut gives both replays new recordings. If the node crashes after the command and before those
+// have their names, package lifecycle copies them again from the old ones.
 func (s *Splitter) moveCut(ctx context.Context, m move) error {
-	from, to := m.direction(m.target.Time)
-	cmd := moveCut{Version: m.version, From: from.video.UUID, To: to.video.UUID}
 	if err := s.checkSpace(ctx, m.earlier.rec.Summary().Bytes+m.later.rec.Summary().Bytes); err != nil {
 		return err
 	}
-	earlier, later := uuid.NewString(), uuid.NewString()
-	err := s.copyRange(ctx, m.cut, earlier, 0, m.target.Number)
-	if err == nil {
-		err = s.copyRange(ctx, m.cut, later, m.target.Number, catalog.NoEndSegment)
-	}
-	if err == nil {
-		cmd.Earlier, err = s.describe(ctx, &m.earlier, earlier, 0, from == &m.earlier)
-	}
-	if err == nil {
-		cmd.Later, err = s.describe(ctx, &m.later, later, m.target.Time, from == &m.later)
-	}
-	if err == nil {
-		cmd.Earlier.Captions, cmd.Later.Captions, err = s.moveCaptions(ctx, m)
-	}
-	unused := []string{earlier, later}
-	if err == nil {
-		if _, err = s.proposer.Propose(ctx, cmd); err == nil {
-			unused = []string{m.earlier.session(), m.later.session()}
-		} else if !state.IsRefusal(err) {
-			unused = nil // the command may yet be applied, so package lifecycle decides
-		}
-	}
-	cleanupErr := errors.Join(s.Files.MarkFinished(earlier), s.Files.MarkFinished(later))
-	s.Replicas.Wake()
-	for _, session := range unused {
-		cleanupErr = errors.Join(cleanupErr, s.Replicas.Remove(session))
-	}
-	if cleanupErr != nil {
-		s.Log.Warn("failed to delete unused recordings after moving a cut", "error", cleanupErr)
-	}
-	s.Thumbnails.Want(from.video.UUID)
-	return err
-}
-
-// copyRange creates a recording of the segments in [from, to) on both sides of a cut. The recording
-// counts as growing until the caller finishes it, so that it is not recovered as a video meanwhile.
-func (s *Splitter) copyRange(ctx context.Context, c *cut, session string, from, to uint64) error {
-	err := s.Files.Create(session, func(dir string) error {
-		check := func() error { return s.checkSpace(ctx, 0) }
-		if err := c.earlier.rec.CopyRange(dir, from, min(to, c.earlier.end), check); err != nil {
+	from, to := m.direction(m.target.Time)
+	cmd := moveCutV2{moveCut: moveCut{Version: m.version, From: from.video.UUID, To: to.video.UUID}}
+	// plan returns the new recording of a replay, which gets the segments in [first, end).
+	plan := func(old *side, moved *movedReplay, first, end uint64, offset time.Duration) newRecording {
+		session := uuid.NewString()
+		write := func(dir string) error {
+			replacements, err := s.copyRange(ctx, m.cut, dir, session, first, end)
+			if err != nil {
+				return err
+			}
+			cmd.Replacements = append(cmd.Replacements, replacements...)
+			*moved, err = s.describe(ctx, old, dir, session, offset, old == from)
 			return err
 		}
-		return c.later.rec.CopyRange(dir, from, min(to, c.later.end), check)
-	})
-	if err == nil {
-		_, err = s.Files.Begin(session)
+		return newRecording{session: session, write: write}
 	}
-	return err
+	earlier := plan(&m.earlier, &cmd.Earlier, 0, m.target.Number, 0)
+	later := plan(&m.later, &cmd.Later, m.target.Number, catalog.NoEndSegment, m.target.Time)
+
+	defer s.Replicas.Wake()
+	err := s.createRecordings([]newRecording{earlier, later}, func() (err error) {
+		cmd.Earlier.Captions, cmd.Later.Captions, err = s.moveCaptions(ctx, m)
+		if err != nil {
+			return err
+		}
+		return s.propose(ctx, cmd, later.session)
+	})
+	if err != nil {
+		return err
+	}
+	s.Thumbnails.Want(from.video.UUID)
+	err = errors.Join(s.Replicas.Remove(m.earlier.session()), s.Replicas.Remove(m.later.session()))
+	if err != nil {
+		s.Log.Warn("failed to delete unused recordings after moving a cut", "error", err)
+	}
+	return nil
 }
 
-// describe returns a replay's state once it uses the given session's recording, which starts later by
-// offset. A trim at the replay's other end stays at the same frame.
-func (s *Splitter) describe(ctx context.Context, old *side, session string, offset time.Duration, losesMedia bool) (r movedReplay, err error) {
-	rec, err := s.Files.Open(session)
+// copyRange copies the segments in [from, to) on both sides of a cut into dir, which is to become the
+// given session's recording.
+func (s *Splitter) copyRange(ctx context.Context, c *cut, dir, session string, from, to uint64) ([]catalog.Replacement, error) {
+	check := func() error { return s.checkSpace(ctx, 0) }
+	var replacements []catalog.Replacement
+	for _, old := range []*side{&c.earlier, &c.later} {
+		end := min(to, old.end)
+		if from >= end {
+			continue
+		}
+		if err := old.rec.CopyRange(dir, from, end, check); err != nil {
+			return nil, err
+		}
+		replacements = append(replacements, catalog.Replacement{Session: old.session(), Successor: session, From: from, To: end})
+	}
+	return replacements, nil
+}
+
+// describe returns a replay's state once it uses the recording in dir, which starts later by offset.
+// A trim at the replay's other end stays at the same frame.
+func (s *Splitter) describe(ctx context.Context, old *side, dir, session string, offset time.Duration, losesMedia bool) (r movedReplay, err error) {
+	rec, err := recording.Open(dir)
 	if err != nil {
 		return r, err
 	}

@@ -5,6 +5,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/event/talks"
 )
@@ -14,10 +15,36 @@ func registerWithTalks(reg *state.Registry) {
 	Register(reg)
 }
 
-func TestMoveCutCommand(t *testing.T) { cutScript(t, fsmtest.New(t, registerWithTalks)) }
+func registerWithCuts(reg *state.Registry) {
+	registerWithTalks(reg)
+	RegisterCuts(reg)
+}
 
-// cutScript changes the replays while their recordings are being copied.
+func TestMoveCutCommand(t *testing.T) {
+	cutScript(t, fsmtest.New(t, registerWithTalks))
+	cutScriptV2(t, fsmtest.New(t, registerWithCuts))
+}
+
+func TestCorpusOfCuts(t *testing.T) {
+	fsmtest.CorpusOf(t, "testdata/cuts", *update, registerWithCuts, RegisterCuts, fsmtest.Script{Name: "cut-9", Run: cutScriptV2})
+}
+
 func cutScript(t *testing.T, db *fsmtest.State) {
+	changeDuringMove(t, db, func(c moveCut) state.Command { return c })
+}
+
+func cutScriptV2(t *testing.T, db *fsmtest.State) {
+	changeDuringMove(t, db, func(c moveCut) state.Command {
+		return moveCutV2{moveCut: c, Replacements: []catalog.Replacement{
+			{Session: "s1", Successor: "n1", To: 4},
+			{Session: "s1", Successor: "n2", From: 4, To: 5},
+			{Session: "s2", Successor: "n2", From: 4, To: catalog.NoEndSegment},
+		}}
+	})
+}
+
+// changeDuringMove changes the replays while their recordings are being copied.
+func changeDuringMove(t *testing.T, db *fsmtest.State, command func(moveCut) state.Command) {
 	const a, b = "00000000-0000-4000-8000-000000000001", "00000000-0000-4000-8000-000000000002"
 	apply := func(c state.Command, accepted bool) {
 		t.Helper()
@@ -36,11 +63,11 @@ func cutScript(t *testing.T, db *fsmtest.State) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := moveCut{
+	cmd := command(moveCut{
 		Version: version, From: a, To: b,
 		Earlier: movedReplay{Video: a, OldSession: "s1", Trim: setTrim{Session: "n1", Section: "{}", Duration: 80}, Duration: 80},
 		Later:   movedReplay{Video: b, OldSession: "s2", Trim: setTrim{Session: "n2", Section: "{}", Duration: 120}, Duration: 120, Captions: map[string][]byte{"en": {1}}},
-	}
+	})
 	apply(catalogtest.SQLCommand{SQL: `UPDATE video SET privacy = 3 WHERE id = 1`}, true)
 	apply(cmd, false)
 	apply(catalogtest.SQLCommand{SQL: `UPDATE video SET privacy = 5; INSERT INTO video_password (video_id, position, hash) SELECT id, 0, uuid FROM video`}, true)

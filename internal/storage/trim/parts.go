@@ -2,28 +2,21 @@ package trim
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"shoal/internal/storage/recording"
 )
-
-var errNoSpace = errors.New("not enough free disk space")
 
 // commit copies each part of a split replay into a separate recording, and proposes the split
 // command. Several nodes may do this at the same time, and the first command wins. A proposal that
 // timed out may still be applied later, in which case restorePart copies the parts again.
 func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, cmd splitReplay) error {
 	defer s.Replicas.Wake()
-	return s.copyParts(ctx, rec, cmd.Parts, func() error {
+	if len(cmd.Parts) == 0 {
 		_, err := s.proposer.Propose(ctx, cmd)
-		if err != nil && len(cmd.Parts) > 0 {
-			if _, lookupErr := s.Catalog.Recording(context.WithoutCancel(ctx), cmd.Parts[0].Session); lookupErr == nil {
-				return nil // only the reply was lost
-			}
-		}
 		return err
-	})
+	}
+	return s.copyParts(ctx, rec, cmd.Parts, func() error { return s.propose(ctx, cmd, cmd.Parts[0].Session) })
 }
 
 // restorePart recreates a part of a split replay from the original recording if no node has the
@@ -45,50 +38,39 @@ func (s *Splitter) restorePart(ctx context.Context, session string, t Trim) erro
 	return nil
 }
 
-// copyParts writes the parts' recordings, and fills in their durations, sizes and tracks. It never
-// uses the disk space that running broadcasts need. The copies keep temporary names until commit has
-// succeeded, so that a failed split leaves nothing to delete or to recover.
+// copyParts creates the parts' recordings, and fills in their durations, sizes and tracks before it
+// calls commit. It never uses the disk space that running broadcasts need.
 func (s *Splitter) copyParts(ctx context.Context, rec *recording.Recording, parts []replayPart, commit func() error) error {
-	var views []*recording.Recording
+	var copies []newRecording
 	var size int64
-	for _, p := range parts {
-		view, err := rec.Section(recording.Section{Format: p.format})
+	for i := range parts {
+		part := &parts[i]
+		view, err := rec.Section(recording.Section{Format: part.format})
 		if err != nil {
 			return err
 		}
-		views = append(views, view)
 		for _, id := range view.Renditions() {
 			size += view.Extent(id).Bytes
 		}
+		write := func(dir string) error { return s.copyPart(ctx, view, dir, part) }
+		copies = append(copies, newRecording{session: part.Session, write: write})
 	}
 	if err := s.checkSpace(ctx, size); err != nil && size > 0 {
 		return err
 	}
-	var copyFrom func(i int) error
-	copyFrom = func(i int) error {
-		if i == len(parts) {
-			return commit()
-		}
-		return s.Files.Create(parts[i].Session, func(dir string) error {
-			if err := views[i].CopyTo(dir, func() error { return s.checkSpace(ctx, 0) }); err != nil {
-				return err
-			}
-			copied, err := recording.Open(dir)
-			if err != nil {
-				return err
-			}
-			summary := copied.Summary()
-			parts[i].Duration, parts[i].Bytes, parts[i].Tracks = summary.Duration, summary.Bytes, tracksOf(summary)
-			return copyFrom(i + 1)
-		})
-	}
-	return copyFrom(0)
+	return s.createRecordings(copies, commit)
 }
 
-// checkSpace fails if writing that many bytes would take the space that running broadcasts need.
-func (s *Splitter) checkSpace(ctx context.Context, bytes int64) error {
-	if d := s.Files.Disk(); d.Err == nil && d.Spare() < bytes {
-		return errNoSpace
+// copyPart copies a view into dir, and describes the result in part.
+func (s *Splitter) copyPart(ctx context.Context, view *recording.Recording, dir string, part *replayPart) error {
+	if err := view.CopyTo(dir, func() error { return s.checkSpace(ctx, 0) }); err != nil {
+		return err
 	}
-	return ctx.Err()
+	copied, err := recording.Open(dir)
+	if err != nil {
+		return err
+	}
+	summary := copied.Summary()
+	part.Duration, part.Bytes, part.Tracks = summary.Duration, summary.Bytes, tracksOf(summary)
+	return nil
 }

@@ -42,6 +42,8 @@ type site struct {
 	bucket replica.Bucket
 	// onSplit replaces the proposal of a split that has parts, if it is set.
 	onSplit func(splitReplay) error
+	// onMove replaces the proposal that moves a cut, if it is set.
+	onMove func(moveCutV2) error
 
 	nodes   map[string]*siteNode
 	offline string
@@ -82,6 +84,9 @@ func (s *site) apply(c state.Command) {
 func (s *site) Propose(ctx context.Context, c state.Command) (any, error) {
 	if c, ok := c.(splitReplay); ok && len(c.Parts) > 0 && s.onSplit != nil {
 		return nil, s.onSplit(c)
+	}
+	if c, ok := c.(moveCutV2); ok && s.onMove != nil {
+		return nil, s.onMove(c)
 	}
 	return s.db.Propose(ctx, c)
 }

@@ -1,0 +1,59 @@
+package catalog
+
+import (
+	"context"
+
+	"shoal/cluster/state"
+)
+
+// replacementTable tells where the media of a deleted recording now belongs. Like a deletion, a row
+// never expires, because a disk can return after years.
+const replacementTable = `
+CREATE TABLE replacement (
+	session TEXT NOT NULL,
+	successor TEXT NOT NULL,
+	from_segment INTEGER NOT NULL,
+	to_segment INTEGER NOT NULL, -- -1 is NoEndSegment
+	PRIMARY KEY (session, successor)
+) STRICT, WITHOUT ROWID;`
+
+// RegisterReplacements adds the table for AddReplacement.
+func RegisterReplacements(reg *state.Registry) {
+	reg.AddSchema(state.Schema{Package: "replacement", Steps: []string{replacementTable}})
+}
+
+// Replacement records that the segments of Session numbered in [From, To) have moved to the recording
+// Successor, which may have been replaced or deleted in turn.
+type Replacement struct {
+	Session   string `json:"session"`
+	Successor string `json:"successor"`
+	From      uint64 `json:"from"`
+	To        uint64 `json:"to"`
+}
+
+// AddReplacement is a step of a Raft command that deletes r.Session.
+func AddReplacement(tx *state.Tx, r Replacement) error {
+	_, err := tx.Exec(`INSERT INTO replacement VALUES (?, ?, ?, ?)`, r.Session, r.Successor, int64(r.From), int64(r.To))
+	return err
+}
+
+// Replacements returns where a session's media has moved. It is empty for most sessions.
+func (c *Catalog) Replacements(ctx context.Context, session string) ([]Replacement, error) {
+	scan := func(row state.Row) (Replacement, error) {
+		r := Replacement{Session: session}
+		var from, to int64
+		err := row.Scan(&r.Successor, &from, &to)
+		r.From, r.To = uint64(from), uint64(to)
+		return r, err
+	}
+	return state.Get(ctx, state.TableReader(c.reader, "replacement"), func(q state.Querier) ([]Replacement, error) {
+		return state.List(ctx, q, "replacements", scan, `SELECT successor, from_segment, to_segment FROM replacement WHERE session = ?`, session)
+	})
+}
+
+// ReplacedSessions lists the sessions that have Replacements.
+func (c *Catalog) ReplacedSessions(ctx context.Context) ([]string, error) {
+	return state.Get(ctx, state.TableReader(c.reader, "replacement"), func(q state.Querier) ([]string, error) {
+		return state.List(ctx, q, "replaced recordings", state.ScanColumn[string], `SELECT DISTINCT session FROM replacement`)
+	})
+}

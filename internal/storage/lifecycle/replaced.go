@@ -1,0 +1,76 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+
+	"shoal/internal/catalog"
+	"shoal/internal/storage/recording"
+)
+
+// isReplaced reports whether a discarded session's media has moved to other recordings, as it does
+// when a cut is moved. Those recordings may lack some of it: the node that made them may have crashed
+// before it gave them their names, or may never have received all segments.
+func (m *Manager) isReplaced(ctx context.Context, session string) (bool, error) {
+	replacements, err := m.opts.Catalog.Replacements(ctx, session)
+	return len(replacements) > 0, err
+}
+
+// revisitReplaced makes the sweep look at the recordings that were replaced after they had settled.
+func (m *Manager) revisitReplaced(ctx context.Context) error {
+	sessions, err := m.opts.Catalog.ReplacedSessions(ctx)
+	for _, session := range sessions {
+		m.sweep.settled.forget(session)
+	}
+	return err
+}
+
+// completeSuccessors adds a replaced recording's media to the recordings that have replaced it.
+func (m *Manager) completeSuccessors(ctx context.Context, session string) error {
+	replaced, err := m.isReplaced(ctx, session)
+	if err != nil || !replaced {
+		return err
+	}
+	if _, err := m.Repair(session); err != nil { // the node may have lost power while recording
+		return err
+	}
+	runs, err := m.Listings(session)
+	if err != nil {
+		return err
+	}
+	return m.handOver(ctx, session, session, runs)
+}
+
+// handOver makes sure that some runs of recording src are in the recording of the session that owns
+// them, or in the recordings that have replaced it. It skips media that has been deleted.
+func (m *Manager) handOver(ctx context.Context, src, owner string, runs []recording.Listing) error {
+	if len(runs) == 0 {
+		return nil
+	}
+	status, err := m.Status(ctx, owner)
+	if err != nil {
+		return err
+	}
+	if status.State == catalog.RecordingDiscarded {
+		replacements, err := m.opts.Catalog.Replacements(ctx, owner)
+		if err != nil {
+			return err
+		}
+		for _, r := range replacements {
+			if err := m.handOver(ctx, src, r.Successor, recording.Slice(runs, r.From, r.To)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	runs, err = m.withoutExcluded(ctx, owner, runs)
+	if err != nil {
+		return err
+	}
+	_, hasRoom := m.opts.Store.Free()
+	isBeingRecorded := status.State == catalog.RecordingOpen || m.opts.Store.IsGrowing(owner)
+	if hasRoom && !isBeingRecorded {
+		err = m.copyRuns(ctx, src, owner, runs)
+	}
+	return cmp.Or(err, m.confirmCopy(runs, owner))
+}
