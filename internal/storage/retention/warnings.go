@@ -30,7 +30,8 @@ func (e *Enforcer) Warnings() []Warning {
 // updateWarnings replaces the warnings with one for each station that has an episode at risk. It
 // returns the stations whose notice period is over.
 func (e *Enforcer) updateWarnings(atRisk []replay, limits catalog.ReplayLimits) map[media.LiveID]bool {
-	if len(atRisk) == 0 && e.clock.Warnings.IsNew() && len(e.Warnings()) == 0 {
+	neverWarned := e.clock.Warnings.IsNew() && len(e.Warnings()) == 0
+	if len(atRisk) == 0 && neverWarned {
 		return nil // most nodes never need the file
 	}
 	limitsID := fmt.Sprintf("%d-%d", limits.MaxBytes, limits.MaxAge.Milliseconds())

@@ -1,6 +1,7 @@
 package trim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -41,22 +42,26 @@ func (s *side) session() string { return s.video.Recordings[0].Session }
 func (e *Editor) findCut(ctx context.Context, replay string) (*cut, error) {
 	c := &cut{later: side{video: catalog.Video{UUID: replay}}}
 	err := e.reader.Read(ctx, func(q state.Querier) (err error) {
-		if c.earlier.video.UUID, err = talks.PreviousReplay(ctx, q, replay); err == nil {
-			c.version, err = cutVersion(ctx, q, c.earlier.video.UUID, replay)
+		c.earlier.video.UUID, err = talks.PreviousReplay(ctx, q, replay)
+		if err != nil {
+			return err
 		}
+		c.version, err = cutVersion(ctx, q, c.earlier.video.UUID, replay)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range []*side{&c.earlier, &c.later} {
-		if s.video, err = e.Catalog.Video(ctx, s.video.UUID); err != nil {
+		s.video, err = e.Catalog.Video(ctx, s.video.UUID)
+		if err != nil {
 			return nil, err
 		}
 		if len(s.video.Recordings) != 1 {
 			return nil, catalog.ErrNotFound
 		}
-		if s.trim, err = e.Get(ctx, s.session()); err != nil {
+		s.trim, err = e.Get(ctx, s.session())
+		if err != nil {
 			return nil, err
 		}
 		if s.trim.Section.Format != (recording.Format{}) {
@@ -77,10 +82,12 @@ func (c *cut) open(ctx context.Context, videos *catalog.Catalog, open func(sessi
 		if err != nil {
 			return err
 		}
-		if s.end = status.EndSegment; s.trim.Section.Limited {
+		s.end = status.EndSegment
+		if s.trim.Section.Limited {
 			s.end = min(s.end, s.trim.Section.Limit)
 		}
-		if s.rec, err = open(s.session()); err != nil {
+		s.rec, err = open(s.session())
+		if err != nil {
 			return err
 		}
 		view, err := s.rec.Section(recording.Section{Limited: true, Limit: s.end})
@@ -102,20 +109,38 @@ func (c *cut) open(ctx context.Context, videos *catalog.Catalog, open func(sessi
 // keeps some of the media that it shows.
 func (c *cut) targets() (all []recording.CutPoint) {
 	for i, p := range c.earlier.points {
-		if i > 0 && p.Keyframe && p.Time > c.earlier.trim.Start {
+		keepsMedia := i > 0 && p.Time > c.earlier.trim.Start
+		if p.Keyframe && keepsMedia {
 			p.Time -= c.earlier.length
 			all = append(all, p)
 		}
 	}
 	for i, p := range c.later.points {
-		if i == 0 {
+		keepsMedia := c.later.trim.End == 0 || p.Time < c.later.trim.End
+		if i == 0 { // the cut as it is now
 			p.Time = 0
-		}
-		if i == 0 || p.Keyframe && (c.later.trim.End == 0 || p.Time < c.later.trim.End) {
+			all = append(all, p)
+		} else if p.Keyframe && keepsMedia {
 			all = append(all, p)
 		}
 	}
 	return all
+}
+
+// nearestTarget returns the target that is closest to offset. ok is false if offset is out of range.
+func (c *cut) nearestTarget(offset time.Duration) (target recording.CutPoint, ok bool) {
+	targets := c.targets()
+	if len(targets) == 0 {
+		return target, false
+	}
+	earliest := targets[0].Time - snapTolerance
+	latest := targets[len(targets)-1].Time + snapTolerance
+	if offset < earliest || offset > latest {
+		return target, false
+	}
+	return slices.MinFunc(targets, func(a, b recording.CutPoint) int {
+		return cmp.Compare((a.Time - offset).Abs(), (b.Time - offset).Abs())
+	}), true
 }
 
 // direction returns the replay that loses media if the cut moves by offset, and the one that gains it.

@@ -1,7 +1,6 @@
 package trim
 
 import (
-	"cmp"
 	"errors"
 	"io/fs"
 	"net/http"
@@ -42,7 +41,8 @@ func (t Routes) cutOperations() []api.Operation {
 		run := all[i].Run
 		all[i].Subject, all[i].Access = api.VideoSubject, api.Owner
 		all[i].Run = func(c *api.Call) error {
-			if forwarded, err := t.forwardCut(c); forwarded || err != nil {
+			forwarded, err := t.forwardCut(c)
+			if forwarded || err != nil {
 				return err
 			}
 			return run(c)
@@ -62,7 +62,10 @@ func (t Routes) forwardCut(c *api.Call) (forwarded bool, err error) {
 		_, err := t.Replicas.Open(session)
 		return err != nil || t.Replicas.Truncated(session)
 	}
-	return slices.ContainsFunc(sessions, lacks) && t.Replicas.Pass(c.Writer, c.Request, sessions), nil
+	if !slices.ContainsFunc(sessions, lacks) {
+		return false, nil
+	}
+	return t.Replicas.Pass(c.Writer, c.Request, sessions), nil
 }
 
 func (t Routes) openCut(c *api.Call, open func(session string) (*recording.Recording, error)) (*cut, error) {
@@ -74,10 +77,16 @@ func (t Routes) openCut(c *api.Call, open func(session string) (*recording.Recor
 		return nil, err
 	}
 	err = cut.open(c.Context(), t.Editor.Catalog, open)
-	if errors.Is(err, blob.ErrNotFound) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, replica.ErrUnreachable) || errors.Is(err, replica.ErrIncomplete) {
+	if isUnavailable(err) {
 		err = api.CodeErrorf(http.StatusServiceUnavailable, "cut_unavailable", "Some of the recording has not reached this server. Connect the device that recorded it, and try again later.")
 	}
 	return cut, err
+}
+
+// isUnavailable reports whether err means that this node lacks all or part of a recording.
+func isUnavailable(err error) bool {
+	reasons := []error{blob.ErrNotFound, fs.ErrNotExist, replica.ErrUnreachable, replica.ErrIncomplete}
+	return slices.ContainsFunc(reasons, func(reason error) bool { return errors.Is(err, reason) })
 }
 
 func (t Routes) getCut(c *api.Call, _, _ *api.None) (cutReply, error) {
@@ -104,21 +113,21 @@ func (t Routes) moveCut(c *api.Call, _ *api.None, body *cutChange) (cutReply, er
 	if err != nil {
 		return cutReply{}, err
 	}
-	offset, targets := time.Duration(body.Offset)*time.Millisecond, cut.targets()
-	switch {
-	case body.Version != cut.version:
+	if body.Version != cut.version {
 		return cutReply{}, errCutChanged
-	case len(targets) == 0 || offset < targets[0].Time-snapTolerance || offset > targets[len(targets)-1].Time+snapTolerance:
+	}
+	target, ok := cut.nearestTarget(time.Duration(body.Offset) * time.Millisecond)
+	if !ok {
 		return cutReply{}, api.Invalid("offset", "must leave a keyframe and a whole segment in both replays")
 	}
-	target := slices.MinFunc(targets, func(a, b recording.CutPoint) int {
-		return cmp.Compare((a.Time - offset).Abs(), (b.Time - offset).Abs())
-	})
 	if target.Time == 0 {
 		return cut.reply(moveIdle), nil
 	}
 	from, to := cut.direction(target.Time)
-	if err := t.Editor.reader.Read(ctx, func(q state.Querier) error { return talks.CheckMove(ctx, q, from.video.UUID, to.video.UUID) }); err != nil {
+	err = t.Editor.reader.Read(ctx, func(q state.Querier) error {
+		return talks.CheckMove(ctx, q, from.video.UUID, to.video.UUID)
+	})
+	if err != nil {
 		return cutReply{}, err
 	}
 	// Before anything is copied, find out whether the cluster has quorum and knows the command. If it
@@ -127,7 +136,8 @@ func (t Routes) moveCut(c *api.Call, _ *api.None, body *cutChange) (cutReply, er
 	if !errors.Is(err, errCutChanged) {
 		return cutReply{}, err
 	}
-	if !t.Editor.moves.add(move{cut: cut, target: target}) {
+	queued := t.Editor.moves.add(move{cut: cut, target: target})
+	if !queued {
 		return cutReply{}, api.CodeErrorf(http.StatusServiceUnavailable, api.CodeServerBusy, "Other cuts are being moved. Try again when they are done.")
 	}
 	return cut.reply(moveRunning), nil

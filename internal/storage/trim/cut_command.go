@@ -73,9 +73,11 @@ func (c moveCut) Apply(tx *state.Tx) (any, error) {
 		}
 	}
 	ctx := context.Background()
-	if version, err := cutVersion(ctx, tx, c.Earlier.Video, c.Later.Video); err != nil {
+	version, err := cutVersion(ctx, tx, c.Earlier.Video, c.Later.Video)
+	if err != nil {
 		return nil, err
-	} else if version != c.Version {
+	}
+	if version != c.Version {
 		return nil, errCutChanged
 	}
 	if err := talks.CheckMove(ctx, tx, c.From, c.To); err != nil {

@@ -107,12 +107,20 @@ func (s *Splitter) describe(ctx context.Context, old *side, dir, session string,
 		trim.DropThumbnails, _ = s.staleThumbnails(ctx, &old.video, nil)
 	}
 	whole := rec.Summary()
-	return movedReplay{Video: old.video.UUID, OldSession: old.session(), Trim: trim, Duration: whole.Duration, Bytes: whole.Bytes, Tracks: tracksOf(whole)}, nil
+	return movedReplay{
+		Video:      old.video.UUID,
+		OldSession: old.session(),
+		Trim:       trim,
+		Duration:   whole.Duration,
+		Bytes:      whole.Bytes,
+		Tracks:     tracksOf(whole),
+	}, nil
 }
 
 // moveCaptions returns the compressed captions of both replays after a move, by language.
 func (s *Splitter) moveCaptions(ctx context.Context, m move) (earlier, later map[string][]byte, err error) {
-	joined, at := map[string][]byte{}, m.earlier.length+m.target.Time
+	joined := map[string][]byte{}
+	at := m.earlier.length + m.target.Time // the new cut, from the start of the earlier replay
 	var start time.Duration
 	for _, side := range []*side{&m.earlier, &m.later} {
 		tracks, err := s.Catalog.Captions(ctx, side.video.UUID)
@@ -138,9 +146,11 @@ func (s *Splitter) moveCaptions(ctx context.Context, m move) (earlier, later map
 		}
 		start += side.length
 	}
-	if earlier, err = shiftTracks(joined, 0, at); err == nil {
-		later, err = shiftTracks(joined, -at, 0)
+	earlier, err = shiftTracks(joined, 0, at)
+	if err != nil {
+		return nil, nil, err
 	}
+	later, err = shiftTracks(joined, -at, 0)
 	return earlier, later, err
 }
 
@@ -149,7 +159,8 @@ func shiftTracks(tracks map[string][]byte, offset, end time.Duration) (map[strin
 	shifted := map[string][]byte{}
 	for language, text := range tracks {
 		isLive := bytes.HasPrefix(text, []byte(captions.LiveHeader))
-		if text = captions.Shift(text, offset, end); !bytes.Contains(text, []byte("-->")) {
+		text = captions.Shift(text, offset, end)
+		if !bytes.Contains(text, []byte("-->")) {
 			continue
 		}
 		if isLive {

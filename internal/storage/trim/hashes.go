@@ -73,7 +73,8 @@ func (s *Store) hashChanged(ctx context.Context, files Files, hashed map[string]
 		if old, ok := hashed[session]; ok && old == current || ctx.Err() != nil {
 			continue
 		}
-		if hashed[session] = current; current.modified == 0 && s.isPrivateTrack(ctx, session) {
+		hashed[session] = current
+		if current.modified == 0 && s.isPrivateTrack(ctx, session) {
 			continue
 		}
 		if err := s.hash(ctx, files, session); err != nil {

@@ -55,8 +55,10 @@ func (s *Splitter) copyParts(ctx context.Context, rec *recording.Recording, part
 		write := func(dir string) error { return s.copyPart(ctx, view, dir, part) }
 		copies = append(copies, newRecording{session: part.Session, write: write})
 	}
-	if err := s.checkSpace(ctx, size); err != nil && size > 0 {
-		return err
+	if size > 0 {
+		if err := s.checkSpace(ctx, size); err != nil {
+			return err
+		}
 	}
 	return s.createRecordings(copies, commit)
 }

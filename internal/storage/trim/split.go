@@ -28,7 +28,8 @@ func chooseFormat(rec *recording.Recording, section recording.Section, hasUnmark
 		}
 		sourceDuration, total := view.SourceDuration(recording.Format{}), view.Summary()
 		if sourceDuration > maxDuration || sourceDuration == maxDuration && total.Duration > keptSummary.Duration {
-			if kept, keptSummary, maxDuration = section.Format, total, sourceDuration; hasUnmarkedRuns && sourceDuration > 0 {
+			kept, keptSummary, maxDuration = section.Format, total, sourceDuration
+			if hasUnmarkedRuns && sourceDuration > 0 {
 				break
 			}
 		}
@@ -91,7 +92,7 @@ func planSplit(v *catalog.Video, rec *recording.Recording, current Trim) (cmd sp
 		} else if view.SourceDuration(kept) > 0 {
 			p := replayPart{
 				Video: uuid.NewString(), Session: uuid.NewString(), Label: format.String(), format: format,
-				Section:     storedSection{recording.Section{Format: format}, tl.gaps, cmd.Trim.Session}.encode(),
+				Section:     storedSection{Section: recording.Section{Format: format}, Gaps: tl.gaps, Origin: cmd.Trim.Session}.encode(),
 				Description: shiftChapters(description, descriptionStart, tl.length, tl.length),
 			}
 			cmd.Parts = append(cmd.Parts, p)
@@ -114,5 +115,5 @@ func (tl timeline) bounds(s recording.Section) (start, end time.Duration) {
 }
 
 func tracksOf(s recording.Summary) trackInfo {
-	return trackInfo{s.Width, s.Height, s.Rate, s.HasVideo, s.HasAudio}
+	return trackInfo{Width: s.Width, Height: s.Height, Rate: s.Rate, Video: s.HasVideo, Audio: s.HasAudio}
 }

@@ -69,7 +69,8 @@ func (s *Splitter) Run(ctx context.Context) error {
 			continue
 		case m := <-s.moves.waiting:
 			err := s.moveCut(ctx, m)
-			if s.moves.finish(m.later.video.UUID, err); err != nil {
+			s.moves.finish(m.later.video.UUID, err)
+			if err != nil {
 				s.Log.Warn("failed to move the cut between two replays", "video", m.later.video.UUID, "error", err)
 			}
 			continue
@@ -94,7 +95,8 @@ func (s *Splitter) scan(ctx context.Context) {
 		s.Log.Warn("failed to list recordings", "error", err)
 	}
 	for _, session := range append(local, parts...) {
-		switch seen, ok := s.checked[session]; {
+		seen, ok := s.checked[session]
+		switch {
 		case !ok && s.isPrivateTrack(ctx, session):
 			s.checked[session] = checkedVersion{size: s.Files.Size(session)}
 		case !ok || seen.size != s.Files.Size(session):
@@ -110,8 +112,9 @@ func (s *Splitter) check(ctx context.Context, session string) {
 		return
 	}
 	t, err := s.Get(ctx, session)
-	current := checkedVersion{t.Section.Modified, s.Files.Size(session)}
-	switch seen, ok := s.checked[session]; {
+	current := checkedVersion{modified: t.Section.Modified, size: s.Files.Size(session)}
+	seen, ok := s.checked[session]
+	switch {
 	case err != nil:
 	case t.Origin != "" && current.size == 0:
 		err = s.restorePart(ctx, session, t)
@@ -126,7 +129,7 @@ func (s *Splitter) check(ctx context.Context, session string) {
 		return
 	}
 	delay := min(max(2*s.failed[session].delay, minRetryDelay), maxRetryDelay)
-	s.failed[session] = failedCheck{time.Now().Add(delay), delay}
+	s.failed[session] = failedCheck{until: time.Now().Add(delay), delay: delay}
 	if errors.Is(err, replica.ErrIncomplete) || errors.Is(err, state.ErrNotYet) || errors.Is(err, errTrimChanged) {
 		s.Log.Info("replay split postponed", "session", session, "retry_in", delay, "reason", err)
 	} else {
@@ -152,9 +155,11 @@ func (s *Splitter) split(ctx context.Context, session string, current Trim) erro
 	if rec, err = s.Replicas.OpenComplete(ctx, session); err != nil {
 		return err
 	}
-	if status, err := s.Catalog.RecordingStatus(ctx, session); err != nil {
+	status, err := s.Catalog.RecordingStatus(ctx, session)
+	if err != nil {
 		return err
-	} else if status.EndSegment != catalog.NoEndSegment && !replica.EndsBefore(rec, status.EndSegment) {
+	}
+	if status.EndSegment != catalog.NoEndSegment && !replica.EndsBefore(rec, status.EndSegment) {
 		return fmt.Errorf("%w: it still has media of the next session", replica.ErrIncomplete)
 	}
 	// Before anything is copied, propose an empty split command to find out whether the cluster can

@@ -102,13 +102,15 @@ func NewStore(p state.Proposer, r state.Reader) *Store {
 // Get returns the trim of a session's recording.
 func (s *Store) Get(ctx context.Context, session string) (t Trim, err error) {
 	err = s.reader.Read(ctx, func(q state.Querier) error {
-		if limit, err := talks.HiddenFrom(ctx, q, session); err != nil {
+		limit, err := talks.HiddenFrom(ctx, q, session)
+		if err != nil {
 			return err
-		} else if limit != nil {
+		}
+		if limit != nil {
 			t.Section.Limited, t.Section.Limit = true, *limit
 		}
 		var section []byte
-		err := q.QueryRowContext(ctx, `SELECT section, modified, start_at, end_at, description, description_start FROM trim WHERE session = ?`, session).
+		err = q.QueryRowContext(ctx, `SELECT section, modified, start_at, end_at, description, description_start FROM trim WHERE session = ?`, session).
 			Scan(&section, &t.Section.Modified, &t.Start, &t.End, &t.description, &t.descriptionStart)
 		if err != nil {
 			return err
@@ -151,7 +153,9 @@ func (s *Store) Section(session string) (recording.Section, error) {
 		return recording.Section{}, err
 	}
 	// A node that missed a rollover has media of the next session, whose audience may be narrower.
-	if end := status.EndSegment; end != catalog.NoEndSegment && (!t.Section.Limited || end < t.Section.Limit) {
+	end := status.EndSegment
+	endsEarlier := t.Section.Limited && t.Section.Limit <= end
+	if end != catalog.NoEndSegment && !endsEarlier {
 		t.Section.Limited, t.Section.Limit = true, end
 	}
 	s.mu.Lock()
