@@ -11,7 +11,7 @@ import (
 )
 
 func registerWithTalks(reg *state.Registry) {
-	catalogtest.Register(reg, talks.Register)
+	catalogtest.Register(reg, catalog.RegisterWithheld, talks.Register)
 	Register(reg)
 }
 
