@@ -15,6 +15,8 @@ type Position struct {
 	// yet. They are equal while no media arrives.
 	Current uint64 `json:"current,omitempty"`
 	Next    uint64 `json:"next,omitempty"`
+	// CutsOffline is set if the node rolls over without quorum, as a venue's board does.
+	CutsOffline bool `json:"-"`
 }
 
 // markSegment returns the first segment of a talk that starts at p. The segment in progress goes to
@@ -37,11 +39,12 @@ func (s *Store) Start(ctx context.Context, stream *catalog.Video, talk Talk, at 
 		return err
 	}
 	command := startTalkV2{
-		UUID:    stream.UUID,
-		Talk:    talk,
-		Session: at.Session,
-		Segment: at.markSegment(talk.DoNotRecord, current.Unrecorded),
-		Follows: current,
+		UUID:        stream.UUID,
+		Talk:        talk,
+		Session:     at.Session,
+		Segment:     at.markSegment(talk.DoNotRecord, current.Unrecorded),
+		Follows:     current,
+		CutsOffline: at.CutsOffline,
 	}
 	fallback := startTalk{Stream: stream.ID, Talk: talk.ID, At: at}
 	_, err = state.Newest(ctx, s.proposer, command, fallback)
@@ -51,11 +54,12 @@ func (s *Store) Start(ctx context.Context, stream *catalog.Video, talk Talk, at 
 // startTalkV2 adds a mark. It may wait for days in a node's offline queue, so it carries everything
 // that the mark needs and is never refused.
 type startTalkV2 struct {
-	UUID    string `json:"uuid"` // of the stream
-	Talk    Talk   `json:"talk"`
-	Session string `json:"session,omitempty"`
-	Segment uint64 `json:"segment"`
-	Follows Mark   `json:"follows"` // the mark that the crew saw as current
+	UUID        string `json:"uuid"` // of the stream
+	Talk        Talk   `json:"talk"`
+	Session     string `json:"session,omitempty"`
+	Segment     uint64 `json:"segment"`
+	Follows     Mark   `json:"follows"`               // the mark that the crew saw as current
+	CutsOffline bool   `json:"cutsOffline,omitempty"` // see Position
 }
 
 func (startTalkV2) Kind() string { return "talks.talk.start/2" }
@@ -95,7 +99,7 @@ func (c startTalkV2) Apply(tx *state.Tx) (any, error) {
 	if err == nil && resumes {
 		err = resumeUnrecorded(tx, stream, current)
 	}
-	if err == nil {
+	if err == nil && !c.CutsOffline {
 		err = c.withdrawIfEnded(tx)
 	}
 	if err != nil {

@@ -151,6 +151,16 @@ func latePresses(t *testing.T, db *fsmtest.State) {
 	h.apply(startTalkV2{UUID: "00000000-0000-4000-8000-000000000002", Talk: a})
 }
 
+// TestBoardCutsAbandonedSession leaves the replay alone, because the board's rollover follows the mark.
+func TestBoardCutsAbandonedSession(t *testing.T) {
+	h := newHall(t, fsmtest.New(t, register))
+	h.press(h.program[0], "", 0)
+	h.begin(1)
+	h.end()
+	h.must(h.Start(t.Context(), &h.stream, h.program[2], Position{Session: "1", Current: 9, Next: 10, CutsOffline: true}))
+	h.check("1", "a published")
+}
+
 func TestWithheldAfterMissedCut(t *testing.T) {
 	const a, secret, b = 0, 1, 2
 	for _, tt := range []struct {

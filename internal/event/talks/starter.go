@@ -60,7 +60,7 @@ func (s *Starter) position(ctx context.Context, id media.LiveID) (Position, erro
 	if !ok || !status.State.IsOpen() {
 		return Position{}, nil
 	}
-	at := Position{Session: status.Session}
+	at := Position{Session: status.Session, CutsOffline: s.opts.Lives.Queue.AcceptsSessions()}
 	var window *live.Window
 	stream, ok := s.opts.Hub.Stream(id)
 	if ok {

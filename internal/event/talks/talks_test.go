@@ -94,10 +94,10 @@ func script(t *testing.T, db *fsmtest.State) {
 		}
 	}
 
-	must(start("secret", Position{"1", 10, 11}))
+	must(start("secret", Position{Session: "1", Current: 10, Next: 11}))
 	check("1", "talk=a replay=1 hidden=10 rewind=no")
-	must(start("b", Position{"1", 19, 20}))
-	must(start("b", Position{"1", 22, 23}))
+	must(start("b", Position{Session: "1", Current: 19, Next: 20}))
+	must(start("b", Position{Session: "1", Current: 22, Next: 23}))
 	rollOver(2, 8) // planned before both marks
 	check("2", "talk=a replay=1 hidden=10 rewind=21")
 	rollOver(3, 12)
@@ -111,16 +111,16 @@ func script(t *testing.T, db *fsmtest.State) {
 	check("5", "talk=b replay=1 hidden= rewind=0")
 	begin(6, time.Hour)
 	check("6", "talk= replay=1 hidden= rewind=0")
-	must(start("secret", Position{"6", 30, 31}))
+	must(start("secret", Position{Session: "6", Current: 30, Next: 31}))
 	begin(7, time.Hour)
 	begin(8, 24*time.Hour)
 	check("8", "talk=secret replay=0 hidden=30 rewind=no")
 
-	must(start("a", Position{"8", 38, 39}))
+	must(start("a", Position{Session: "8", Current: 38, Next: 39}))
 	rollOver(9, 40)
-	must(start("b", Position{"9", 44, 45})) // quorum is lost before this cut
+	must(start("b", Position{Session: "9", Current: 44, Next: 45})) // quorum is lost before this cut
 	must(errors.Join(s.Hold(ctx, "9"), s.Hold(ctx, "unknown")))
-	must(start("secret", Position{"9", 90, 91}))
+	must(start("secret", Position{Session: "9", Current: 90, Next: 91}))
 	rollOver(10, 60)
 	rollOver(11, 90)
 	held, err := state.Get(ctx, db, func(q state.Querier) (string, error) {

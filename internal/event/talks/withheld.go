@@ -14,13 +14,13 @@ const (
 	// cutTolerance is how much a talk's replay may have of what follows its last mark, as when the
 	// crew finishes the talk and ends the stream before the rollover.
 	cutTolerance = 10 * time.Second
-	// Unknown is the length of a recording that is on an unreachable node.
+	// Unknown is the length of media that may be on an unreachable node.
 	Unknown = time.Duration(math.MaxInt64)
 )
 
 // Recording describes the media of a session that is about to end.
 type Recording struct {
-	Length time.Duration // 0 if there is none, or Unknown
+	Length time.Duration // 0 if there is none, or if it is unknown
 	// LengthFrom returns the length from the first keyframe at or after a segment, or Unknown.
 	LengthFrom func(segment uint64) time.Duration
 }
@@ -42,7 +42,7 @@ func (s *Store) Withheld(ctx context.Context, session *Session, r Recording) (bo
 		return true, nil
 	case session.Unrecorded:
 		// It has a talk's worth of media only if its node did not know of the mark.
-		return next == nil && r.Length > cutTolerance && r.Length != Unknown, nil
+		return next == nil && r.Length > cutTolerance, nil
 	}
 	return s.overlapsUnrecorded(ctx, session, r.Length)
 }

@@ -71,6 +71,7 @@ type actor struct {
 	standingIn      bool   // this node holds the broadcast open because its owner is unreachable
 	owner           string // the ID of that unreachable node
 	abandoned       string // the last broadcast that was ended because that node stayed unreachable
+	endedForOwner   string // like abandoned, for any reason and any unreachable owner
 	uncommitted     bool   // the broadcast is not in the register yet
 	takenOver       bool   // another node took over, so this node must not end the broadcast
 	busy            bool   // a goroutine is settling the claim or reopening the broadcast

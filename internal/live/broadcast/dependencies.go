@@ -113,6 +113,9 @@ type Outcome struct {
 	Rehearsal bool `json:",omitempty"`
 	// UnreachableNode is set if the broadcast may still be running on that node.
 	UnreachableNode string `json:",omitempty"`
+	// Partial is set if this node ends the broadcast in place of its ingest node, which may have
+	// recorded more.
+	Partial bool `json:",omitempty"`
 	// Epoch is the last epoch of the broadcast. The journal stores it separately.
 	Epoch media.Epoch `json:"-"`
 

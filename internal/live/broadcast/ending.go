@@ -159,6 +159,7 @@ func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Tim
 		if err == nil {
 			a.mu.Lock()
 			outcome.Epoch, outcome.Rehearsal = a.epoch, a.settings.leavesNoRecord()
+			outcome.Partial = a.endedForOwner == broadcastUUID
 			if a.abandoned == broadcastUUID {
 				outcome.UnreachableNode = a.owner
 			}

@@ -136,6 +136,9 @@ func (a *actor) checkMayEnd(ctx context.Context, reason EndReason) error {
 	if reason == ReasonLost && a.awaitsVenue() {
 		a.abandoned = a.broadcastUUID
 	}
+	if owner != "" {
+		a.endedForOwner = a.broadcastUUID
+	}
 	a.epoch, a.standingIn = epoch, false
 	if s, ok := a.lives.Hub.Stream(a.id); ok {
 		a.stream = s

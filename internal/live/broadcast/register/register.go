@@ -216,8 +216,11 @@ func (r *Register) End(ctx context.Context, session string, outcome broadcast.Ou
 	}
 	request.Empty = outcome.Empty
 	request.UnreachableNode = outcome.UnreachableNode
+	if outcome.UnreachableNode != "" {
+		known = broadcast.Recorded{} // that node may have recorded on, into music or an unrecorded talk
+	}
 	var replay *catalog.Video
-	err := r.withholdReplay(ctx, session, known, outcome.UnreachableNode != "")
+	err := r.withholdReplay(ctx, session, known, outcome.Partial)
 	if err == nil {
 		request.ReplayName = r.ReplayName(ctx, session)
 		replay, err = r.catalog.EndSession(ctx, request)

@@ -29,13 +29,10 @@ func (r *Register) talk(ctx context.Context, session string) (*talks.Session, er
 }
 
 // talkRecording describes a session's media for talks.Store.Withheld.
-func (r *Register) talkRecording(session string, length time.Duration, unreachable bool) talks.Recording {
-	if unreachable {
-		length = talks.Unknown
-	}
+func (r *Register) talkRecording(session string, length time.Duration, partial bool) talks.Recording {
 	lengthFrom := func(segment uint64) time.Duration {
 		rest, err := r.LengthFrom(session, segment)
-		if err != nil || unreachable {
+		if err != nil || partial {
 			return talks.Unknown
 		}
 		return rest

@@ -8,10 +8,10 @@ import (
 )
 
 // withholdReplay causes a session's replay to be created private if Talks or Shows requires that.
-// After an error, the session must not end until the call has been repeated. If unreachable is set,
-// the ingest node may have recorded on, into music or another talk.
-func (r *Register) withholdReplay(ctx context.Context, session string, recorded broadcast.Recorded, unreachable bool) error {
-	withheld, err := r.withheld(ctx, session, recorded, unreachable)
+// After an error, the session must not end until the call has been repeated. For partial, see
+// broadcast.Outcome.
+func (r *Register) withholdReplay(ctx context.Context, session string, recorded broadcast.Recorded, partial bool) error {
+	withheld, err := r.withheld(ctx, session, recorded, partial)
 	if withheld && err == nil {
 		err = r.catalog.WithholdReplay(ctx, session)
 	}
@@ -21,15 +21,13 @@ func (r *Register) withholdReplay(ctx context.Context, session string, recorded 
 	return nil
 }
 
-func (r *Register) withheld(ctx context.Context, session string, recorded broadcast.Recorded, unreachable bool) (bool, error) {
+func (r *Register) withheld(ctx context.Context, session string, recorded broadcast.Recorded, partial bool) (bool, error) {
 	talk, err := r.talk(ctx, session)
 	switch {
 	case talk != nil:
-		return r.Talks.Withheld(ctx, talk, r.talkRecording(session, recorded.Duration, unreachable))
+		return r.Talks.Withheld(ctx, talk, r.talkRecording(session, recorded.Duration, partial))
 	case err != nil || r.Shows == nil:
 		return false, err
-	case unreachable:
-		return r.Shows.Finish(ctx, session, broadcast.Recorded{})
 	}
 	return r.Shows.Finish(ctx, session, recorded)
 }
