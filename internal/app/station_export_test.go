@@ -35,7 +35,7 @@ func (n *Node) RunWithoutSockets(ctx context.Context) error {
 	return g.run(ctx, stopTimeout)
 }
 
-// RunTalks does the background work for talks, which RunWithoutSockets leaves out so that holds last.
+// RunTalks releases the held recordings, which RunWithoutSockets leaves out so that they stay held.
 func (n *Node) RunTalks(ctx context.Context) { n.releaseHeldRecordings(ctx) }
 
 // SetTitle does what the Icecast port does with a title and a password.
