@@ -259,7 +259,8 @@ func TestUnrecordedTalkSurvivesFaults(t *testing.T) {
 		r.end()
 		r.press("")
 		r.expectRewind()
-		last := r.expect("private[doors] Talk one[doors one] Talk three[three]")[2]
+		// The first segment after a restart cannot start a recording, so it is kept privately.
+		last := r.expect("private[doors] Talk one[doors one] private[three] Talk three[three]")[3]
 		r.call("PUT", "/api/v1/shoal/videos/"+last.UUID+"/trim", `{"start": 2000}`, nil)
 		r.call("DELETE", "/api/v1/videos/"+r.uuid, "", nil)
 		if got := titlesIn(r.fetch(last.UUID, last.UUID+"-master.m3u8")); !slices.Equal(got, []string{"three"}) {
@@ -294,7 +295,7 @@ func TestTalkStartsWithoutEncoder(t *testing.T) {
 		r.say("three", 14)
 		r.expectRewind("three")
 		r.end()
-		r.expect("private[doors] Talk one[doors one] Talk three[three]")
+		r.expect("private[doors] Talk one[doors one] private[three] Talk three[three]")
 	})
 }
 
@@ -308,6 +309,6 @@ func TestShortTalkAfterUnrecorded(t *testing.T) {
 		r.press("three")
 		r.say("three", 3)
 		r.end()
-		r.expect("private[doors] private[three]")
+		r.expect("private[doors] private[doors three]") // the cut was before the segment in progress
 	})
 }
