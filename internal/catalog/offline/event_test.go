@@ -25,6 +25,7 @@ func registerEvent(reg *state.Registry) {
 	register(reg)
 	catalog.RegisterReopen(reg)
 	catalog.RegisterWithheld(reg)
+	catalog.RegisterOutcomes(reg)
 	reg.AddSchema(state.Schema{Package: "claims", Steps: []string{`CREATE TABLE claim (live TEXT PRIMARY KEY, epoch INTEGER, node TEXT) STRICT, WITHOUT ROWID`}})
 	reg.Add(catalogtest.SQLCommand{})
 }
