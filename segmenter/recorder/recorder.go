@@ -139,7 +139,7 @@ func (r *Recorder) poll(now time.Time, final bool) (newMedia time.Duration) {
 	r.checkFiles(now, final)
 	for _, rw := range r.writers {
 		w := r.stream.Window(rw.id)
-		if limit := r.maxEpoch.Load(); limit != nil && w != nil && w.Last().Init.Epoch.N > *limit {
+		if w != nil && r.isPastLimit(w.Last().Init.Epoch) {
 			w = rw.window
 		}
 		if r.openErr != nil {
@@ -189,8 +189,14 @@ func (r *Recorder) updateProgress() {
 }
 
 // LimitEpoch pauses recording while the stream is in an epoch after n, which may belong to the next
-// broadcast. If the limit is raised, the recorder catches up from the stream's memory.
+// broadcast. That includes the provisional epochs that build on n. If the limit is raised, the
+// recorder catches up from the stream's memory.
 func (r *Recorder) LimitEpoch(n uint64) { r.maxEpoch.Store(&n) }
+
+func (r *Recorder) isPastLimit(e media.Epoch) bool {
+	limit := r.maxEpoch.Load()
+	return limit != nil && (e.N > *limit || e.N == *limit && e.P > 0)
+}
 
 // HandOver declares that another recording has the segments from number n onwards, so that Finish
 // does not count them as lost.
