@@ -261,8 +261,10 @@ func (a *actor) takeOver(open *OpenBroadcast, owner Owner, standingIn bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	// The list of open broadcasts may be older than this node's end of the broadcast. However, if
-	// another node holds the claim, that end was never committed and the broadcast is still open.
-	ended := a.state == Ended && a.broadcastUUID == open.Session && !standingIn
+	// another node holds the claim, that end was never committed and the broadcast is still open,
+	// unless the end is queued.
+	endedHere := a.state == Ended && a.broadcastUUID == open.Session
+	ended := endedHere && (!standingIn || a.lives.Queue.HasSession(open.Session))
 	if a.stopped || a.dropped || a.state == Running || a.state == Interrupted || ended {
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/sys/retry"
 )
@@ -383,20 +384,21 @@ func (m *Manager) peerCanStore(ctx context.Context, node, session string, size i
 
 // recordAttempt updates a recording's backoff after an attempt.
 func (m *Manager) recordAttempt(session string, err error) {
+	isOffline := errors.Is(err, state.ErrNoQuorum) // usual for a venue's board, and reported elsewhere
 	m.mu.Lock()
 	backoffState := m.retries[session]
 	if err == nil {
 		delete(m.retries, session)
 	} else {
 		backoffState.delay = min(max(2*backoffState.delay, minBackoff), maxBackoff)
-		if errors.Is(err, errBusy) { // also while it is on a spare line, which may end at any time
+		if errors.Is(err, errBusy) || isOffline { // a spare line or an outage may end at any time
 			backoffState.delay = min(backoffState.delay, 2*minBackoff)
 		}
 		backoffState.retryAt = m.now().Add(backoffState.delay)
 		m.retries[session] = backoffState
 	}
 	m.mu.Unlock()
-	if err == nil {
+	if err == nil || isOffline {
 		return
 	}
 	m.metrics.failed.Inc()
