@@ -31,7 +31,7 @@ func (f *feed) beginAlternateOf(partSize int) (parts func(n int)) {
 			err := f.s.AppendAlternate("360p", &media.Chunk{
 				Live: id, Epoch: f.epoch, Track: 1, DTS: next * 18000, Duration: 18000, Timescale: 90000, Independent: next%10 == 0,
 				Segment: init.Segment + uint64(next/10), Part: uint32(next % 10), EndsPart: true, EndsSegment: next%10 == 9,
-				Data: bytes.Repeat([]byte{byte(next)}, partSize),
+				Data: bytes.Repeat([]byte{byte(next)}, partSize), Unrecorded: f.unrecorded,
 			})
 			if err != nil {
 				f.t.Fatal(err)

@@ -180,6 +180,8 @@ type feed struct {
 	v, a   int64
 	size   int
 	forced uint64 // segments without a keyframe after each that has one
+
+	unrecorded bool
 }
 
 func (n *node) begin(t testing.TB, epoch media.Epoch) *feed {
@@ -252,7 +254,7 @@ func (f *feed) chunk(c media.Chunk, size int) {
 	f.t.Helper()
 	at := f.frame % 50
 	c.Live, c.Epoch, c.Seq, c.Segment, c.Part = id, f.epoch, f.seq, f.init.Segment+f.frame/50, uint32(at/5)
-	c.Data = make([]byte, size)
+	c.Data, c.Unrecorded = make([]byte, size), f.unrecorded
 	binary.BigEndian.PutUint64(c.Data, f.seq)
 	binary.BigEndian.PutUint64(c.Data[size-8:], f.epoch.N)
 	f.seq++

@@ -25,6 +25,8 @@ type ladder struct {
 	reorder  int64 // its DTS is this many frames before its PTS
 	keyShift int64 // its keyframes are this many frames late
 	silent   bool
+
+	unrecorded bool
 }
 
 func newLadder(t *testing.T) *ladder {
@@ -55,8 +57,8 @@ func (l *ladder) must(err error) {
 func (l *ladder) play(frames int) {
 	for range frames {
 		n := l.frame - l.origin
-		l.must(l.cutter.Unit(media.Unit{Track: 1, DTS: n * 3000, PTS: n * 3000, Duration: 3000, Key: l.frame%60 == 0, Payload: make([]byte, 500), Arrival: date}))
-		l.must(l.cutter.Unit(media.Unit{Track: 2, DTS: n * 1600, PTS: n * 1600, Duration: 1600, Key: true, Payload: make([]byte, 20), Arrival: date}))
+		l.must(l.cutter.Unit(media.Unit{Track: 1, DTS: n * 3000, PTS: n * 3000, Duration: 3000, Key: l.frame%60 == 0, Payload: make([]byte, 500), Arrival: date, Unrecorded: l.unrecorded}))
+		l.must(l.cutter.Unit(media.Unit{Track: 2, DTS: n * 1600, PTS: n * 1600, Duration: 1600, Key: true, Payload: make([]byte, 20), Arrival: date, Unrecorded: l.unrecorded}))
 		if n := l.frame - l.lag; n >= 0 && n%l.every == 0 && !l.silent {
 			l.cutter.Alternate(&l.low, media.Unit{
 				Track: 3, DTS: (n - l.reorder) * 3000, PTS: n * 3000, Duration: 3000 * l.every, Key: n%60 == l.keyShift, Payload: make([]byte, 100),
@@ -130,6 +132,27 @@ func TestAlternateFollowsMain(t *testing.T) {
 				t.Errorf("the main playlist is\n%s\nwant\n%s", got, want)
 			}
 		})
+	}
+}
+
+func TestUnrecordedReachesEveryRendition(t *testing.T) {
+	l := newLadder(t)
+	l.lag = 30
+	l.play(115)
+	l.unrecorded = true // from the end of segment 2 to the first frame of segment 4
+	l.play(66)
+	l.unrecorded = false
+	l.play(200)
+	for _, id := range []media.RenditionID{media.Main, media.AudioOnly, "360p"} {
+		var got []uint64
+		for _, s := range l.stream.Window(id).Retained() {
+			if s.Unrecorded {
+				got = append(got, s.Number)
+			}
+		}
+		if want := []uint64{2, 3, 4}; !slices.Equal(got, want) {
+			t.Errorf("%s: segments %v are unrecorded, want %v", id, got, want)
+		}
 	}
 }
 

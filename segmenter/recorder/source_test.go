@@ -95,6 +95,8 @@ type testStream struct {
 	next   int           // unit
 	loop   time.Duration // where the loop began, on the encoder's clock
 	now    time.Duration // reached on the encoder's clock
+
+	edit func(*media.Unit) // changes each unit, if set
 }
 
 func newTestStream(t testing.TB) *testStream {
@@ -146,6 +148,9 @@ func (k *testStream) feed(until time.Duration, paced bool) {
 		shift := int64(k.loop/time.Millisecond) * ts / 1000
 		u.DTS, u.PTS = u.DTS+shift, u.PTS+shift
 		u.Arrival = time.Now()
+		if k.edit != nil {
+			k.edit(&u)
+		}
 		if err := k.c.Unit(u); err != nil {
 			k.t.Fatal(err)
 		}
