@@ -5,7 +5,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -33,13 +35,18 @@ func (r *talkRoom) sayUnrecorded(seconds int) {
 
 func TestUnrecordedTalkIsNotWritten(t *testing.T) {
 	runRadio(t, func(_ *testing.T, node *radio) {
-		r := newTalkRoom(node)
+		r := newCaptionedRoom(node)
 		r.say("doors", 3)
 		r.press("one")
 		r.say("doors", 4)
 		r.say("one", 9)
 		r.press("secret")
-		r.sayUnrecorded(8)
+		r.post("", "Confidential words.")
+		if got := r.transcript(); !strings.Contains(got, "Confidential") {
+			r.Errorf("shown live: %s", got)
+		}
+		r.sayUnrecorded(15) // long enough for the captions' journal to be written
+		r.expectNotOnDisk("Confidential")
 		r.press("three")
 		r.sayUnrecorded(1) // the last words were still in the encoder
 		r.say("three", 14)
@@ -56,6 +63,8 @@ func TestUnrecordedTalkIsNotWritten(t *testing.T) {
 		}
 	})
 }
+
+var fillerName = regexp.MustCompile(`-\d+_\d+\.`)
 
 // TestUnrecordedTalkLeavesTheBuffer sends no media after the talk that would push it out.
 func TestUnrecordedTalkLeavesTheBuffer(t *testing.T) {
@@ -78,6 +87,9 @@ func TestUnrecordedTalkLeavesTheBuffer(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				if !served() {
 					r.Error("live viewers cannot play the end of the talk")
+				}
+				if list := r.request("GET", "/static/streaming-playlists/hls/"+r.uuid+"/classic-main.m3u8?rewind=1", "", ""); fillerName.Match(list.Body.Bytes()) {
+					r.Errorf("a filler follows the talk:\n%s", list.Body)
 				}
 				time.Sleep(55 * time.Second)
 				if served() {

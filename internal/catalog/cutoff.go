@@ -44,12 +44,16 @@ type Cutoff struct {
 
 	firstBuffered, firstRecorded uint64 // see FirstSegment
 	firstKept                    uint64 // see FirstKept
+	talkStart                    uint64 // see TalkStart
 	plansUnrecorded              bool   // the program has a talk that must not be recorded
 }
 
 // FirstKept returns the first segment after the last talk that must not be recorded. Earlier media
 // may be played live, but nothing of it may be kept, not even a thumbnail.
 func (c Cutoff) FirstKept() uint64 { return c.firstKept }
+
+// TalkStart returns the segment at which the crew last started or finished a talk, or 0.
+func (c Cutoff) TalkStart() uint64 { return c.talkStart }
 
 // ForbidsThumbnail reports whether a live frame might show a talk that must not be recorded. It is
 // enough that the program has such a talk: the crew may start it late, and a frame that a
@@ -120,6 +124,11 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 // talksCutoff reads the part of a Cutoff that comes from the tables of package talks.
 func talksCutoff(ctx context.Context, q state.Querier, stream *Video) (c Cutoff, err error) {
 	if ok, err := state.HasTable(ctx, q, "talk_session"); err != nil || !ok {
+		return c, err
+	}
+	c.talkStart, err = state.Value[uint64](ctx, q, "current talk",
+		`SELECT coalesce((SELECT segment FROM talk_mark WHERE video_id = ? ORDER BY number DESC LIMIT 1), 0)`, stream.ID)
+	if err != nil {
 		return c, err
 	}
 	c.plansUnrecorded, err = state.Value[bool](ctx, q, "program", `SELECT EXISTS (SELECT 1 FROM talk_program p, json_each(p.talks) talk

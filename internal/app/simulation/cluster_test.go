@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,6 +35,7 @@ type cluster struct {
 	nodes    []*node
 	ledger   *ledger
 	stream   catalog.Video
+	delay    atomic.Int64 // the stream's safety delay, a time.Duration
 
 	mu       sync.Mutex
 	log      [][]byte

@@ -58,6 +58,7 @@ type process struct {
 	catalog  *catalog.Catalog
 	replicas *replica.Manager
 	relay    *peer.Relay
+	library  *library.Library
 	lives    *broadcast.Lives
 	store    *blob.Store
 	talks    *talks.Store
@@ -90,7 +91,7 @@ func (n *node) start() {
 	queueOptions := offline.Options{Node: queueNode{process: p, Reader: n.db}, Self: n.id, Registry: c.registry, Enabled: func() bool { return false }}
 	pending, queue := offline.OpenWithQueue(queueOptions, filepath.Join(folder, "offline.json"), log)
 	p.catalog, p.talks = pending.Catalog, talks.New(queue, queue)
-	lookups := library.New(p.catalog, nil, log)
+	p.library = library.New(p.catalog, nil, log)
 	store, err := blob.Open(n.data, blob.Config{}, log, metrics)
 	c.must(errors.Join(err, os.MkdirAll(folder, 0o700)))
 	p.replicas, err = replica.New(replica.Options{
@@ -98,7 +99,7 @@ func (n *node) start() {
 		Nodes: p.members, Network: p, Log: log, Metrics: metrics,
 	})
 	c.must(err)
-	p.relay = peer.New(peer.Options{Self: n.id, Network: p, Hub: hub, Log: log, Source: func(id media.LiveID) (string, bool) {
+	p.relay = peer.New(peer.Options{Self: n.id, Network: p, Hub: hub, Delays: delays{p}, Log: log, Source: func(id media.LiveID) (string, bool) {
 		s, ok := p.lives.Get(id)
 		return s.Node, ok && s.Node != "" && s.State.IsOpen()
 	}})
@@ -112,8 +113,9 @@ func (n *node) start() {
 	reg := register.New(p.catalog, p.replicas)
 	p.lives = broadcast.New(broadcast.Options{
 		Config: broadcast.Config{Grace: grace, Takeover: 3 * time.Second}, Hub: hub, Register: reg, Claims: claims,
-		InUnrecordedTalk: lookups.InUnrecordedTalk,
-		Recorder:         observedRecorder{replay.Recorder{Store: store, Replicas: p.replicas, Catalog: p.catalog, Log: log}, c.ledger},
+		InUnrecordedTalk: p.library.InUnrecordedTalk, TalkStart: p.library.TalkStart,
+		Delays: delays{p}, OnAir: func(s broadcast.Status) { p.relay.StartDelay(s.ID) },
+		Recorder: observedRecorder{replay.Recorder{Store: store, Replicas: p.replicas, Catalog: p.catalog, Log: log}, c.ledger},
 		NewCutter: func(id media.LiveID, e media.Epoch, at media.Position, out broadcast.Output) broadcast.Cutter {
 			return cutter.New(id, e, at, out, cutter.DefaultConfig())
 		},
@@ -128,7 +130,7 @@ func (n *node) start() {
 		ReplayName: func(context.Context, string) string { return "" }, OnVideo: func(string) {},
 	}
 	p.store = store
-	p.starter = talks.NewStarter(talks.StarterOptions{Store: p.talks, Lives: p.lives, Hub: hub, Library: lookups, NextSegment: claims.NextSegment})
+	p.starter = talks.NewStarter(talks.StarterOptions{Store: p.talks, Lives: p.lives, Hub: hub, Library: p.library, NextSegment: claims.NextSegment})
 	reg.Talks, reg.LengthFrom = p.talks, p.replicas.LengthFrom
 	claims.SetLocal(p.lives)
 	ctx, cancel := context.WithCancel(context.Background())

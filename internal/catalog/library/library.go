@@ -228,3 +228,12 @@ func (l *Library) FirstKept(id media.LiveID) uint64 {
 func (l *Library) InUnrecordedTalk(id media.LiveID) bool {
 	return l.FirstKept(id) == math.MaxUint64
 }
+
+// TalkStart returns a stream's catalog.Cutoff.TalkStart, or 0 if the catalog cannot be read.
+func (l *Library) TalkStart(id media.LiveID) uint64 {
+	e, err := l.lookup(string(id))
+	if err != nil {
+		return 0
+	}
+	return e.cutoff.TalkStart()
+}

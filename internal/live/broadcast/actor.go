@@ -61,6 +61,7 @@ type actor struct {
 	sourceLost     bool          // the last source disappeared without a clean stop
 	pausedAt       time.Time     // when the broadcast was last seen paused
 	hadNoMedia     bool          // the stream had carried no media when the last encoder connected
+	decidedEpoch   media.Epoch   // of the last ended session that had not inherited an unrecorded talk
 
 	wasShed atomic.Bool // the last source was disconnected for lack of memory
 
@@ -95,6 +96,7 @@ func (a *actor) status() Status {
 		s.Scheduled, s.Filler = s.Fallback && a.session.planned, a.session.request.isFiller()
 	}
 	stream, recording := a.stream, a.recording
+	inUnknownTalk := a.session != nil && a.session.talk.inherited.Load()
 	a.mu.Unlock()
 	s.Info = live.Info{Live: a.id}
 	if stream != nil {
@@ -102,6 +104,9 @@ func (a *actor) status() Status {
 	}
 	if recording != nil {
 		s.Recording = RecordingStatus{true, recording.Progress()}
+		if inUnknownTalk {
+			s.Recording.Err = errUnknownTalk
+		}
 	}
 	s.Vitals = a.vitals.Report(time.Now())
 	return s
@@ -195,6 +200,7 @@ func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*S
 	s := newSession(a, stream, epoch, r, settings.Limits)
 	s.presenter, s.continues, s.firstSegment = settings.Presenter, !open.created, startPosition.Segment
 	s.resumed, s.omitted, s.claimedAt = !open.created && startPosition.Discontinuity, claimedPosition.Omitted, now
+	s.initTalkFlag(&open.Live)
 	s.cutter = a.lives.NewCutter(a.id, epoch, startPosition, output{s})
 	a.startRecording(ctx, &open, stream)
 
@@ -352,6 +358,9 @@ func (a *actor) sessionEnded(s *Session, departure DisconnectReason) {
 	}
 	now := time.Now()
 	a.session = nil
+	if !s.talk.inherited.Load() {
+		a.decidedEpoch = s.epoch
+	}
 	a.delivered.extend(s.delivered)
 	a.vitals.Disconnected(now, departure != Lost)
 	a.sourceLost = departure == Lost

@@ -38,6 +38,9 @@ type Options struct {
 	// InUnrecordedTalk reports whether a stream is in a talk that must not be recorded. It is called
 	// for every frame. May be nil.
 	InUnrecordedTalk func(media.LiveID) bool
+	// TalkStart returns the segment at which the crew last started or finished a talk. May be nil,
+	// and needs InUnrecordedTalk.
+	TalkStart func(media.LiveID) uint64
 	// OnAir is called when a broadcast or rehearsal begins or resumes, before its first chunk. It
 	// must not block. May be nil.
 	OnAir func(Status)
