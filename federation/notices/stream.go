@@ -15,6 +15,7 @@ const (
 	RungDropped Kind = 103 // a lower quality was dropped because transcoding could not keep up
 
 	LinksReplaced Kind = 104 // the caption and interpreter links were replaced because a crew member left
+	PullUnlisted  Kind = 105 // a stream from another server became unlisted because the instance began to federate
 )
 
 // streamInterval is the minimum time between two notifications of one kind about a stream. A Raft

@@ -39,6 +39,9 @@ func (p *Puller) save(ctx context.Context, r api.SettingRequest, in Request, old
 		err = state.ErrNotYet
 	case !s.KeepSettings && (old == nil || old.KeepSettings || old.URL != s.URL):
 		err = p.node.restrict(ctx, r.Video)
+		s.UnlistPending = !p.node.Federated
+	case old != nil:
+		s.UnlistPending = old.UnlistPending
 	}
 	return s, err
 }

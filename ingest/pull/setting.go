@@ -25,7 +25,7 @@ type Request struct {
 	MaxHeight    int    `json:"maxHeight" rule:"min=0,max=4320" doc:"Highest HLS variant to choose, in pixels; 0 for the best."`
 	CreditName   string `json:"creditName" rule:"line,max=100" doc:"The origin's name, for viewers. The default is the host of creditUrl."`
 	CreditURL    string `json:"creditUrl" rule:"max=500" doc:"The origin's page, for viewers. The default is the watch link, or the home page of a public HTTP server."`
-	KeepSettings bool   `json:"keepSettings" doc:"Otherwise a new URL that is not RTSP turns off the replay, and makes a public stream unlisted if the instance federates."`
+	KeepSettings bool   `json:"keepSettings" doc:"Otherwise a new URL that is not RTSP turns off the replay, and makes a public stream unlisted if or when the instance federates."`
 }
 
 // Setting is a stream's camera or source URL, as stored.
@@ -43,6 +43,8 @@ type Setting struct {
 	CreditName   string `json:"creditName,omitempty"`
 	CreditURL    string `json:"creditUrl,omitempty"`
 	KeepSettings bool   `json:"keepSettings,omitempty"`
+	// UnlistPending means that the setting was saved while the instance did not federate; see Unlister.
+	UnlistPending bool `json:"unlistPending,omitempty"`
 	// Credit is CreditName and CreditURL with their defaults; see payload.Credit.
 	Credit payload.Credit `json:"credit,omitzero"`
 }
@@ -80,6 +82,9 @@ func (s Setting) View() View {
 func (s Setting) Host() string { return s.url().Hostname() }
 
 func (s Setting) isCamera() bool { return strings.HasPrefix(s.URL, "rtsp") }
+
+// isRestricted reports whether s names another server's stream that the owner may not republish.
+func (s Setting) isRestricted() bool { return !s.isCamera() && !s.KeepSettings }
 
 func (s Setting) url() *url.URL {
 	u, err := url.Parse(s.URL)

@@ -33,10 +33,16 @@ type services struct {
 	revoker    *admin.Revoker
 	backups    *recovery.Scheduler
 	firstBoot  *firstboot.Service // nil unless this is an appliance
+
+	pullsUnlisted <-chan struct{} // see attachPullUnlisting
 }
 
 func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 	n := &services{streams: s, edgeCache: edge.NewCache(min(edge.MaxCacheSize, s.cfg.Limits.MemoryBytes()/4))}
+	n.pullsUnlisted, err = n.attachPullUnlisting(ctx)
+	if err != nil {
+		return nil, err
+	}
 	if n.federation, err = n.newFederation(ctx); err != nil {
 		return nil, err
 	}

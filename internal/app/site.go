@@ -86,7 +86,7 @@ func newSite(n *features) (*site, error) {
 		root = n.firstBoot.RedirectToWelcome(pages)
 	}
 	n.mux.Handle("/", n.redirectToHTTPS(n.federation.Mount(&n.mux, api, root)))
-	n.serve(untilCanceled("federation", n.federation.Run))
+	n.serve(untilCanceled("federation", n.runFederation))
 	s := &site{features: n, api: api}
 	return s, s.attachSearch()
 }

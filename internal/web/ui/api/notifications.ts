@@ -25,6 +25,7 @@ export const happened = {
   silence: 102,
   rungDropped: 103,
   linksReplaced: 104,
+  pullUnlisted: 105,
 } as const;
 
 export interface Noticed {

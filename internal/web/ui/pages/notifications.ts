@@ -45,6 +45,8 @@ function tell({ type, video, videoImport, videoBlacklist, comment, abuse, actorF
       return video && { key: "notice.rung", args: { name: video.name }, href: `/studio/${encodeURIComponent(video.uuid)}` };
     case happened.linksReplaced:
       return video && { key: "notice.links", args: { name: video.name }, href: `/studio/${encodeURIComponent(video.uuid)}` };
+    case happened.pullUnlisted:
+      return video && { key: "notice.pull", args: { name: video.name }, href: `/studio/${encodeURIComponent(video.uuid)}` };
     case happened.noSource:
     case happened.silence:
       return video && { key: type === happened.silence ? "notice.silence" : "notice.nosource", args: { name: video.name }, href: `/studio/${encodeURIComponent(video.uuid)}` };
