@@ -12,6 +12,7 @@ import (
 	"shoal/federation/rest/shape"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 
@@ -115,7 +116,12 @@ func (c *call) endInterruptedIfMorePublic(newPrivacy *catalog.Privacy) error {
 	if newPrivacy == nil || v.Live == nil || !v.Live.Permanent || !newPrivacy.MorePublicThan(v.Privacy) {
 		return nil
 	}
-	return c.api.Lives.EndInterrupted(c.Context(), v.LiveID())
+	err := c.api.Lives.EndInterrupted(c.Context(), v.LiveID())
+	if errors.Is(err, broadcast.ErrUnconfirmed) {
+		return api.CodeErrorf(http.StatusServiceUnavailable, "broadcast_unconfirmed",
+			"The privacy was not changed, because the node that receives this stream has not confirmed whether it is still live. Try again in a moment.")
+	}
+	return err
 }
 
 // valueOr returns *p, or fallback if p is nil.

@@ -507,6 +507,28 @@ func TestEndWithoutAMajorityIsWrittenLater(t *testing.T) {
 	})
 }
 
+// The privacy changes next, and the replay would inherit it if the end were committed later.
+func TestWaitingEndIsCommittedOnRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newClusterFixture(t, nil)
+		s := h.publish()
+		h.reg.setRefusal(state.ErrUnavailable)
+		h.cluster.set(func() { h.cluster.lost = true })
+		s.Close(CleanStop)
+		time.Sleep(10 * time.Second)
+		h.want(Ended, true)
+		if err := h.lives.CommitDelayedEnd(t.Context(), s.StreamID()); err == nil {
+			t.Error("the end was reported as committed without quorum")
+		}
+		h.reg.setRefusal(nil)
+		h.cluster.set(func() { h.cluster.lost = false })
+		err := h.lives.CommitDelayedEnd(t.Context(), s.StreamID())
+		if err != nil || h.reg.ends() != 1 {
+			t.Errorf("%d ends, error %v", h.reg.ends(), err)
+		}
+	})
+}
+
 func TestRecoverResumesOwnBroadcasts(t *testing.T) {
 	for name, tc := range map[string]struct {
 		owner Owner

@@ -74,8 +74,10 @@ func (l *Lives) EndDelayed() bool {
 }
 
 // CommitDelayedEnd commits the end of a stream's broadcast without waiting for its delayed viewers.
+// It also commits an end that waits for quorum, if the register has that broadcast as open.
 func (l *Lives) CommitDelayedEnd(ctx context.Context, id media.LiveID) error {
-	if entry, ok := l.pendingEnd(id); !ok || entry.Outcome.notBefore.IsZero() {
+	isDue := func(e journalEntry) bool { return e.Opened || !e.Outcome.notBefore.IsZero() }
+	if !slices.ContainsFunc(l.journal.listEnded(id), isDue) {
 		return nil
 	}
 	return l.commitJournal(ctx, id)

@@ -97,5 +97,9 @@ var errDraining = &Refusal{Reason: "draining", Text: "this node is draining and 
 
 var errNoMemory = &Refusal{Reason: "memory", Text: "the server does not have enough memory for another stream; end a stream or use another node"}
 
+// ErrUnconfirmed means that a broadcast is open, and that its ingest node has not confirmed that its
+// encoder is connected.
+var ErrUnconfirmed = errors.New("the state of the broadcast is unknown")
+
 // ErrNotRunning means that there is no broadcast to end.
 var ErrNotRunning = errors.New("the stream is not live")

@@ -32,6 +32,12 @@ const Service = "desk"
 // requestTimeout bounds an end or expel request. Ending a broadcast includes saving its replay.
 const requestTimeout = 20 * time.Second
 
+const (
+	// confirmTimeout is how long EndInterrupted waits for an end to reach this node's replicated state.
+	confirmTimeout  = 3 * time.Second
+	confirmInterval = 100 * time.Millisecond
+)
+
 const maxLineSize = 1 << 10
 
 // A request can take hours, so only the requester's context limits its total duration. The serving
@@ -88,10 +94,40 @@ func (ctl *Controller) End(ctx context.Context, id media.LiveID) error {
 	return ctl.forwardIfRemote(ctx, "end", id, ctl.Lives.End(ctx, id))
 }
 
-// EndInterrupted ends a stream's broadcast unless its encoder is connected. Only the ingest node
-// knows that for certain, so the request goes there first. A fallback does not count as an encoder.
-// It returns nil if there is nothing to end.
+// EndInterrupted ends a stream's broadcast unless its encoder is connected. A fallback does not count
+// as an encoder. It returns nil only if the stream then has no broadcast, or one with an encoder, and
+// broadcast.ErrUnconfirmed if it cannot establish either.
 func (ctl *Controller) EndInterrupted(ctx context.Context, id media.LiveID) error {
+	if err := ctl.requestEndInterrupted(ctx, id); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	for range retry.Poll(ctx, confirmInterval) {
+		if ctl.isOverOrHasEncoder(ctx, id) {
+			return nil
+		}
+	}
+	return broadcast.ErrUnconfirmed
+}
+
+// isOverOrHasEncoder does not trust this node's view of another node's encoder, which outlasts a
+// disconnection by several seconds.
+func (ctl *Controller) isOverOrHasEncoder(ctx context.Context, id media.LiveID) bool {
+	s, ok := ctl.Get(id)
+	if !ok || !s.State.IsOpen() {
+		return true
+	}
+	if s.Node == "" || s.Node == ctl.o.Self {
+		return s.State == broadcast.Running && !s.Fallback
+	}
+	h, err := ctl.fetchHealth(ctx, s.Node, id)
+	return err == nil && h.Session == s.Session && h.State == broadcast.Running && !h.Fallback
+}
+
+// requestEndInterrupted asks the ingest node first, because only that node knows whether the encoder
+// is connected.
+func (ctl *Controller) requestEndInterrupted(ctx context.Context, id media.LiveID) error {
 	if s, _ := ctl.Get(id); s.Node != "" && s.Node != ctl.o.Self {
 		if ctl.forwardIfRemote(ctx, "end-interrupted", id, broadcast.RemoteNodeError{Node: s.Node}) == nil {
 			return nil

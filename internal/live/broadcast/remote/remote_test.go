@@ -146,3 +146,32 @@ func FuzzServe(f *testing.F) {
 		})
 	})
 }
+
+// Nobody may change the audience of a broadcast whose encoder could have stopped unnoticed.
+func TestEndInterruptedNeedsConfirmation(t *testing.T) {
+	unreachable := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
+	reaches := func(state broadcast.State) func(context.Context, string, string) (net.Conn, error) {
+		owner := New(&scriptedLives{status: broadcast.Status{State: state}, err: broadcast.ErrNotRunning}, Options{Self: "b"})
+		return func(context.Context, string, string) (net.Conn, error) { return dial(owner), nil }
+	}
+	for _, tc := range []struct {
+		name      string
+		seen      broadcast.State // by the node that handles the request
+		open      func(context.Context, string, string) (net.Conn, error)
+		confirmed bool
+	}{
+		{name: "unreachable, seems live", seen: broadcast.Running, open: unreachable},
+		{name: "unreachable, cannot be taken over yet", seen: broadcast.Interrupted, open: unreachable},
+		{name: "ended but not committed", seen: broadcast.Running, open: reaches(broadcast.Ended)},
+		{name: "unreachable, ended", seen: broadcast.Ended, open: unreachable, confirmed: true},
+		{name: "live", seen: broadcast.Interrupted, open: reaches(broadcast.Running), confirmed: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			lives := &scriptedLives{status: broadcast.Status{State: tc.seen, Node: "b"}, err: broadcast.ErrNotRunning}
+			err := New(lives, Options{Self: "a", Open: tc.open}).EndInterrupted(t.Context(), stream)
+			if confirmed := err == nil; confirmed != tc.confirmed {
+				t.Errorf("%s: got error %v", tc.name, err)
+			}
+		})
+	}
+}
