@@ -73,7 +73,9 @@ func (c *call) renderLiveWithStatus(v *catalog.Video, status *broadcast.Status, 
 	}
 	if hasStatus {
 		reply.StartedAt = shape.Time(status.Started)
-		if p := status.Playout; p != nil && p.Started {
+		if status.PlaysPrevious() {
+			reply.StartedAt = nil // the status has only the start of the next broadcast
+		} else if p := status.Playout; p != nil && p.Started {
 			reply.StartedAt = shape.Time(status.Started.Add(p.Delay))
 		}
 		err = c.addBroadcastDetails(&reply, status, playlistDir, query)
@@ -92,7 +94,7 @@ func (c *call) addBroadcastDetails(reply *shape.Live, status *broadcast.Status, 
 		if err != nil {
 			return err
 		}
-		if settings.Replays.DVR > 0 {
+		if settings.Replays.DVR > 0 && !status.PlaysPrevious() {
 			reply.DVRURL, reply.DVRSeconds = playlistDir+"dvr.m3u8"+query, int64(settings.Replays.DVR/time.Second)
 		}
 	}

@@ -236,6 +236,34 @@ func TestSafetyDelay(t *testing.T) {
 	e.checkReplay(sent)
 }
 
+// The next broadcast begins while the server still holds back the previous one, and lacks its end.
+//
+//shoal:test delivery
+func TestSafetyDelayNextBroadcast(t *testing.T) {
+	parallel(t, 80*time.Second)
+	e := newOutageEvent(t, "300k", 30*time.Second)
+	e.startEncoder()
+	e.studio.waitFor("the server holds the stream back", func() bool { return e.publicStatus() != "live" })
+	e.awaitDelayed(e.beganAt, "live")
+	remote := e.read(e.server, e.serverHost, "classic-main.m3u8?rewind=1")
+
+	// The outage is long enough that the board must read the first broadcast's recording.
+	e.net.Isolate(e.boardHost)
+	time.Sleep(12 * time.Second)
+	sent, endedAt := e.framesSent(), time.Now()
+	e.end()
+	time.Sleep(3 * time.Second) // so that the end lasts long enough to be seen
+	e.startEncoder()
+	e.studio.awaitEvent(e.uuid, "the next broadcast", func(s eventState) bool { return s.State == "live" })
+	e.net.Heal()
+
+	e.awaitDelayed(endedAt, "ended")
+	e.checkWhole("server", remote, sent)
+	e.awaitDelayed(e.beganAt, "live")
+	awaitBody(t, e.server, e.file("main.m3u8"), "#EXT-X-PART")
+	e.checkReplay(sent)
+}
+
 // A change of privacy does not wait for the delay, and does not publish the media that is in it.
 //
 //shoal:test delivery

@@ -17,11 +17,15 @@ import (
 	"shoal/relay/lookup"
 )
 
+// maxDelayedSessions bounds the sessions of a stream whose recordings its backlog can read.
+const maxDelayedSessions = 8
+
 // safetyDelays implements peer.Delays and broadcast.Delays.
 type safetyDelays struct {
 	delay.Settings
 	n         *streams
 	outsideOf sync.Map // by node, the last known result of Board.Outside, for use during an outage
+	sessions  sync.Map // by stream, the UUIDs of the latest sessions on this node, newest first
 }
 
 // attachDelay serves and watches the setting.
@@ -75,20 +79,32 @@ func (d *safetyDelays) title(id media.LiveID) (string, bool) {
 }
 
 func (d *safetyDelays) Playout(id media.LiveID) (live.Playout, bool) {
-	if d.n.relay == nil {
-		return live.Playout{}, false
-	}
-	p, ok := d.n.relay.Playout(id)
-	if !ok {
-		p, ok = d.indirectPlayout(id)
-	}
-	if p.Started && !d.n.library.AdmitEpoch(id, p.Epoch, p.Ended) { // it is still playing the previous broadcast
+	p, ok := d.unfilteredPlayout(id)
+	if p.Started && !d.n.library.AdmitEpoch(id, p.Epoch, p.Ended) { // it is playing a withheld broadcast
 		p.Started, p.Condition = false, live.Condition{}
 	}
+	p.Previous = p.Started && d.n.library.IsPreviousBroadcast(id, p.Epoch)
 	if d.Withholds(id, p.Notes) {
 		p.Interrupted, p.Notes = true, live.Notes{}
 	}
 	return p, ok
+}
+
+// playsHere implements library.Library.Delays.
+func (d *safetyDelays) playsHere(id media.LiveID) bool {
+	_, ok := d.unfilteredPlayout(id)
+	return ok
+}
+
+// unfilteredPlayout is like Playout, but ignores what viewers are allowed to see.
+func (d *safetyDelays) unfilteredPlayout(id media.LiveID) (live.Playout, bool) {
+	if d.n.relay == nil {
+		return live.Playout{}, false
+	}
+	if p, ok := d.n.relay.Playout(id); ok {
+		return p, true
+	}
+	return d.indirectPlayout(id)
 }
 
 // indirectPlayout describes a delayed stream whose backlog this node does not read: it has yet to
@@ -136,13 +152,29 @@ func (d *safetyDelays) Describe(ctx context.Context, id media.LiveID) (notes liv
 	}
 	notes.Title, _ = d.n.titles.Get(id)
 	s, _ := d.n.lives.Get(id)
+	d.rememberSession(id, s.Session)
 	return notes, s.Recording.On && s.Recording.Err == nil && (s.Keep == 0 || s.Keep >= 2*d.Setting(id))
 }
 
-func (d *safetyDelays) ReadSegment(ctx context.Context, r media.RenditionID, c *media.Chunk) ([]byte, error) {
-	s, _ := d.n.lives.Get(c.Live)
-	rollover, _ := d.n.catalog.Continuation(ctx, s.Session) // the current session is usually enough
-	for _, session := range []string{s.Session, rollover.Previous} {
+// rememberSession notes a session whose media is in a stream's backlog. A backlog spans rollovers and
+// broadcasts, which the catalog does not know of without quorum.
+func (d *safetyDelays) rememberSession(id media.LiveID, session string) {
+	known := d.recentSessions(id)
+	if session == "" || slices.Contains(known, session) {
+		return
+	}
+	known = known[:min(len(known), maxDelayedSessions-1)]
+	d.sessions.Store(id, append([]string{session}, known...))
+}
+
+func (d *safetyDelays) recentSessions(id media.LiveID) []string {
+	stored, _ := d.sessions.Load(id)
+	sessions, _ := stored.([]string)
+	return sessions
+}
+
+func (d *safetyDelays) ReadSegment(_ context.Context, r media.RenditionID, c *media.Chunk) ([]byte, error) {
+	for _, session := range d.recentSessions(c.Live) {
 		rec, err := d.n.store.Open(session)
 		if err != nil {
 			continue

@@ -187,6 +187,7 @@ func (n *streams) buildBroadcasts() {
 	}
 	if !n.agent.Standalone() {
 		n.relay, o.Delays = n.newRelay(), n.delays
+		n.library.Delays = n.delays.playsHere
 		// In a cluster, a stream can be claimed without quorum (Provisional), and has a standby
 		// node (its "shadow").
 		o.Cluster, o.Provisional, o.Draining = n.claims, true, n.agent.RefusesEncoders

@@ -42,6 +42,8 @@ type Cutoff struct {
 	lastWithheld  media.Epoch // this epoch and earlier ones are withheld
 	withholdEnded bool        // withhold every broadcast that has ended, whatever its epoch
 
+	lastWithheldDelayed media.Epoch // see Delayed
+
 	firstBuffered, firstRecorded uint64 // see FirstSegment
 	firstKept                    uint64 // see FirstKept
 	talkStart                    uint64 // see TalkStart
@@ -67,6 +69,13 @@ func (c Cutoff) FirstSegment() (buffered, recorded uint64) { return c.firstBuffe
 
 // LastWithheld returns the latest epoch whose media may not be served.
 func (c Cutoff) LastWithheld() media.Epoch { return c.lastWithheld }
+
+// Delayed returns the cutoff for a node that plays the stream with a safety delay. There, the start
+// of a broadcast does not withhold the previous one, whose end the node's viewers have yet to reach.
+func (c Cutoff) Delayed() Cutoff {
+	c.lastWithheld = c.lastWithheldDelayed
+	return c
+}
 
 // Allows reports whether media of an epoch may be served. The ended argument is true if this node
 // has seen the broadcast end.
@@ -97,7 +106,7 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 			if r.withdrawn() {
 				cut.firstBuffered = max(cut.firstBuffered, r.nextSegment)
 			}
-			if r.deleted || r.restricted { // a trim is already applied when a recording is read
+			if r.deleted() || r.restricted { // a trim is already applied when a recording is read
 				cut.firstRecorded = max(cut.firstRecorded, r.nextSegment)
 			}
 		}
@@ -116,6 +125,10 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 			cut.lastWithheld = end.last
 		default:
 			cut.lastWithheld = end.previous
+		}
+		cut.lastWithheldDelayed = cut.lastWithheld
+		if v.OnAir() && v.Access == end.accessVersion && previousReplayIntact(replays) {
+			cut.lastWithheldDelayed = end.previous
 		}
 		return cut, nil
 	})
@@ -155,7 +168,7 @@ func talksCutoff(ctx context.Context, q state.Querier, stream *Video) (c Cutoff,
 // sessions. It is the zero value if the session has no separate replay video.
 type replayStatus struct {
 	nextSegment   uint64 // first segment of the next session after a rollover, or 0
-	deleted       bool
+	missing       bool   // the session was to be saved, but has no replay
 	trimmed       bool
 	restricted    bool // the replay excludes some viewers who may watch the stream
 	accessChanged bool // the replay's privacy or passwords changed after its creation
@@ -165,7 +178,23 @@ type replayStatus struct {
 // replay that is restricted from the start does not count as withdrawn, because live viewers are
 // still playing its last seconds.
 func (r replayStatus) withdrawn() bool {
-	return r.deleted || r.trimmed || r.restricted && r.accessChanged
+	return r.deleted() || r.trimmed || r.restricted && r.accessChanged
+}
+
+// deleted is only certain for a session that rolled over, because the last session of a broadcast may
+// have produced no replay. deletedReplayTrigger handles deletion of the last session's replay.
+func (r replayStatus) deleted() bool { return r.missing && r.nextSegment > 0 }
+
+// previousReplayIntact reports whether the last replay of the broadcast before the running one has
+// not been withdrawn. A missing replay counts as deleted, because deletedReplayTrigger no longer
+// applies to it.
+func previousReplayIntact(replays []replayStatus) bool {
+	for i, r := range replays {
+		if i > 0 && r.nextSegment == 0 {
+			return !r.missing && !r.withdrawn()
+		}
+	}
+	return false
 }
 
 // recentReplays returns the status of the replays of a stream's latest sessions, newest first. It
@@ -183,15 +212,12 @@ func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]repla
 	}
 	scan := func(s scanner) (r replayStatus, err error) {
 		var privacy Privacy // 0 without a replay
-		err = s.Scan(&r.nextSegment, &r.deleted, &r.trimmed, &privacy, &r.accessChanged)
+		err = s.Scan(&r.nextSegment, &r.missing, &r.trimmed, &privacy, &r.accessChanged)
 		passwordsChanged := r.accessChanged && privacy == PasswordProtected && stream.Privacy == PasswordProtected
 		r.restricted = privacy != 0 && stream.Privacy.MorePublicThan(privacy) || passwordsChanged
 		return r, err
 	}
-	// An empty replay column proves a deletion only for a session that rolled over, because the
-	// last session of a broadcast may have produced no replay. deletedReplayTrigger handles
-	// deletion of the last session's replay.
-	return list(ctx, q, "recent replays", scan, `SELECT coalesce(k.segment, 0), s.save_replay AND s.replay = '' AND k.segment IS NOT NULL,
+	return list(ctx, q, "recent replays", scan, `SELECT coalesce(k.segment, 0), s.save_replay AND s.replay = '',
 			`+trimmedSQL+`, coalesce(r.privacy, 0), coalesce(r.access, 0) > 0
 		FROM session s LEFT JOIN session_continuation k ON k.previous = s.uuid
 			LEFT JOIN video r ON r.uuid = s.replay AND r.id <> s.video_id

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
@@ -115,6 +116,40 @@ func cutoffScript(t *testing.T, s *fsmtest.State) {
 	changePrivacy(t, c, v.UUID, Unlisted)
 	stop(begin(t, c, v.UUID, s.Now()), epochs[0])
 	wantWithheld("after a late report of an old broadcast", 3)
+}
+
+func TestCutoffUnderDelay(t *testing.T) {
+	s := fsmtest.New(t, Register)
+	c, ctx := New(s, s), t.Context()
+	channel := firstChannel(t, c, user(t, c, "alice").Name)
+	for name, meanwhile := range map[string]func(stream, replay string){
+		"unchanged":          func(string, string) {},
+		"stream made public": func(stream, _ string) { changePrivacy(t, c, stream, Public) },
+		"replay restricted":  func(_, replay string) { changePrivacy(t, c, replay, Private) },
+		"replay deleted": func(_, replay string) {
+			if _, err := c.DeleteVideo(ctx, replay); err != nil {
+				t.Fatal(err)
+			}
+		},
+	} {
+		v := makeLive(t, c, NewLive{ChannelID: channel.ID, Name: name, Privacy: Unlisted, Permanent: true, SaveReplay: true})
+		previous := media.Epoch{N: 1}
+		first := begin(t, c, v.UUID, s.Now())
+		replay, err := c.EndSession(ctx, EndSession{UUID: first.UUID, At: s.Now(), Epoch: previous, Recording: &Recording{Duration: time.Minute, Bytes: 1}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		next := begin(t, c, v.UUID, s.Now())
+		meanwhile(v.UUID, replay.UUID)
+		cutoff, err := c.Cutoff(ctx, v.UUID)
+		if err != nil || cutoff.Allows(previous, false) {
+			t.Errorf("%s: the previous broadcast is served without a delay, error %v", name, err)
+		}
+		if got := cutoff.Delayed().Allows(previous, false); got != (name == "unchanged") {
+			t.Errorf("%s: Delayed().Allows = %v", name, got)
+		}
+		end(t, c, next.UUID, s.Now(), 0)
+	}
 }
 
 func TestCutoffDuringUpgrade(t *testing.T) {

@@ -2,6 +2,7 @@ package live
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sort"
 	"sync"
 	"time"
@@ -42,6 +43,8 @@ type Playout struct {
 	Delay   time.Duration
 	Reserve time.Duration // how long the node can continue without its source
 	Started bool          // the first media has been played
+	// Previous is set while the node is still playing a broadcast, although the next one has begun.
+	Previous bool
 	Condition
 }
 
@@ -104,6 +107,18 @@ func (b *Backlog) Close() {
 
 // Now returns the time on the backlog's clock.
 func (b *Backlog) Now() time.Duration { return time.Since(b.start) }
+
+// HasPendingMedia reports whether delayed viewers have yet to play some of the backlog's media.
+func (b *Backlog) HasPendingMedia() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, e := range slices.Backward(b.entries) {
+		if e.Chunk != nil {
+			return b.Now()-e.At < b.Delay
+		}
+	}
+	return false
+}
 
 // Update adds the stream's condition with the given notes, and sets a new limit. If the stream is
 // being recorded, it also frees the bytes that the recording has.

@@ -42,6 +42,9 @@ func (rs Recordings) Video(uuid string) (vod.Video, bool) {
 // Live implements vod.Library.
 func (rs Recordings) Live(uuid string) (vod.Live, bool) {
 	status, ok := rs.Lives.Get(media.LiveID(uuid))
+	if status.PlaysPrevious() {
+		return vod.Live{}, false // its viewers rewind as they would after any end
+	}
 	// The ingest node does the recording, and it may be another node.
 	isRemote := ok && status.Node != "" && status.Node != rs.Self
 	if !ok || !status.Recording.On && !(isRemote && status.Record) {

@@ -49,7 +49,8 @@ type servedBacklog struct {
 }
 
 // StartDelay starts the backlog of a stream that has a safety delay, unless its broadcast has one
-// already. The ingest node calls it before each encoder's first chunk. It does not block.
+// already or continues that of the previous broadcast. The ingest node calls it before each encoder's
+// first chunk. It does not block.
 func (r *Relay) StartDelay(id media.LiveID) {
 	s, ok := r.Hub.Stream(id)
 	if !ok || r.Delays == nil {
@@ -59,7 +60,9 @@ func (r *Relay) StartDelay(id media.LiveID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if old := r.backlogs[id]; old != nil {
-		if old.Stream == s && !s.Info().Ended {
+		// A follower may still lack the end of the previous broadcast.
+		followsEnding := old.Delay == delay && old.HasPendingMedia()
+		if old.Stream == s && (!s.Info().Ended || followsEnding) {
 			return
 		}
 		r.discardBacklog(old)

@@ -131,6 +131,36 @@ func TestDelayHidesOutage(t *testing.T) {
 	})
 }
 
+// The follower has not received the end of a broadcast when the next one begins.
+func TestDelayKeepsPreviousEnding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDelayedStream(t, 1<<30, 1<<30)
+		d.run(32*time.Second, true)
+		d.silence("a")
+		d.run(8*time.Second, true)
+		d.feed.s.End(d.feed.epoch)
+		ending, endedAt := d.a.lists(), time.Now()
+
+		time.Sleep(2 * time.Second)
+		next := d.feed.s.Position()
+		next.Segment++
+		d.feed.s.Skip(next)
+		d.feed.epoch.N, d.feed.seq, d.feed.inits, d.alternate = 2, 0, 0, nil
+		d.a.StartDelay(id)
+		d.feed.run()
+		d.run(2*time.Second, false)
+		d.silence("")
+		d.cut("a")
+		d.run(testDelay+time.Second-time.Since(endedAt), false)
+		if got := d.b.lists(); got != ending {
+			t.Errorf("one delay after the end:\n%s", differ(ending, got))
+		}
+		d.run(10*time.Second, false)
+		d.checkPlaying()
+		d.checkReserve(testDelay)
+	})
+}
+
 func TestDelaySkipsLongOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDelayedStream(t, 1<<30, 1<<30)

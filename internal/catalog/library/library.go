@@ -46,6 +46,8 @@ type Library struct {
 	// stream that is attached to it, such as a language. It returns catalog.ErrNotFound for any
 	// other ID.
 	Attached func(context.Context, media.LiveID) (catalog.Video, error)
+	// Delays, if set before first use, reports whether this node plays a stream with a safety delay.
+	Delays func(media.LiveID) bool
 
 	catalog Catalog
 	tokens  Tokens
@@ -197,7 +199,32 @@ func (l *Library) Admit(id media.LiveID, token string) Access {
 // catalog.Cutoff). Every output protocol must call it after Admit.
 func (l *Library) AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool {
 	e, err := l.lookup(string(id))
-	return err == nil && e.cutoff.Allows(epoch, ended) && !(e.attached && ended)
+	if err != nil || e.attached && ended {
+		return false
+	}
+	return e.cutoff.Allows(epoch, ended) || e.cutoff.Delayed().Allows(epoch, ended) && l.delays(id)
+}
+
+func (l *Library) delays(id media.LiveID) bool { return l.Delays != nil && l.Delays(id) }
+
+// LastWithheldHere returns the latest epoch that this node withholds from a stream's viewers. It is
+// earlier than the one from Stream if a safety delay lets them finish the previous broadcast.
+func (l *Library) LastWithheldHere(id media.LiveID) (media.Epoch, error) {
+	e, err := l.lookup(string(id))
+	if err != nil {
+		return media.Epoch{}, err
+	}
+	if l.delays(id) {
+		return e.cutoff.Delayed().LastWithheld(), nil
+	}
+	return e.cutoff.LastWithheld(), nil
+}
+
+// IsPreviousBroadcast reports whether an epoch belongs to a broadcast that only a safety delay keeps
+// available, because the next one has begun.
+func (l *Library) IsPreviousBroadcast(id media.LiveID, epoch media.Epoch) bool {
+	e, err := l.lookup(string(id))
+	return err == nil && !e.cutoff.Allows(epoch, false) && e.cutoff.Delayed().Allows(epoch, false)
 }
 
 // FirstSegment returns the lowest media sequence numbers that a stream may serve from memory and

@@ -75,6 +75,9 @@ func (a API) listChannels(c *api.Call, q *channelsQuery, _ *api.None) (audioChan
 	id := c.Video.LiveID()
 	snap, err := a.Register.Store.load(c.Context())
 	_, lastWithheld, streamErr := a.Register.Store.library.Stream(id)
+	if s, _ := a.Lives.Get(id); s.PlaysPrevious() {
+		lastWithheld, streamErr = a.Register.Store.library.LastWithheldHere(id)
+	}
 	event, eventErr := a.Register.Catalog.Event(c.Context(), c.Video.UUID)
 	if err := errors.Join(err, streamErr, eventErr); err != nil {
 		return reply, err

@@ -143,12 +143,17 @@ func (s *Store) accessRules(ctx context.Context, id media.LiveID) (catalog.Video
 		return catalog.Video{}, catalog.ErrNotFound
 	}
 	parent, lastWithheld, err := s.library.Stream(l.parent)
+	if err != nil {
+		return catalog.Video{}, err
+	}
+	lastWithheldHere, err := s.library.LastWithheldHere(l.parent)
+	isOnAir := id == l.onAirID(lastWithheld) || id == l.onAirID(lastWithheldHere)
 	switch {
 	case err != nil:
 		return catalog.Video{}, err
 	case id == l.offAirID():
 		return parent.Rehearsal(), nil
-	case id != l.onAirID(lastWithheld) || !parent.IsLive:
+	case !isOnAir || !parent.IsLive:
 		return catalog.Video{}, catalog.ErrNotFound
 	case parent.Privacy == catalog.Public:
 		parent.Privacy = catalog.Unlisted

@@ -48,6 +48,10 @@ func (s *Status) ViewerState() State {
 	return Running
 }
 
+// PlaysPrevious reports whether this node's viewers are still watching the stream's previous
+// broadcast, under a safety delay.
+func (s *Status) PlaysPrevious() bool { return s.Playout != nil && s.Playout.Previous }
+
 // delayEnd journals the end of a broadcast whose delayed viewers have yet to reach it, and reports
 // whether it did. The broadcast is then over on this node, and still live for the catalog and for
 // remote instances. The caller must hold a.transition.

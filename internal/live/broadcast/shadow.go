@@ -61,7 +61,7 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 	}
 	switch p, delayed := l.Delays.Playout(open.Live.ID); {
 	case !delayed:
-	case !p.Started: // the stream may still carry the previous broadcast
+	case !p.Started, p.Previous: // the stream may still carry the previous broadcast
 		l.finishShadowRecording(ctx, open.Live.ID)
 		return
 	case previous.recording != nil && previous.session == open.Previous && stream.Position().Segment <= open.Segment+1:
