@@ -86,7 +86,7 @@ func (g *guardedLog) StoreLogs(logs []*raft.Log) error {
 	err := g.recordFailure(g.retryWhileFull(func() error {
 		for _, l := range slices.Backward(logs) {
 			if l.Type == raft.LogConfiguration {
-				if err := g.n.recordMembers(membership{l.Index, raft.DecodeConfiguration(l.Data).Servers}); err != nil {
+				if err := g.n.recordMembers(membership{Index: l.Index, Servers: raft.DecodeConfiguration(l.Data).Servers}); err != nil {
 					return err
 				}
 				break

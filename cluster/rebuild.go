@@ -91,7 +91,7 @@ func (r *repairer) rebuildLog() error {
 	if err := errors.Join(err, m.Close()); err != nil {
 		return err
 	}
-	members := membership{max(reached, r.lastSalvaged()) + rebuiltLogGap, r.members.Servers}
+	members := membership{Index: max(reached, r.lastSalvaged()) + rebuiltLogGap, Servers: r.members.Servers}
 	if err := createLogAt(r.path(scratchName), members, r.term+1, reference); err != nil {
 		return err
 	}
@@ -150,7 +150,8 @@ func (r *repairer) replay(m *fsm.Machine, first, last uint64) error {
 		if err := r.store.GetLog(index, l); err != nil {
 			return err
 		}
-		if batch = append(batch, l); len(batch) == replayBatch || index == last {
+		batch = append(batch, l)
+		if len(batch) == replayBatch || index == last {
 			if err := r.apply(m, batch); err != nil {
 				return err
 			}
@@ -173,7 +174,8 @@ func (r *repairer) openForReplay(name string) (m *fsm.Machine, err error) {
 // apply applies entries to a machine from openForReplay.
 func (r *repairer) apply(m *fsm.Machine, entries []*raft.Log) error {
 	m.ApplyBatch(maskVoidEntries(entries))
-	if r.closers.Wait(); r.diskFull {
+	r.closers.Wait()
+	if r.diskFull {
 		return syscall.ENOSPC
 	}
 	return m.Err()

@@ -106,11 +106,12 @@ func (r *repairer) salvage() {
 	// Earlier releases change the membership without updating node.json.
 	consider := func(index uint64, c raft.Configuration) {
 		if index >= r.members.Index {
-			r.members = membership{index, c.Servers}
+			r.members = membership{Index: index, Servers: c.Servers}
 		}
 	}
 	for _, l := range r.salvaged.Entries {
-		if r.term = l.Term; l.Type == raft.LogConfiguration {
+		r.term = l.Term
+		if l.Type == raft.LogConfiguration {
 			consider(l.Index, raft.DecodeConfiguration(l.Data))
 		}
 	}
@@ -143,7 +144,8 @@ func (r *repairer) run() error {
 		err = r.rebuildDatabase()
 	case r.dbErr == nil && (canResync || r.decidesAlone()):
 		r.report.Unverified = r.decidesAlone() && r.databaseMayLag() && (r.salvaged.MayHideWrite || !r.salvaged.TailKnown)
-		if err = r.useOtherMeta(); errors.Is(err, errUnrepairable) && r.decidesAlone() {
+		err = r.useOtherMeta()
+		if errors.Is(err, errUnrepairable) && r.decidesAlone() {
 			err = r.rebuildLog()
 		}
 	}

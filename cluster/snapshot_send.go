@@ -209,7 +209,7 @@ func (s snapshotStore) adoptIncoming() error {
 	if err != nil || stored == nil {
 		return err
 	}
-	if err := s.n.recordMembers(membership{stored.Meta.Index, stored.Meta.Configuration.Servers}); err != nil {
+	if err := s.n.recordMembers(membership{Index: stored.Meta.Index, Servers: stored.Meta.Configuration.Servers}); err != nil {
 		return err
 	}
 	snap, err := s.n.machine.Snapshot()

@@ -62,7 +62,7 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 	if n.link == nil && len(servers) > 0 && !isMember {
 		return errors.Join(identityError(n.path(identityFile), fmt.Errorf("the Raft log does not belong to node %s", n.id)), n.raft.Shutdown().Error())
 	}
-	if err := n.recordMembers(membership{n.raft.LastIndex(), servers}); err != nil {
+	if err := n.recordMembers(membership{Index: n.raft.LastIndex(), Servers: servers}); err != nil {
 		n.log.Warn("failed to record the cluster's members", "error", err)
 	}
 	if n.record.Load().Resync != nil {

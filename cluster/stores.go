@@ -57,7 +57,7 @@ func (n *Node) openStores() error {
 	return n.updateRecord(func(r *identityRecord) {
 		r.Begun = true
 		if isNew && !n.joined { // saves a write in bootstrap
-			r.Members = membership{1, singleVoter(n.id)}
+			r.Members = membership{Index: 1, Servers: singleVoter(n.id)}
 		}
 	})
 }
@@ -129,7 +129,8 @@ func (n *Node) lacksOldCommand(applied, last uint64) bool {
 // closeLog closes the log, if it is open, so that it can be replaced.
 func (n *Node) closeLog() error {
 	s := n.store
-	if n.store = nil; s == nil {
+	n.store = nil
+	if s == nil {
 		return nil
 	}
 	return s.Close()

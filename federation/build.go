@@ -101,7 +101,7 @@ func (s *Service) buildOutbound() (err error) {
 	})
 	s.delivery, err = delivery.New(delivery.Options{
 		Proposer: opts.State, Facts: opts.State, Leader: opts.State, Catalog: opts.Catalog,
-		Follows: unblockedFollows{s.follows, s.moderation}, Teller: s.mirrors, Client: s.client, Sign: publisher.Sign, Actor: publisher.Actor,
+		Follows: unblockedFollows{Follows: s.follows, moderation: s.moderation}, Teller: s.mirrors, Client: s.client, Sign: publisher.Sign, Actor: publisher.Actor,
 		Now: opts.State.Now, Sane: s.clockIsSet, Random: rand.Float64, Viewers: opts.Viewers, Busy: opts.Busy,
 		At: s.addrs, Log: opts.Log, Metrics: opts.Metrics,
 	})

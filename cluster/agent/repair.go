@@ -73,7 +73,7 @@ func (a *Agent) newestPeers(index uint64, peers []join.Peer) []join.Peer {
 	if slices.EqualFunc(peers, a.savedPeers.Peers, func(p, q join.Peer) bool { return p.ID == q.ID && slices.Equal(p.Addresses, q.Addresses) }) {
 		return peers
 	}
-	a.savedPeers, a.peersUnsaved = savedPeers{a.node.Index(), peers}, true
+	a.savedPeers, a.peersUnsaved = savedPeers{Index: a.node.Index(), Peers: peers}, true
 	return peers
 }
 

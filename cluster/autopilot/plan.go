@@ -149,13 +149,13 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 func handOver(self, chosen string, voters, deadVoters []string) Step {
 	switch {
 	case !slices.Contains(voters, chosen):
-		return Step{Promote, chosen}
+		return Step{Act: Promote, Node: chosen}
 	case self != chosen:
-		return Step{Transfer, chosen}
+		return Step{Act: Transfer, Node: chosen}
 	}
 	for _, id := range slices.Concat(deadVoters, voters) {
 		if id != self {
-			return Step{Demote, id}
+			return Step{Act: Demote, Node: id}
 		}
 	}
 	return Step{}

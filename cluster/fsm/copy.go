@@ -35,7 +35,8 @@ func (m *Machine) WriteCopy(w io.Writer) (index uint64, err error) {
 	defer os.Remove(f.Name())
 	defer f.Close()
 	var cp checkpoint
-	if err = m.copyInto(f.Name()); err == nil {
+	err = m.copyInto(f.Name())
+	if err == nil {
 		cp, err = m.verifyCopy(f.Name())
 	}
 	if errors.Is(err, ErrDamaged) || isCorrupt(err) {

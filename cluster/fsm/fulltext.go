@@ -32,7 +32,8 @@ func checkFullText(ctx context.Context, q state.Querier, path string) error {
 			err := r.Scan(&varints)
 			var size int64
 			for _, b := range varints {
-				if size = size<<7 | int64(b&0x7f); b < 0x80 {
+				size = size<<7 | int64(b&0x7f)
+				if b < 0x80 {
 					expected, size = expected+size, 0
 				}
 			}

@@ -50,7 +50,11 @@ func Salvage(path string, applied uint64) Salvaged {
 }
 
 func salvage(r io.ReaderAt, size int64, applied uint64) Salvaged {
-	s := scanner{Salvaged{Values: map[string][][]byte{}}, map[uint64]*raft.Log{}, applied}
+	s := scanner{
+		Salvaged: Salvaged{Values: map[string][][]byte{}},
+		byIndex:  map[uint64]*raft.Log{},
+		applied:  applied,
+	}
 	pages := pageTree{r: r, meta: meta{pageCount: uint64(size / pageSize)}, used: make([]bool, size/pageSize)}
 	for id := uint64(2); id < pages.meta.pageCount; id++ {
 		clear(pages.used) // a free page's overflow pages may have been reused

@@ -43,5 +43,5 @@ type tcpGuestProtocol struct {
 // HandleTCPGuests is like HandleGuests, for the TCP carrier. The serve function must call
 // carrier.Trust once it has authenticated the client. The connection is closed when it returns.
 func (t *Transport) HandleTCPGuests(alpn string, config func(*tls.ClientHelloInfo) (*tls.Config, error), serve func(carrier.Conn)) {
-	t.tcpGuests.Store(alpn, tcpGuestProtocol{config, serve})
+	t.tcpGuests.Store(alpn, tcpGuestProtocol{config: config, serve: serve})
 }

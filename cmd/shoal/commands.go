@@ -30,7 +30,11 @@ var root = command{
 		summary: "Back up accounts, settings, video metadata and thumbnails",
 		details: "Use - for standard output. The node must be running. A backup contains keys: keep it private.",
 		example: "shoal backup shoal.backup --recordings",
-		flags:   []option{{"recordings", "", "include replays, uploads and a station's music, also from other nodes or S3"}},
+		flags: []option{{
+			name:        "recordings",
+			placeholder: "",
+			help:        "include replays, uploads and a station's music, also from other nodes or S3",
+		}},
 	}, {
 		name: "shoal restore", args: "FILE", run: restore,
 		summary: "Restore a backup as a new single-node cluster",

@@ -54,7 +54,8 @@ func relay(ctx context.Context, c *invocation) error {
 	}
 	if text, ok := c.opts["port"]; ok {
 		var err error
-		if settings.Port, err = strconv.Atoi(text); err != nil || settings.Port == 0 {
+		settings.Port, err = strconv.Atoi(text)
+		if err != nil || settings.Port == 0 {
 			return fmt.Errorf("%w: --port must be a number from 1024 to 65535", errUsage)
 		}
 	}

@@ -52,14 +52,14 @@ func (h *Handler) mediaFiles(f *feed, v *catalog.Video) (main, audio mediaFile) 
 	}
 	switch url := f.origin + links.Episode(v); {
 	case mp3Size > 0: // Apple's players do not open MP3 in MP4
-		audio = mediaFile{strings.TrimSuffix(url, ".m4a") + ".mp3", typeMP3, mp3Size}
+		audio = mediaFile{url: strings.TrimSuffix(url, ".m4a") + ".mp3", contentType: typeMP3, size: mp3Size}
 	case audioSize > 0 || !hasVideo:
-		audio = mediaFile{url, typeM4A, audioSize}
+		audio = mediaFile{url: url, contentType: typeM4A, size: audioSize}
 	}
 	if !hasVideo {
 		return audio, mediaFile{}
 	}
-	return mediaFile{f.origin + links.File(v), typeMP4, size}, audio
+	return mediaFile{url: f.origin + links.File(v), contentType: typeMP4, size: size}, audio
 }
 
 // medium is the value of podcast:medium.

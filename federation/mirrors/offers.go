@@ -190,7 +190,7 @@ func (m *Mirrors) LocalMirror(uuid string) (LocalMirror, bool) {
 	// If a stream has offers for two broadcasts, the later broadcast wins.
 	slices.SortFunc(all, func(a, b offer) int { return cmp.Compare(a.Since, b.Since) })
 	for _, o := range all {
-		byUUID[o.Video] = LocalMirror{o.Playlist, o.Live, time.UnixMilli(o.Since)}
+		byUUID[o.Video] = LocalMirror{Playlist: o.Playlist, Live: o.Live, Since: time.UnixMilli(o.Since)}
 	}
 	m.cache.mu.Lock()
 	defer m.cache.mu.Unlock()

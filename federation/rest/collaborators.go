@@ -42,7 +42,13 @@ func (c *call) collaboratorOf(m *catalog.CrewMember) collaborator {
 	if m.Accepted {
 		state = 2
 	}
-	return collaborator{m.ID, shape.Named(collaboratorStates, state), c.accountOf(&m.Account), m.Created, m.Updated}
+	return collaborator{
+		ID:        m.ID,
+		State:     shape.Named(collaboratorStates, state),
+		Account:   c.accountOf(&m.Account),
+		CreatedAt: m.Created,
+		UpdatedAt: m.Updated,
+	}
 }
 
 type collaboratorList struct {
@@ -55,7 +61,7 @@ func (a *API) getCollaborators(c *call, _, _ *None) (collaboratorList, error) {
 		return collaboratorList{}, api.Errorf(http.StatusForbidden, "You don't have permission to view this channel's crew.")
 	}
 	crew, err := a.catalog.Crew(c.Context(), c.Channel.ID)
-	reply := collaboratorList{len(crew), make([]collaborator, len(crew))}
+	reply := collaboratorList{Total: len(crew), Data: make([]collaborator, len(crew))}
 	for i := range crew {
 		reply.Data[i] = c.collaboratorOf(&crew[i])
 	}

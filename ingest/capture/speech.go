@@ -39,7 +39,8 @@ func readSpeech(r io.Reader, emit func(encoder.Tag) error) error {
 		if err == nil && tag.Data == nil {
 			err = emit(tag)
 		}
-		if tag.Data = packet; err == nil {
+		tag.Data = packet
+		if err == nil {
 			err = emit(tag)
 		}
 		if err != nil {

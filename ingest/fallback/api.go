@@ -56,7 +56,14 @@ func Register(s *jobs.Supervisor, o Options) api.Routes {
 	jobs.Register(s, jobs.Spec[Setting]{Name: SettingName, OnIngestNode: true, Run: o.run})
 	return api.Setting[choice, Setting, choice]{
 		Name: SettingName, Summary: "fallback", Save: o.save,
-		Show: func(s Setting) choice { return choice{s.Video, s.Playlist, s.Consent != nil, s.Shuffle} },
+		Show: func(s Setting) choice {
+			return choice{
+				Video:          s.Video,
+				Playlist:       s.Playlist,
+				IncludePrivate: s.Consent != nil,
+				Shuffle:        s.Shuffle,
+			}
+		},
 	}
 }
 

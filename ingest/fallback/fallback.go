@@ -149,7 +149,8 @@ func (p *Player) play(ctx context.Context, item *item, out *sender, interrupted 
 			}
 		}
 		if !started {
-			if started = true; out.audioOnly {
+			started = true
+			if out.audioOnly {
 				out.dropLeadIn(parts)
 			}
 			p.reportStarted(item.Playing, item.setting.sourceID())
@@ -179,7 +180,8 @@ func (p *Player) readFragments(ctx context.Context, item *item, rendition media.
 					return
 				}
 				// Skip segments until the range has begun and a segment starts with a keyframe.
-				if position += f.Duration; !started && (position <= item.Choice.Start+item.Choice.Offset || !f.Independent) {
+				position += f.Duration
+				if !started && (position <= item.Choice.Start+item.Choice.Offset || !f.Independent) {
 					continue
 				}
 				// The first segment is always marked as the start of a run, so that the caller

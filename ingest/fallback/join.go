@@ -69,7 +69,7 @@ func markLast(in fragments) iter.Seq2[markedFragment, error] {
 	return func(yield func(markedFragment, error) bool) {
 		var held *recording.Fragment
 		for f, err := range in {
-			if held != nil && !yield(markedFragment{*held, false}, nil) {
+			if held != nil && !yield(markedFragment{Fragment: *held, last: false}, nil) {
 				return
 			}
 			if err != nil {
@@ -79,7 +79,7 @@ func markLast(in fragments) iter.Seq2[markedFragment, error] {
 			held = &f
 		}
 		if held != nil {
-			yield(markedFragment{*held, true}, nil)
+			yield(markedFragment{Fragment: *held, last: true}, nil)
 		}
 	}
 }

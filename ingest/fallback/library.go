@@ -91,7 +91,8 @@ func (l Library) choose(ctx context.Context, stream *catalog.Video, userID int64
 		if err != nil {
 			return Setting{}, err
 		}
-		if setting.Video, hasPublic = v.UUID, v.Privacy == catalog.Public; !hasPublic {
+		setting.Video, hasPublic = v.UUID, v.Privacy == catalog.Public
+		if !hasPublic {
 			restricted = map[string]catalog.Privacy{v.UUID: v.Privacy}
 		}
 	} else if hasConsent && isOwner && isStation && playlist.Account == account {

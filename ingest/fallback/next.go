@@ -50,7 +50,8 @@ func (p *Player) checkPrograms(ctx context.Context) error {
 				it.Choice.Track = source.List().At(at)
 				err := p.lookUp(ctx, it)
 				// A whole playlist is missing after a restore without recordings, so report one video.
-				if found = err == nil; at == 0 {
+				found = err == nil
+				if at == 0 {
 					p.reportUnreadable(it, err)
 				}
 			}
@@ -80,16 +81,19 @@ func (p *Player) playNext(ctx context.Context, out *sender) error {
 	if err != nil {
 		return err
 	}
-	if p.tune(ctx, &programs[0]); p.relay.Ready() {
+	p.tune(ctx, &programs[0])
+	if p.relay.Ready() {
 		return p.playRelay(ctx, &programs[0], out)
 	}
 	planErr := p.Library.Plan(ctx, p.Stream, func(plan func([]Program) rotation.Plan) {
-		if err = p.playOne(ctx, out, programs, plan(programs), quickAttempts); errors.Is(err, ErrNothingToPlay) {
+		err = p.playOne(ctx, out, programs, plan(programs), quickAttempts)
+		if errors.Is(err, ErrNothingToPlay) {
 			err = p.playOne(ctx, out, programs, plan(programs), maxAttempts)
 		}
 	})
 	if errors.Is(err, ErrNothingToPlay) && p.relay != nil {
-		if err = out.connect(audioAnnouncement); err == nil { // keep the broadcast open for the relay
+		err = out.connect(audioAnnouncement)
+		if err == nil { // keep the broadcast open for the relay
 			err = out.sleep(ctx, time.Second)
 		}
 	}
@@ -128,7 +132,8 @@ func (p *Player) playOne(ctx context.Context, out *sender, programs []Program, p
 		p.deck.Update(func(h *rotation.History) { h.Omit(it.Choice) })
 		if i := it.Choice.Source; i >= 0 {
 			// A shuffle may need the rest of one round and all of the next to try every track.
-			if failures[i]++; failures[i] >= min(attempts, 2*plan[i].List().Len()) {
+			failures[i]++
+			if failures[i] >= min(attempts, 2*plan[i].List().Len()) {
 				plan[i].List = func() *rotation.List { return new(rotation.List) }
 			}
 		}
@@ -176,7 +181,8 @@ func (p *Player) interrupter(ctx context.Context, scheduled Program, it *item) f
 			return true
 		}
 		first := &programs[0]
-		if p.tune(ctx, first); p.relay.Ready() {
+		p.tune(ctx, first)
+		if p.relay.Ready() {
 			return true
 		}
 		if first.sourceID() == scheduled.sourceID() || first.sourceID() == it.setting.sourceID() {

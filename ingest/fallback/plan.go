@@ -32,7 +32,8 @@ func (l Library) Plan(ctx context.Context, id media.LiveID, f func(func([]Progra
 			plan = append(plan, rotation.Source{ID: p.sourceID(), Shuffle: p.Shuffle, Show: p.Show, Jingles: p.Jingles, List: func() *rotation.List {
 				if lists[p.Setting] == nil {
 					list, listErr := l.list(ctx, &stream, p.Setting)
-					if lists[p.Setting] = cmp.Or(list, new(rotation.List)); !errors.Is(listErr, ErrNotFound) {
+					lists[p.Setting] = cmp.Or(list, new(rotation.List))
+					if !errors.Is(listErr, ErrNotFound) {
 						err = errors.Join(err, listErr)
 					}
 				}

@@ -105,7 +105,7 @@ func (s *sender) forward(f playout.Frame, newCodec bool) error {
 	if !ok {
 		return nil
 	}
-	t := track{f.Codec, uint32(h.SampleRate)}
+	t := track{codec: f.Codec, timescale: uint32(h.SampleRate)}
 	if newCodec {
 		if err := s.declare(t); err != nil {
 			return err

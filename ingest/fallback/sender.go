@@ -95,7 +95,8 @@ func (s *sender) connect(announcement ingest.Announcement) error {
 	if s.session, s.err = s.open(s.show != ""); s.err != nil {
 		return s.err
 	}
-	if s.inShow, s.startTime = s.show, time.Now().Add(-s.end); s.audioOnly && s.deficit != nil {
+	s.inShow, s.startTime = s.show, time.Now().Add(-s.end)
+	if s.audioOnly && s.deficit != nil {
 		s.startTime = s.startTime.Add(-s.deficit())
 	}
 	s.session.Announce(announcement)

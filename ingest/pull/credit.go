@@ -18,7 +18,8 @@ func (s *Setting) setCredit(name, link string) error {
 	page := publicPage(s.url())
 	if s.CreditURL != "" {
 		var err error
-		if page, err = url.Parse(s.CreditURL); err != nil || page.Host == "" || page.User != nil || page.Scheme != "http" && page.Scheme != "https" {
+		page, err = url.Parse(s.CreditURL)
+		if err != nil || page.Host == "" || page.User != nil || page.Scheme != "http" && page.Scheme != "https" {
 			return api.Invalid("creditUrl", "must be an http:// or https:// URL without a password")
 		}
 	}

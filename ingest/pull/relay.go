@@ -105,13 +105,15 @@ func (p *publisher) muted() bool { return p.mute && p.announcement.Video }
 
 func (p *publisher) Announce(a ingest.Announcement) {
 	p.announcement = a
-	if a.Audio = a.Audio && !p.muted(); p.session != nil {
+	a.Audio = a.Audio && !p.muted()
+	if p.session != nil {
 		p.session.Announce(a)
 	}
 }
 
 func (p *publisher) SetTitle(title string) {
-	if p.title = title; p.session != nil && p.node != nil {
+	p.title = title
+	if p.session != nil && p.node != nil {
 		p.node.SetTitle(p.job.Stream, title)
 	}
 }

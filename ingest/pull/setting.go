@@ -148,7 +148,8 @@ var (
 // parseURL reads a URL as people paste it, with a password that may contain unescaped @ : / ? # %.
 func parseURL(text string) (s Setting, err error) {
 	scheme, rest, _ := strings.Cut(strings.Trim(text, `"'<>`), "://")
-	if scheme = strings.ToLower(scheme); !slices.Contains([]string{"rtsp", "rtsps", "http", "https", "srt"}, scheme) {
+	scheme = strings.ToLower(scheme)
+	if !slices.Contains([]string{"rtsp", "rtsps", "http", "https", "srt"}, scheme) {
 		return s, errURL
 	}
 	// An @ after a full host name belongs to the path or query.

@@ -87,7 +87,7 @@ func mediaRefusal(err error) *refusal {
 func packetRefusal(err error) *refusal {
 	switch {
 	case errors.Is(err, broadcast.ErrExpelled):
-		return &refusal{"superseded", codeFailed, errSuperseded}
+		return &refusal{reason: "superseded", code: codeFailed, err: errSuperseded}
 	case errors.Is(err, broadcast.ErrBitRate):
 		return &refusal{"live_bit_rate", codeRejected, broadcast.ErrBitRate}
 	case errors.Is(err, broadcast.ErrTooManyDiscontinuities):

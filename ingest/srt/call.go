@@ -55,7 +55,7 @@ func Call(ctx context.Context, udp *net.UDPConn, o CallOptions) (io.ReadCloser, 
 		return nil, fmt.Errorf("set up SRT socket: %w", err)
 	}
 	s.socket.connected = true
-	c := newConn(s, id, caller{remote, response.SRTSocketId}, route{remote: remote}, response, start)
+	c := newConn(s, id, caller{addr: remote, id: response.SRTSocketId}, route{remote: remote}, response, start)
 	c.keys, c.lastPacketAt, s.conns[id] = keys, time.Now(), c
 	c.response.Store(new([]byte))
 	running, stop := context.WithCancel(ctx)
@@ -90,14 +90,16 @@ func callHandshake(udp *net.UDPConn, id, sequence uint32, o CallOptions) (respon
 	hs.HasSID, hs.StreamId = true, o.StreamID
 	if o.Passphrase != "" {
 		hs.HasKM, hs.SRTKM = true, &packet.CIFKeyMaterialExtension{}
-		if keys, err = crypto.New(max(16, 8*int(response.EncryptionField))); err == nil {
+		keys, err = crypto.New(max(16, 8*int(response.EncryptionField)))
+		if err == nil {
 			err = keys.MarshalKM(hs.SRTKM, o.Passphrase, packet.EvenKeyEncrypted)
 		}
 		if err != nil {
 			return nil, nil, fmt.Errorf("create SRT keys: %w", err)
 		}
 	}
-	if response, err = exchange(udp, hs); err == nil && response.HasKM != hs.HasKM {
+	response, err = exchange(udp, hs)
+	if err == nil && response.HasKM != hs.HasKM {
 		err = ErrDenied
 	}
 	return response, keys, err
@@ -164,7 +166,8 @@ type callReader struct {
 
 func (r *callReader) Read(p []byte) (int, error) {
 	if len(r.rest) == 0 {
-		if r.rest = <-r.conn.payload; r.rest == nil {
+		r.rest = <-r.conn.payload
+		if r.rest == nil {
 			return 0, io.EOF
 		}
 		r.conn.queuedBytes.Add(-int64(len(r.rest)))

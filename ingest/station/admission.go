@@ -78,7 +78,8 @@ func (s *Service) Admit(ctx context.Context, r broadcast.Request, open ingest.Op
 	if err != nil {
 		return nil, err
 	}
-	if st.refusals.unblock(name); contested {
+	st.refusals.unblock(name)
+	if contested {
 		s.block(ctx, id, current.SourceName, outcome)
 	}
 	st.show = show
@@ -111,7 +112,12 @@ func (s *Service) isSilent(ctx context.Context, status *broadcast.Status) bool {
 
 // block keeps a source from coming back by itself, to any node.
 func (s *Service) block(ctx context.Context, id media.LiveID, name, reason string) {
-	s.callAll(ctx, request{Op: opBlock, Stream: id, Refusal: refusal{name, s.opts.Now(), reason, true}})
+	s.callAll(ctx, request{Op: opBlock, Stream: id, Refusal: refusal{
+		Name:    name,
+		At:      s.opts.Now(),
+		Reason:  reason,
+		Blocked: true,
+	}})
 }
 
 // takeOffAir disconnects and blocks the live source on this node, if there is one and the function
@@ -172,11 +178,13 @@ func (s *Service) Run(ctx context.Context) {
 func (s *Service) watchSource(ctx context.Context, id media.LiveID) (live bool) {
 	s.takeOffAir(ctx, id, reasonOverrun, func(st *streamState, status *broadcast.Status) bool {
 		stream, _ := s.opts.Store.Get(ctx, id)
-		if live = stream.Station != nil; !live {
+		live = stream.Station != nil
+		if !live {
 			return false
 		}
 		airing, previous := stream.Schedule.At(s.opts.Now()), st.show
-		if st.show = airing.EpisodeName(); st.show == "" || st.show == previous || presents(airing, status.SourceName) {
+		st.show = airing.EpisodeName()
+		if st.show == "" || st.show == previous || presents(airing, status.SourceName) {
 			return false
 		}
 		// A presenter whom no show names may be early for this one.

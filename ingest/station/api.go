@@ -48,7 +48,12 @@ func (s *Service) Operations() []api.Operation {
 		s.startingPlayout(api.Setting[scheduleForm, stations.Schedule, scheduleForm]{
 			Name: stations.ScheduleSetting, Summary: "weekly schedule", Save: s.saveSchedule,
 			Show: func(v stations.Schedule) scheduleForm {
-				return scheduleForm{v.TimeZone, api.EmptyIfNil(v.Slots), v.Consent != nil, v.Jingles}
+				return scheduleForm{
+					TimeZone:       v.TimeZone,
+					Slots:          api.EmptyIfNil(v.Slots),
+					IncludePrivate: v.Consent != nil,
+					Jingles:        v.Jingles,
+				}
 			},
 		}.Operations()),
 	)

@@ -47,7 +47,8 @@ func (s *Service) getOnAir(c *api.Call, _, _ *api.None) (onAirReply, error) {
 		reply.Since = new(now.Add(-time.Since(status.Since)).UTC().Round(time.Second))
 	}
 	var tracks response
-	if reply.Refused = []refusal{}; reply.Station || stream.Schedule != nil || stream.Fallback != "" {
+	reply.Refused = []refusal{}
+	if reply.Station || stream.Schedule != nil || stream.Fallback != "" {
 		tracks, _ = s.call(c.Context(), ingestNode(&status), request{Op: opTracks, Stream: id}) // an older node has none
 		reply.Refused = s.listRefusals(c.Context(), id)
 	}

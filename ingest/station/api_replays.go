@@ -50,7 +50,8 @@ func (s *Service) publishOnlyShows(c *api.Call, _, _ *api.None) (musicReplays, e
 		if errors.Is(err, catalog.ErrNotFound) { // it has just been deleted
 			err = nil
 		}
-		if replays = replays[1:]; time.Since(start) > maxWithdrawalTime {
+		replays = replays[1:]
+		if time.Since(start) > maxWithdrawalTime {
 			break
 		}
 	}

@@ -37,11 +37,12 @@ func (s *Service) getListenerHours(c *api.Call, _, _ *api.None) (listeningReport
 			return listeningReport{}, err
 		}
 		name := time.Date(year, month-time.Month(i), 1, 0, 0, 0, 0, time.UTC).Format("2006-01")
-		if months[i] = (listeningMonth{name, math.Round(float64(minutes)/60*100) / 100, peak}); minutes > 0 {
+		months[i] = (listeningMonth{Month: name, Hours: math.Round(float64(minutes)/60*100) / 100, Peak: peak})
+		if minutes > 0 {
 			oldest = i
 		}
 	}
-	return listeningReport{zone.String(), months[:oldest+1]}, nil
+	return listeningReport{TimeZone: zone.String(), Months: months[:oldest+1]}, nil
 }
 
 // reportZone returns the time zone in which a station's reports count days and months.

@@ -63,7 +63,8 @@ func slotField(index int, name string) string { return fmt.Sprintf("slots[%d].%s
 // checkSlot normalizes a slot's name, days and presenters.
 func checkSlot(slot *stations.Slot, index int, stream *stations.Stream) error {
 	slices.Sort(slot.Days)
-	if slot.Days, slot.Name = slices.Compact(slot.Days), strings.TrimSpace(slot.Name); slot.Name == "" {
+	slot.Days, slot.Name = slices.Compact(slot.Days), strings.TrimSpace(slot.Name)
+	if slot.Name == "" {
 		return api.Invalid(slotField(index, "name"), "must not be blank")
 	}
 	if len(slot.Presenters) > 0 && !slot.Show {
@@ -90,7 +91,8 @@ const hiddenPassword = "xxxxx"
 // URL keeps its password and the privileges of the user who entered it.
 func addOrigin(schedule *stations.Schedule, index int, old *stations.Stream, admin bool) error {
 	slot, field := &schedule.Slots[index], slotField(index, "url")
-	if slot.URL = strings.TrimSpace(slot.URL); slot.URL == "" {
+	slot.URL = strings.TrimSpace(slot.URL)
+	if slot.URL == "" {
 		return nil
 	}
 	if old.Station == nil {

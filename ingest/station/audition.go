@@ -58,7 +58,8 @@ func (s *Service) audition(ctx context.Context, st *streamState, name string, r 
 }
 
 func (a *audition) Announce(announcement ingest.Announcement) {
-	if a.announcement = announcement; a.session != nil {
+	a.announcement = announcement
+	if a.session != nil {
 		a.session.Announce(announcement)
 	}
 }
@@ -85,7 +86,8 @@ func (a *audition) hasSound(p ingest.Packet) bool {
 	if len(frames) == 0 {
 		return err != nil
 	}
-	if a.frames = append(a.frames, frames...); time.Since(a.measuredAt) < a.interval && len(a.frames) < maxAuditionBytes {
+	a.frames = append(a.frames, frames...)
+	if time.Since(a.measuredAt) < a.interval && len(a.frames) < maxAuditionBytes {
 		return false
 	}
 	frames, a.frames = a.frames, nil
@@ -124,7 +126,8 @@ func (a *audition) Reject(r vitals.Rejection) {
 
 func (a *audition) Close(reason broadcast.DisconnectReason) {
 	close(a.closed)
-	if a.watcher.Wait(); a.session != nil {
+	a.watcher.Wait()
+	if a.session != nil {
 		a.session.Close(reason)
 	}
 }

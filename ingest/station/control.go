@@ -110,7 +110,8 @@ func (s *Service) handle(ctx context.Context, r request) (reply response, err er
 		return s.listTracks(ctx, id, st.deck)
 	case opSkip:
 		_, playing := st.deck.State()
-		if reply.Done = playing != nil && !playing.Relay; reply.Done && (r.Video == "" || r.Video == playing.Track.UUID) {
+		reply.Done = playing != nil && !playing.Relay
+		if reply.Done && (r.Video == "" || r.Video == playing.Track.UUID) {
 			st.deck.Skip(playing)
 		}
 	case opEnqueue, opDequeue:
@@ -119,7 +120,8 @@ func (s *Service) handle(ctx context.Context, r request) (reply response, err er
 		}
 		st.deck.Update(func(h *rotation.History) {
 			h.Dequeue(r.Track.Video)
-			if reply.Done = len(h.Queue) < maxQueued; reply.Done && r.Op == opEnqueue {
+			reply.Done = len(h.Queue) < maxQueued
+			if reply.Done && r.Op == opEnqueue {
 				h.Queue = slices.Concat(h.Queue, []rotation.Request{r.Track})
 			}
 		})

@@ -119,7 +119,8 @@ func (l *PlayLog) trackStarted(id media.LiveID, p playout.Playing, deck *playout
 		play.Source = stations.SourceFallback
 	}
 	l.enqueueEvent(id, func(ctx context.Context, s *streamLog, at time.Time) {
-		if s.deck = deck; l.add(id, s, play, at) && (!p.Relay || l.saveTimer == nil) {
+		s.deck = deck
+		if l.add(id, s, play, at) && (!p.Relay || l.saveTimer == nil) {
 			l.save(ctx)
 		}
 	})
@@ -213,7 +214,8 @@ func (l *PlayLog) Run(ctx context.Context, listeners func(liveID string) int) er
 // add ends the last entry and adds one that started at the given time. It returns false if the rate
 // limit is exceeded.
 func (l *PlayLog) add(id media.LiveID, s *streamLog, play stations.Play, at time.Time) bool {
-	if s.end(at.Sub(s.lastSince)); !s.limiter.Allow() {
+	s.end(at.Sub(s.lastSince))
+	if !s.limiter.Allow() {
 		return false
 	}
 	status, _ := l.status(id)
@@ -221,7 +223,8 @@ func (l *PlayLog) add(id media.LiveID, s *streamLog, play stations.Play, at time
 	play.Session, play.Position = status.Session, status.Recording.Duration
 	if play.Track == "" { // radio software sends "Artist - Title"
 		var found bool
-		if play.Artist, play.Track, found = strings.Cut(play.Title, " - "); !found {
+		play.Artist, play.Track, found = strings.Cut(play.Title, " - ")
+		if !found {
 			play.Artist, play.Track = "", play.Title
 		}
 	}
@@ -252,7 +255,8 @@ func (l *PlayLog) save(ctx context.Context) {
 		}
 		l.saveTimer = time.After(saveInterval)
 		if complete, err := l.store.SavePlayout(ctx, id, s.unsaved, s.ended, position); err == nil {
-			if s.unsaved, s.ended = nil, nil; complete {
+			s.unsaved, s.ended = nil, nil
+			if complete {
 				saved()
 			}
 		} else if !errors.Is(err, state.ErrNotYet) {

@@ -48,7 +48,11 @@ func (r *refusals) add(e refusal, show string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	others := slices.DeleteFunc(r.entries, func(old refusalEntry) bool { return old.Name == e.Name })
-	r.entries = slices.Insert(others[:min(len(others), maxRefusals-1)], 0, refusalEntry{e, show, time.Now()})
+	r.entries = slices.Insert(others[:min(len(others), maxRefusals-1)], 0, refusalEntry{
+		refusal: e,
+		show:    show,
+		seen:    time.Now(),
+	})
 }
 
 // renew returns the block on a source and extends it. The result is zero if there is none.

@@ -135,7 +135,8 @@ func (s Shows) MusicRecovered(ctx context.Context, session string) error {
 
 // lookUp returns a session and its stream's settings, which are zero if the session is unknown.
 func (s Shows) lookUp(ctx context.Context, session string) (entry catalog.Session, stream stations.Stream, err error) {
-	if entry, err = s.Catalog.Session(ctx, session); err == nil {
+	entry, err = s.Catalog.Session(ctx, session)
+	if err == nil {
 		stream, err = s.Store.Get(ctx, media.LiveID(entry.Video))
 	} else if errors.Is(err, catalog.ErrNotFound) {
 		err = nil

@@ -49,13 +49,23 @@ func (s *Service) listTracks(ctx context.Context, id media.LiveID, deck *playout
 	}
 	history, p := deck.State()
 	at := s.opts.Now()
-	if reply.Relay = p != nil && p.Relay; reply.Relay {
+	reply.Relay = p != nil && p.Relay
+	if reply.Relay {
 		if airing := stream.Schedule.At(at); airing != nil {
 			at = airing.End
 		}
 	} else if p != nil {
 		t := &p.Track
-		reply.Track = &currentTrack{t.UUID, t.Name, t.Artist, t.Title, t.Album, p.Choice.Length.Seconds(), p.Position().Seconds(), p.Choice.Kind == rotation.Jingle}
+		reply.Track = &currentTrack{
+			Video:    t.UUID,
+			Name:     t.Name,
+			Artist:   t.Artist,
+			Title:    t.Title,
+			Album:    t.Album,
+			Duration: p.Choice.Length.Seconds(),
+			Position: p.Position().Seconds(),
+			Jingle:   p.Choice.Kind == rotation.Jingle,
+		}
 		history.Finish(p.Choice)
 		at = nextStart(stream.Schedule, p.Choice.Kind, at, p.Choice.Length-p.Position())
 	}
@@ -74,7 +84,17 @@ func (s *Service) listTracks(ctx context.Context, id media.LiveID, deck *playout
 				history.Omit(c)
 				continue
 			}
-			coming := comingTrack{t.UUID, t.Name, t.Artist, t.Title, t.Album, c.Length.Seconds(), "", c.Kind == rotation.Jingle, c.Kind == rotation.Requested}
+			coming := comingTrack{
+				Video:    t.UUID,
+				Name:     t.Name,
+				Artist:   t.Artist,
+				Title:    t.Title,
+				Album:    t.Album,
+				Duration: c.Length.Seconds(),
+				Program:  "",
+				Jingle:   c.Kind == rotation.Jingle,
+				Queued:   c.Kind == rotation.Requested,
+			}
 			if c.Program >= 0 {
 				coming.Program = programs[c.Program].Name
 			}

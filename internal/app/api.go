@@ -35,7 +35,7 @@ func (n *features) mountAPI() (*rest.API, error) {
 		Catalog: n.catalog, Auth: n.auth, Faces: n.avatars, Plugins: n.plugins, Webhooks: n.webhooks, Offline: n.offline,
 		Settings: n.settings, SiteConfig: n.siteConfig,
 
-		Posters: n.gallery, Storage: monitoredStore{clusterStore{n.store, n.replicas}, n.monitor}, Uploads: n.uploads, Trims: n.trims,
+		Posters: n.gallery, Storage: monitoredStore{clusterStore: clusterStore{Store: n.store, replicas: n.replicas}, monitor: n.monitor}, Uploads: n.uploads, Trims: n.trims,
 		Downloads: federation.Downloads{Movies: replica.NewMediaInfo(n.replicas)},
 
 		Node: nodeStatus{n.cluster, n.started}, Isolated: n.cluster.Isolated, Nodes: n.statusBoard, Ways: nodeAddresses(n.statusBoard),
@@ -70,7 +70,8 @@ func (n *features) mountAPI() (*rest.API, error) {
 	}
 	n.federation.ConfigureAPI(&o)
 	hardware := machine.Machine{Helper: n.helper, Streams: n.runningStreams, OnClockSet: n.dates.NotifyClockSet}
-	if o.Board = (monitoredBoard{hardware, n.monitor}); n.helper != nil {
+	o.Board = (monitoredBoard{Machine: hardware, monitor: n.monitor})
+	if n.helper != nil {
 		o.BoardControl = hardware
 	}
 	api, err := rest.New(o)

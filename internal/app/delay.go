@@ -110,7 +110,8 @@ func (d *safetyDelays) unfilteredPlayout(id media.LiveID) (live.Playout, bool) {
 // indirectPlayout describes a delayed stream whose backlog this node does not read: it has yet to
 // connect, or gets the stream from another public server.
 func (d *safetyDelays) indirectPlayout(id media.LiveID) (p live.Playout, ok bool) {
-	if p.Delay = d.Setting(id); p.Delay == 0 {
+	p.Delay = d.Setting(id)
+	if p.Delay == 0 {
 		return p, false
 	}
 	if owner, err := d.n.claims.Owner(context.Background(), id); err != nil || !d.Applies(id, owner.Node) {

@@ -61,7 +61,8 @@ func newOutputs(s *services) (_ *outputs, err error) {
 		return nil, err
 	}
 	n.moq, n.webtransport = s.attachMoQ()
-	if n.radioFeeds = s.attachRadio(); n.cfg.Radio.MaxListeners > 0 {
+	n.radioFeeds = s.attachRadio()
+	if n.cfg.Radio.MaxListeners > 0 {
 		n.radio = n.radioFeeds
 	}
 	n.statusBoard.Held = n.heldStreams // the streams in this node's memory

@@ -38,7 +38,7 @@ func NewRecovery(ctx context.Context, cfg *config.Config, o Options, cause *dama
 	if err != nil {
 		return nil, err
 	}
-	n := &Recovery{newCore(netconfig.ConfirmedConfig(cfg), o), rand.Text()}
+	n := &Recovery{core: newCore(netconfig.ConfirmedConfig(cfg), o), Code: rand.Text()}
 	n.onClose(unlock)
 	defer func() {
 		if err != nil {
@@ -55,7 +55,7 @@ func NewRecovery(ctx context.Context, cfg *config.Config, o Options, cause *dama
 		return nil, err
 	}
 	plain.EvictIdle(maxRecoveryConnections / 2)
-	n.serve(actor{"http", func() error { return server.Serve(plain) }, server.Shutdown})
+	n.serve(actor{name: "http", run: func() error { return server.Serve(plain) }, stop: server.Shutdown})
 	if err := n.serveHTTPS(ctx, server); err != nil {
 		n.log.Warn("serving the recovery page without HTTPS", "error", err)
 	}
@@ -113,7 +113,11 @@ func (n *Recovery) serveHTTPS(ctx context.Context, server *httpd.Server) error {
 		return err
 	}
 	secure.EvictIdle(maxRecoveryConnections / 2)
-	n.serve(actor{"https", func() error { return server.ServeTLS(secure, certificates) }, server.Shutdown})
+	n.serve(actor{
+		name: "https",
+		run:  func() error { return server.ServeTLS(secure, certificates) },
+		stop: server.Shutdown,
+	})
 	return nil
 }
 

@@ -16,7 +16,7 @@ func (n *outputs) attachRestream() {
 	// Command version 8 means that all nodes run 0.4.0 or later. An older ingest node would ignore
 	// the gateway, and would speak RTMP to an Icecast server.
 	upgraded := func() bool { return n.cluster.Versions().Commands >= 8 }
-	n.jobs.Topology = jobTopology{n.streams, upgraded}
+	n.jobs.Topology = jobTopology{n: n.streams, upgraded: upgraded}
 	f := restream.New(n.source.Lives, n.metrics)
 	f.Capacity = n.source.Capacity
 	n.mount(f.Register(n.jobs, restream.Options{

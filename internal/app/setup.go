@@ -28,7 +28,8 @@ func (n *database) setUpState(ctx context.Context) (err error) {
 	}
 	defer stop()
 	ctx = cluster.WithoutDiskTimeout(ctx)
-	if n.setupPending, err = n.agent.AwaitState(ctx, n.prepareState); !n.setupPending {
+	n.setupPending, err = n.agent.AwaitState(ctx, n.prepareState)
+	if !n.setupPending {
 		return err
 	}
 	// A node that was stopped while it received its first copy of the state may still lack the

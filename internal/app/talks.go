@@ -29,7 +29,7 @@ func (n *streams) newTalkStarter() *talks.Starter {
 
 // forwardToIngestNode passes a call to the node that receives its stream, unless that is this node.
 func (n *streams) forwardToIngestNode(c *api.Call) (forwarded bool, err error) {
-	node := jobCluster{n.agent, n.lives}.IngestNode(c.Video.LiveID())
+	node := jobCluster{Agent: n.agent, lives: n.lives}.IngestNode(c.Video.LiveID())
 	if node == "" || node == n.agent.ID() || n.proxy == nil {
 		return false, nil
 	}

@@ -50,9 +50,13 @@ func (n *database) awaitRepair(ctx context.Context) error {
 		}
 		return err
 	}, errAwaitingRepair, n.log)
-	g.add(actor{"control socket", func() error { return cli.Serve(socket) }, func(ctx context.Context) error {
-		return errors.Join(server.Shutdown(ctx), cli.Close(ctx, n.cfg.Data))
-	}})
+	g.add(actor{
+		name: "control socket",
+		run:  func() error { return cli.Serve(socket) },
+		stop: func(ctx context.Context) error {
+			return errors.Join(server.Shutdown(ctx), cli.Close(ctx, n.cfg.Data))
+		},
+	})
 	g.add(untilCanceled("restart", n.awaitRestart))
 
 	ctx, cancel := context.WithCancel(ctx)
@@ -94,13 +98,17 @@ func (n *database) waitingHandler() (http.Handler, error) {
 // listener open for the node's real server. The caller must shut the server down first.
 func borrowListener(name string, l *listen.TCP, serve func(net.Listener) error) actor {
 	ctx, cancel := context.WithCancel(context.Background())
-	b := &borrowedListener{l.Addr(), make(chan net.Conn), ctx.Done(), cancel}
-	return actor{name, func() error {
-		served := make(chan error, 1)
-		go func() { served <- serve(b) }()
-		l.Divert(ctx, b.offer)
-		return <-served
-	}, func(context.Context) error { return b.Close() }}
+	b := &borrowedListener{addr: l.Addr(), conns: make(chan net.Conn), closed: ctx.Done(), cancel: cancel}
+	return actor{
+		name: name,
+		run: func() error {
+			served := make(chan error, 1)
+			go func() { served <- serve(b) }()
+			l.Divert(ctx, b.offer)
+			return <-served
+		},
+		stop: func(context.Context) error { return b.Close() },
+	}
 }
 
 type borrowedListener struct {

@@ -95,7 +95,7 @@ func (c *Catalog) listCrew(ctx context.Context, where string, id int64) ([]CrewM
 // InviteCrew invites a user to a channel's crew. It can return ErrNotFound, ErrAlreadyCrew,
 // ErrLimitCrew, or ErrInvalid for the channel's owner.
 func (c *Catalog) InviteCrew(ctx context.Context, channel, user int64) (CrewMember, error) {
-	return state.Do[CrewMember](ctx, c.proposer, inviteCrew{channel, user})
+	return state.Do[CrewMember](ctx, c.proposer, inviteCrew{Channel: channel, User: user})
 }
 
 type inviteCrew struct {

@@ -18,7 +18,15 @@ func recordingOf(ctx context.Context, q state.Querier, session string) (Recordin
 }
 
 func (r *Recording) data() recordingData {
-	return recordingData{int64(r.Duration), r.Bytes, r.Width, r.Height, r.Rate, r.HasVideo, r.HasAudio}
+	return recordingData{
+		Duration: int64(r.Duration),
+		Bytes:    r.Bytes,
+		Width:    r.Width,
+		Height:   r.Height,
+		Rate:     r.Rate,
+		Video:    r.HasVideo,
+		Audio:    r.HasAudio,
+	}
 }
 
 // Recordings lists the recordings that belong to videos, in byte order of their session UUIDs. It
@@ -42,7 +50,7 @@ func (correctRecording) Kind() string { return "catalog.recording.correct/1" }
 // another node turns out to have further parts of the recording. It changes nothing and returns
 // false if r is not longer than the stored recording, or if no video uses the recording.
 func (c *Catalog) CorrectRecording(ctx context.Context, r Recording) (changed bool, err error) {
-	return state.Do[bool](ctx, c.proposer, correctRecording{r.Session, r.data()})
+	return state.Do[bool](ctx, c.proposer, correctRecording{Session: r.Session, Recording: r.data()})
 }
 
 func (cmd correctRecording) Apply(tx *state.Tx) (any, error) {

@@ -108,7 +108,8 @@ func recordingStatus(ctx context.Context, q state.Querier, session string) (Reco
 		return status, err
 	}
 	var deleted bool
-	if status.TracksDeletions = migrated; migrated {
+	status.TracksDeletions = migrated
+	if migrated {
 		var end *uint64
 		err := q.QueryRowContext(ctx, `SELECT ?1 IN deleted_recording, coalesce((SELECT node FROM upload WHERE session = ?1), ''),
 			coalesce((SELECT segment FROM session_continuation WHERE previous = ?1 AND exact), (SELECT end_segment FROM untracked_session WHERE session = ?1)),
@@ -118,7 +119,8 @@ func recordingStatus(ctx context.Context, q state.Querier, session string) (Reco
 		}
 		setIfPresent(&status.EndSegment, end)
 	}
-	if status.Recording, err = recordingOf(ctx, q, session); !isNotFound(err) {
+	status.Recording, err = recordingOf(ctx, q, session)
+	if !isNotFound(err) {
 		status.State = RecordingSaved
 		return status, err
 	}

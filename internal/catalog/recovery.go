@@ -52,7 +52,8 @@ func (cmd recoverRecording) Apply(tx *state.Tx) (any, error) {
 	case RecordingUploading:
 		err = cmd.finishUpload(tx)
 	case RecordingUnknown:
-		if err = cmd.createUpload(tx); err == nil {
+		err = cmd.createUpload(tx)
+		if err == nil {
 			err = cmd.finishUpload(tx)
 		}
 	default:
@@ -132,7 +133,7 @@ func (cmd recoverRecording) finishUpload(tx *state.Tx) error {
 	if _, err := (updateVideo{UUID: u.Video, Privacy: new(Private)}).Apply(tx); err != nil {
 		return err
 	}
-	_, err = finishUpload{u.Video, cmd.Session, cmd.Recording}.Apply(tx)
+	_, err = finishUpload{UUID: u.Video, Session: cmd.Session, Recording: cmd.Recording}.Apply(tx)
 	return err
 }
 

@@ -20,7 +20,12 @@ func (recoverRollover) Kind() string { return "catalog.rollover.recover/1" }
 // session next, and shortens its recording to r. Media moves between the two videos, so nothing
 // happens unless both are still private.
 func (c *Catalog) RecoverRollover(ctx context.Context, r Recording, next string, segment uint64) error {
-	_, err := c.proposer.Propose(ctx, recoverRollover{r.Session, r.data(), next, segment})
+	_, err := c.proposer.Propose(ctx, recoverRollover{
+		Session:   r.Session,
+		Recording: r.data(),
+		Next:      next,
+		Segment:   segment,
+	})
 	return err
 }
 
@@ -38,6 +43,6 @@ func (cmd recoverRollover) Apply(tx *state.Tx) (any, error) {
 	if _, err := tx.Exec(`UPDATE recording SET duration = 0 WHERE session = ?`, cmd.Session); err != nil {
 		return nil, err
 	}
-	_, err = correctRecording{cmd.Session, cmd.Recording}.Apply(tx)
+	_, err = correctRecording{Session: cmd.Session, Recording: cmd.Recording}.Apply(tx)
 	return nil, err
 }

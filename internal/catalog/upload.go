@@ -233,7 +233,7 @@ func (finishUpload) Kind() string { return "catalog.upload.finish/1" }
 // is already published is left unchanged. It returns ErrNotFound if the upload does not exist, or
 // if another node has taken it over under a different session.
 func (c *Catalog) FinishUpload(ctx context.Context, uuid string, r Recording) (Video, error) {
-	return state.Do[Video](ctx, c.proposer, finishUpload{uuid, r.Session, r.data()})
+	return state.Do[Video](ctx, c.proposer, finishUpload{UUID: uuid, Session: r.Session, Recording: r.data()})
 }
 
 func (cmd finishUpload) Apply(tx *state.Tx) (any, error) {

@@ -216,7 +216,8 @@ func (b *Backlog) free(e *BacklogEntry) {
 
 func (s *Stream) addToBacklog(e BacklogEntry) {
 	if b := s.root().backlog; b != nil {
-		if e.Rendition = media.Main; s.alt != nil {
+		e.Rendition = media.Main
+		if s.alt != nil {
 			e.Rendition = s.alt.id
 		}
 		b.add(e)

@@ -49,7 +49,12 @@ func (cc *closedCaptions) observe(init *media.Init, c *media.Chunk) {
 		pairs, found := captionPairs(v.Codec, s.Payload)
 		cc.found = cc.found || found
 		if len(pairs) > 0 && len(pairs) <= maxCaptionFrameBytes && len(cc.frames) < maxCaptionFrames {
-			cc.frames = append(cc.frames, CaptionFrame{c.Epoch, c.Segment, media.TicksToDuration(s.PTS, c.Timescale), pairs})
+			cc.frames = append(cc.frames, CaptionFrame{
+				Epoch:   c.Epoch,
+				Segment: c.Segment,
+				PTS:     media.TicksToDuration(s.PTS, c.Timescale),
+				Pairs:   pairs,
+			})
 		}
 	}
 }
@@ -95,7 +100,8 @@ func captionPairs(codec interface{ Name() string }, sample []byte) (pairs []byte
 // cutSEINumber reads an SEI message's type or size (ITU-T H.264, section 7.3.2.3.1).
 func cutSEINumber(b []byte) (n int64, rest []byte) {
 	for i, x := range b {
-		if n += int64(x); x != 0xff {
+		n += int64(x)
+		if x != 0xff {
 			return n, b[i+1:]
 		}
 	}

@@ -130,7 +130,8 @@ func (r *Reader) push(e Event, at time.Time) bool {
 		r.failLocked(ErrReaderStalled)
 		return false
 	}
-	if e.At = at; e.Chunk != nil {
+	e.At = at
+	if e.Chunk != nil {
 		e.IsVideo = r.stream.init.IsVideo(e.Chunk)
 		r.queuedBytes += len(e.Chunk.Data)
 	}

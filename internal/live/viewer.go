@@ -164,7 +164,8 @@ func (s *Stream) sinceKeyframe(id media.RenditionID, backlog time.Duration) (sin
 				}
 			}
 		}
-		if edge = latestStart(chunks); !found || slices.ContainsFunc(chunks, suffices) {
+		edge = latestStart(chunks)
+		if !found || slices.ContainsFunc(chunks, suffices) {
 			break
 		}
 	}

@@ -70,9 +70,10 @@ func (h *Handler) render(f *file, c customization, etag string, compress bool) (
 	if err != nil {
 		return nil, err
 	}
-	if page = c.apply(page); compress {
+	page = c.apply(page)
+	if compress {
 		page = compressPage(page)
-		h.lastPage.Store(&compressedPage{etag, page})
+		h.lastPage.Store(&compressedPage{etag: etag, data: page})
 	}
 	return page, nil
 }

@@ -118,11 +118,11 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 	}{
 		"/w/{ref}":            {"watch", Video},
 		"/videos/embed/{ref}": {"embed", Video},
-		"/captions/{ref}":     {"captions", Video},
+		"/captions/{ref}":     {name: "captions", kind: Video},
 		"/studio/{ref}":       {"live", Video},
 		"/my/videos/{ref}":    {"video", Video},
 		"/poster/{ref}":       {"poster", Video},
-		"/hall/{ref}":         {"hall", Video},
+		"/hall/{ref}":         {name: "hall", kind: Video},
 		"/c/{ref}":            {"channel", Channel},
 		"/a/{ref}":            {"channel", Account},
 

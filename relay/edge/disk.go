@@ -79,7 +79,8 @@ func (c *diskCache) status(ctx context.Context) diskState {
 	case (disk.Spare+s.Used)/2 < minDiskCache:
 		s.State = "full"
 	default:
-		if s.Limit = min(limit, (disk.Spare+s.Used)/2); !isWithin(c.failedAt.Load(), time.Minute) {
+		s.Limit = min(limit, (disk.Spare+s.Used)/2)
+		if !isWithin(c.failedAt.Load(), time.Minute) {
 			s.State = diskOn
 		}
 	}
@@ -109,7 +110,8 @@ func (c *diskCache) load(ctx context.Context, u *upstream, b block, fetch func()
 	data, err := os.ReadFile(path)
 	if n := min(blockSize, b.Version.Size-b.Number*blockSize); err == nil && n > 0 && int64(len(data)) == n+crc32.Size {
 		v := b.Version
-		if v.Sum = crc32.ChecksumIEEE(data[:n]); v.Sum == binary.BigEndian.Uint32(data[n:]) {
+		v.Sum = crc32.ChecksumIEEE(data[:n])
+		if v.Sum == binary.BigEndian.Uint32(data[n:]) {
 			_ = os.Chtimes(filepath.Dir(path), time.Time{}, time.Now()) // affects only the order of eviction
 			return object{Version: v, TTL: blockTTL, data: data[:n]}
 		}

@@ -81,7 +81,8 @@ func (p *Proxy) load(u *upstream, e *entry, expired object, owner string) object
 	p.mu.Unlock()
 	obj := p.disk.load(p.ctx, u, b, func() object { return p.fetchBlock(u, b, expired, owner) })
 	if isText(b.Name) && obj.Failure == nil {
-		if obj.gzipped = expired.gzipped; obj.Version != expired.Version {
+		obj.gzipped = expired.gzipped
+		if obj.Version != expired.Version {
 			obj.gzipped = p.gzip.Compress(obj.data)
 		}
 	}

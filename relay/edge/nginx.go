@@ -55,7 +55,7 @@ func (o Origin) lines(public *url.URL, servers []string) NginxLines {
 		"{base}", base, "{base pattern}", regexp.QuoteMeta(base),
 		"{path}", o.Path, "{path pattern}", regexp.QuoteMeta(o.Path),
 	)
-	return NginxLines{r.Replace(httpTemplate), r.Replace(server), base}
+	return NginxLines{HTTP: r.Replace(httpTemplate), Server: r.Replace(server), BaseURL: base}
 }
 
 // checkServers returns where an origin's nginx reaches this instance. It prefers IP addresses,
@@ -70,7 +70,8 @@ func (p *Proxy) checkServers(ctx context.Context, public *url.URL) (servers []st
 	}
 	for _, addr := range addrs {
 		// A machine often resolves its own name to an address that only it can use.
-		if addr = addr.Unmap(); addr.IsGlobalUnicast() && !addr.IsPrivate() {
+		addr = addr.Unmap()
+		if addr.IsGlobalUnicast() && !addr.IsPrivate() {
 			servers = append(servers, net.JoinHostPort(addr.String(), port))
 		}
 	}

@@ -84,7 +84,8 @@ func (o Origin) normalize(allowHTTP bool) (Origin, *SettingError) {
 	if u.Scheme == "http" && !allowHTTP && o.localNetworks() == nil {
 		return o, &SettingError{Field: "url", Text: "must use HTTPS, unless its host is a private IP address"}
 	}
-	if o.Path = strings.TrimSpace(o.Path); !o.Bucket {
+	o.Path = strings.TrimSpace(o.Path)
+	if !o.Bucket {
 		o.Path = cmp.Or(o.Path, peerTubePath)
 	}
 	dirs := strings.FieldsFunc(o.Path, func(r rune) bool { return r == '/' })

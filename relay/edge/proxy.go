@@ -139,7 +139,8 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	t, f := p.resolve(r.Context(), r.URL.Path)
 	if f == nil {
-		if f = p.serve(w, r, t); f == nil {
+		f = p.serve(w, r, t)
+		if f == nil {
 			t.noteRequest(r.URL.RawQuery)
 		} else if f != errLoop && r.URL.RawQuery == checkedQuery {
 			f = errDeclined // the viewer may succeed where this node failed

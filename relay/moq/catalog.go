@@ -46,7 +46,11 @@ type listing struct {
 func listTracks(stream *live.Stream, init *media.Init) (all []listing) {
 	add := func(t *media.Track, rendition media.RenditionID) {
 		if t != nil {
-			all = append(all, listing{trackKey{name: trackName(t, rendition), kind: t.Kind(), rendition: rendition}, t, t.Kind() == media.Video && stream.Withheld(rendition)})
+			all = append(all, listing{
+				trackKey: trackKey{name: trackName(t, rendition), kind: t.Kind(), rendition: rendition},
+				Track:    t,
+				withheld: t.Kind() == media.Video && stream.Withheld(rendition),
+			})
 		}
 	}
 	audioRendition := media.Main

@@ -176,7 +176,8 @@ func (s *session) sendBatch() (took time.Duration) {
 	s.flush()
 	// Adapt the video limit. After a slow batch, lower it to what the link carries in
 	// shortInterval. After a fast batch that reached the limit, double it.
-	if took = time.Since(began); took > shortInterval {
+	took = time.Since(began)
+	if took > shortInterval {
 		s.maxVideoBytes = max(minBatchBytes, int(int64(w.sentBytes)*int64(shortInterval)/int64(took)))
 	} else if w.sentBytes >= s.maxVideoBytes {
 		s.maxVideoBytes *= 2

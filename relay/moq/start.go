@@ -61,7 +61,8 @@ func (p startPoint) find(frames []*frame, kind media.Kind) (index int, ok bool) 
 			break
 		}
 		if f.startsGroup || kind == media.Audio && p.backlog > 0 {
-			if index, ok = i, true; age >= p.backlog || p.backlog == 0 {
+			index, ok = i, true
+			if age >= p.backlog || p.backlog == 0 {
 				break
 			}
 		}

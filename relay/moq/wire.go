@@ -78,7 +78,7 @@ func readRequest(r quicvarint.Reader, protocol string) (req request, err error) 
 		req.id, req.path, req.track = d.number(), d.string(), d.string()
 		d.bytes(2) // priority, ordered
 		maxLatency, firstGroup := min(d.number(), uint64(maxBacklog.Milliseconds())), d.number()
-		req.start = startPoint{time.Duration(maxLatency) * time.Millisecond, int64(firstGroup)}
+		req.start = startPoint{backlog: time.Duration(maxLatency) * time.Millisecond, from: int64(firstGroup)}
 		d.number() // last group
 	}
 	if d.truncated || len(d.rest) > 0 {

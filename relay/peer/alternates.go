@@ -189,7 +189,8 @@ func (a *alternateFollower) receive(mainStream, alternate *live.Stream, id media
 		default:
 			err = fmt.Errorf("%w: unexpected frame %q", errFrame, kind)
 		}
-		if started = started || kind != heartbeatFrame; err == nil {
+		started = started || kind != heartbeatFrame
+		if err == nil {
 			err = conn.acknowledge()
 		}
 		if err != nil {

@@ -77,7 +77,8 @@ func (f *followedStream) setPlayout(p *playout) {
 	if f.playout != nil {
 		f.playout.stop()
 	}
-	if f.playout = p; p != nil {
+	f.playout = p
+	if p != nil {
 		var ctx context.Context
 		ctx, p.stop = context.WithCancel(f.relay.stopping)
 		f.relay.tasks.Go(func() { p.run(ctx, func(e *live.BacklogEntry) { f.play(p, e) }) })

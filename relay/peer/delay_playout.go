@@ -77,7 +77,7 @@ func (p *playout) add(e live.BacklogEntry, age time.Duration, size int) {
 	p.index(e)
 
 	p.mu.Lock()
-	p.queue = append(p.queue, scheduledEntry{e, due, size})
+	p.queue = append(p.queue, scheduledEntry{BacklogEntry: e, due: due, size: size})
 	p.queuedBytes, p.lastDue = p.queuedBytes+int64(size), due
 	p.mu.Unlock()
 	select {

@@ -103,7 +103,7 @@ func (snd *backlogSender) send(ctx context.Context, e *live.BacklogEntry) error 
 	_ = snd.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 	err := snd.w.entry(e, snd.backlog.Now())
 	snd.flow.Sent(snd.w.sentBytes)
-	snd.unacked = append(snd.unacked, sentEntry{snd.w.sentBytes, e.At})
+	snd.unacked = append(snd.unacked, sentEntry{end: snd.w.sentBytes, at: e.At})
 	return err
 }
 
@@ -120,7 +120,7 @@ func (snd *backlogSender) withData(ctx context.Context, rendition media.Renditio
 			snd.relay.metrics.skips.Inc()
 			snd.relay.Log.Warn("delayed viewers will miss a segment", "live", c.Live, "rendition", rendition, "segment", c.Segment, "error", err)
 		}
-		seg = recordedSegment{c.Epoch, c.Segment, slices.Collect(media.Chunks(data))}
+		seg = recordedSegment{epoch: c.Epoch, number: c.Segment, chunks: slices.Collect(media.Chunks(data))}
 		snd.recorded[rendition] = seg
 	}
 	for _, stored := range seg.chunks {

@@ -90,7 +90,8 @@ func readEntry(id media.LiveID, b []byte) (e live.BacklogEntry, age time.Duratio
 	switch r.byte() {
 	case checkpointEntry:
 		groups := r.bytes(maxOtherFrame)
-		if e.Checkpoint, err = readSnapshot(id, r.b); err == nil {
+		e.Checkpoint, err = readSnapshot(id, r.b)
+		if err == nil {
 			err = readGroups(e.Checkpoint, groups)
 		}
 		return e, age, err

@@ -189,7 +189,8 @@ func (r *reader) chunk(id media.LiveID, e media.Epoch) *media.Chunk {
 		Segment: r.number(math.MaxInt64), Part: uint32(r.number(math.MaxInt32)),
 	}
 	if flags&flagNoData != 0 {
-		if c.RemoteSize = int(r.number(maxMediaFrame)); c.RemoteSize == 0 {
+		c.RemoteSize = int(r.number(maxMediaFrame))
+		if c.RemoteSize == 0 {
 			r.fail()
 		}
 	}

@@ -49,7 +49,7 @@ func (f *Forwarder) card(ctx context.Context, spec cardSpec) *still {
 		if err != nil && ctx.Err() == nil && !errors.Is(err, ffmpeg.ErrNotInstalled) {
 			f.opts.Log.Warn("cannot show the break's message to a restream target", "error", err)
 		}
-		latest = encodedCard{spec, s}
+		latest = encodedCard{spec: spec, still: s}
 	}
 	return latest.still
 }

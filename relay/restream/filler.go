@@ -79,7 +79,8 @@ func (m *muxer) fill(gap time.Duration, card *still) error {
 // advance moves the clock to the end of a real chunk, and continues a track that is missing. Video
 // is missing while an uplink has room only for the audio.
 func (m *muxer) advance(end time.Duration) error {
-	if m.end = max(m.end, end); m.audio.Track == silentTrack {
+	m.end = max(m.end, end)
+	if m.audio.Track == silentTrack {
 		if err := m.writeSilence(m.end); err != nil {
 			return err
 		}
@@ -103,7 +104,8 @@ func (m *muxer) writeStill(until time.Duration, s *still) (err error) {
 	for ; err == nil && m.videoEnd+stillFrameInterval <= until; m.videoEnd += stillFrameInterval {
 		if at := m.videoEnd; s != m.shown || m.repeated == len(s.repeats) {
 			m.shown, m.repeated = s, 0
-			if err = m.writeConfig(m.video, s.codec, at); err == nil {
+			err = m.writeConfig(m.video, s.codec, at)
+			if err == nil {
 				err = m.writeFrame(m.video, true, at, at, s.keyframe)
 			}
 		} else if m.repeated++; s.repeats[m.repeated-1] != nil {

@@ -135,7 +135,8 @@ func (m *muxer) writeHeaders(init *media.Init) error {
 		tracks = append(tracks, silentTrack)
 	}
 	if m.audio == nil {
-		if m.audio = (&muxTrack{kind: rtmp.Audio}); len(tracks) > 1 {
+		m.audio = (&muxTrack{kind: rtmp.Audio})
+		if len(tracks) > 1 {
 			m.video = &muxTrack{kind: rtmp.Video}
 		}
 		if err := m.send(rtmp.Data, 0, metadata(tracks)); err != nil {

@@ -85,7 +85,8 @@ func (f *Forwarder) sendAudio(ctx context.Context, conn net.Conn, tap *icecast.T
 		}
 		_ = conn.SetWriteDeadline(time.Now().Add(icecastTimeout))
 		n, err := conn.Write(audio)
-		if f.countSent(n); errors.Is(err, os.ErrDeadlineExceeded) {
+		f.countSent(n)
+		if errors.Is(err, os.ErrDeadlineExceeded) {
 			return jobs.NewError(reasonSlow, err)
 		} else if err != nil {
 			return jobs.NewError(reasonLost, err)

@@ -106,7 +106,8 @@ func (c icecastClient) request(ctx context.Context, method, uri string, header h
 	head.WriteString("\r\n")
 
 	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
-	if _, err = head.WriteTo(conn); err == nil {
+	_, err = head.WriteTo(conn)
+	if err == nil {
 		err = readStatus(conn)
 	}
 	if !stop() {

@@ -29,7 +29,8 @@ func (t Target) isLocal(ctx context.Context) bool {
 		return listen.IsLocalName(u.Hostname())
 	}
 	return slices.ContainsFunc(addrs, func(ip netip.Addr) bool {
-		if ip = ip.Unmap(); ip.Is6() {
+		ip = ip.Unmap()
+		if ip.Is6() {
 			return fetch.CheckHost(ip.String()) != nil // also covers the LAN's global addresses
 		}
 		return !nodes.IsPublic(ip)

@@ -194,7 +194,8 @@ func (c *connection) fillGap(ctx context.Context) error {
 func (c *connection) checkBreak(ctx context.Context) {
 	var spec cardSpec
 	spec.message, c.paused = c.breakMessage(ctx, c.job.Stream)
-	if c.breakCheckedAt = time.Now(); !c.paused || c.mux.video == nil || c.nextCard != nil {
+	c.breakCheckedAt = time.Now()
+	if !c.paused || c.mux.video == nil || c.nextCard != nil {
 		return
 	}
 	video, ok := c.mux.video.Codec.(*codec.H264)
@@ -203,7 +204,7 @@ func (c *connection) checkBreak(ctx context.Context) {
 	} else if spec.width, spec.height = video.Width(), video.Height(); spec != c.shownCard.spec {
 		result := make(chan encodedCard, 1)
 		c.nextCard = result
-		c.encoding.Go(func() { result <- encodedCard{spec, c.card(ctx, spec)} })
+		c.encoding.Go(func() { result <- encodedCard{spec: spec, still: c.card(ctx, spec)} })
 	}
 }
 

@@ -180,7 +180,8 @@ func splitIcecastAddress(u *url.URL, key string) (*url.URL, string, error) {
 		return nil, "", api.Invalid("url", "must have the form icecast://HOST:PORT/MOUNT or icecast://USER@HOST:PORT/MOUNT")
 	}
 	password, _ := u.User.Password()
-	if key = cmp.Or(key, password); key == "" {
+	key = cmp.Or(key, password)
+	if key == "" {
 		return nil, "", api.Invalid("key", "is required")
 	}
 	public := &url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}

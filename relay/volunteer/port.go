@@ -110,7 +110,8 @@ func (p *viewerPort) stunServers(ctx context.Context, n *node, stunURI, family s
 			servers = append(servers, netip.AddrPortFrom(ip.Unmap(), uint16(uri.Port)))
 		}
 	}
-	if resolve(uri.Host); len(servers) == 0 {
+	resolve(uri.Host)
+	if len(servers) == 0 {
 		p.relay.mu.Lock()
 		self := slices.DeleteFunc(slices.Clone(n.directive.Nodes), func(other link.Peer) bool { return other.ID != n.id })
 		p.relay.mu.Unlock()
@@ -150,7 +151,7 @@ func (r *Relay) probers() (all []prober) {
 	defer r.mu.Unlock()
 	for _, n := range r.nodes {
 		if n.directive.STUN != "" {
-			all = append(all, prober{n, n.directive.STUN})
+			all = append(all, prober{node: n, stunURI: n.directive.STUN})
 		}
 	}
 	return all

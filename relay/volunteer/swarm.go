@@ -94,7 +94,7 @@ func (r *Relay) runSwarm(n *node, stream net.Conn) error {
 	if r.port != nil {
 		o.Candidates = func(stunURI string) []netip.AddrPort { return r.port.candidates(ctx, n, stunURI) }
 	}
-	return meshpeer.RunRelay(ctx, bufferedConn{stream, lines}, o)
+	return meshpeer.RunRelay(ctx, bufferedConn{Conn: stream, lines: lines}, o)
 }
 
 // bufferedConn continues reading a QUIC stream after its first line. It reads through the line

@@ -80,7 +80,7 @@ func (n *node) openMedia(ctx context.Context) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return sharedStream{stream, n}, nil
+	return sharedStream{Conn: stream, node: n}, nil
 }
 
 // sharedStream is a stream for media on a node's first connection.

@@ -149,7 +149,12 @@ func (s *Server) serve(ctx context.Context, conn *quic.Conn) {
 				return nil, err
 			}
 			expiry.Stop()
-			return session{upgraded, conn, upgraded.SessionState().ApplicationProtocol, expiry}, nil
+			return session{
+				wt:       upgraded,
+				quic:     conn,
+				protocol: upgraded.SessionState().ApplicationProtocol,
+				expiry:   expiry,
+			}, nil
 		})
 	})
 	_ = server.ServeQUICConn(conn) // fails only if the client has already left

@@ -66,7 +66,8 @@ func (fr *FileRecorder) Append(c *media.Chunk) error {
 		return err
 	}
 	ended := c.EndsSegment || c.Segment != fr.lastSegment
-	if fr.lastSegment = c.Segment; !ended {
+	fr.lastSegment = c.Segment
+	if !ended {
 		return nil
 	}
 	return fr.poll(false)

@@ -75,7 +75,8 @@ type Recorder struct {
 // recorder's goroutine and must not block.
 func Record(stream *live.Stream, dir string, cfg Config, onFault func(error)) (*Recorder, error) {
 	r := &Recorder{stream: stream, dir: dir, cfg: cfg, onFault: onFault, stop: make(chan struct{}), done: make(chan struct{})}
-	if r.openErr = r.open(false); r.openErr != nil && cfg.Storage == nil {
+	r.openErr = r.open(false)
+	if r.openErr != nil && cfg.Storage == nil {
 		return nil, r.openErr
 	}
 	r.addWriters()
@@ -217,7 +218,8 @@ func (r *Recorder) finish() {
 	r.poll(time.Now(), true)
 	errs := []error{r.openErr}
 	for _, rw := range r.writers {
-		if errs = append(errs, rw.finish(r.handedOver.Load())); rw.filesFailed {
+		errs = append(errs, rw.finish(r.handedOver.Load()))
+		if rw.filesFailed {
 			errs = append(errs, rw.fault)
 		}
 	}

@@ -64,7 +64,8 @@ func (r *Recorder) checkFiles(now time.Time, final bool) {
 		}
 		rw.partsWritten, rw.filesFailed = 0, false
 	}
-	if r.openErr = r.open(true); r.openErr == nil {
+	r.openErr = r.open(true)
+	if r.openErr == nil {
 		return
 	}
 	// A disk that has gone may not have received the last writes, even if closing succeeded.
@@ -147,7 +148,8 @@ func (rw *renditionWriter) resume(rec *recording.Recording) {
 	rw.hasGap = rw.hasGap || count == 0 && written.run.Discontinuity
 	// Repair may have ended the run with the first chunks of a segment.
 	if s := rw.window.Segment(next - 1); count > 0 && (s == nil || !s.Complete || s.Start+s.Duration != end) {
-		if rw.hasGap = true; s != nil && s.Init == written.init {
+		rw.hasGap = true
+		if s != nil && s.Init == written.init {
 			rw.addLost(max(0, s.Start+s.Duration-end))
 			rw.recordedEnd = s.Start + s.Duration
 		}

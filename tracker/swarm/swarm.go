@@ -96,11 +96,11 @@ func (s *Swarms) Len() (swarms, peers int) { return len(s.byID), s.peerCount }
 // localOnly is set, only peers on the same network are matched.
 func (s *Swarms) Hear(now time.Time, from Socket, location Location, m *wire.Message, localOnly bool) []Envelope {
 	if m.Scrape != nil {
-		return []Envelope{{from, wire.AppendScraped(nil, m.Scrape, s.count(m.Scrape))}}
+		return []Envelope{{To: from, Text: wire.AppendScraped(nil, m.Scrape, s.count(m.Scrape))}}
 	}
 	p, refusal := s.findOrAddPeer(now, from, location, m)
 	if refusal != "" {
-		return []Envelope{{from, wire.AppendFailure(nil, &m.Swarm, refusal)}}
+		return []Envelope{{To: from, Text: wire.AppendFailure(nil, &m.Swarm, refusal)}}
 	}
 	switch {
 	case p == nil:
@@ -120,10 +120,10 @@ func (s *Swarms) Hear(now time.Time, from Socket, location Location, m *wire.Mes
 	if len(sw.list) < smallSwarmSize {
 		interval = smallSwarmInterval
 	}
-	messages := []Envelope{{from, wire.AppendAnnounced(nil, sw.id, interval, wire.Count{Whole: sw.seederCount, Partial: len(sw.list) - sw.seederCount})}}
+	messages := []Envelope{{To: from, Text: wire.AppendAnnounced(nil, sw.id, interval, wire.Count{Whole: sw.seederCount, Partial: len(sw.list) - sw.seederCount})}}
 	for i, recipient := range sw.chooseRecipients(now, p, len(m.Offers), localOnly) {
 		recipient.addPending(pendingOffer{p, m.Offers[i].ID})
-		messages = append(messages, Envelope{recipient.socket, wire.AppendOffer(nil, sw.id, p.id, &m.Offers[i])})
+		messages = append(messages, Envelope{To: recipient.socket, Text: wire.AppendOffer(nil, sw.id, p.id, &m.Offers[i])})
 	}
 	return messages
 }
@@ -277,7 +277,7 @@ func (p *peer) forwardAnswer(now time.Time, m *wire.Message) []Envelope {
 		}
 		each.linkCount++
 	}
-	return []Envelope{{offerer.socket, wire.AppendAnswer(nil, m)}}
+	return []Envelope{{To: offerer.socket, Text: wire.AppendAnswer(nil, m)}}
 }
 
 // chooseRecipients selects up to n recipients for p's offers. It picks two fifths of them at

@@ -44,7 +44,7 @@ func (c *Cache) Put(key string, l *rotation.List, version any) {
 		c.lists = map[string]*CachedList{}
 	}
 	maps.DeleteFunc(c.lists, func(_ string, l *CachedList) bool { return time.Since(l.used) > listLifetime })
-	c.lists[key] = &CachedList{l, version, time.Now(), time.Now()}
+	c.lists[key] = &CachedList{List: l, Version: version, Loaded: time.Now(), used: time.Now()}
 }
 
 // Clear drops all lists.

@@ -111,7 +111,8 @@ func (d *Deck) Start(p Playing) {
 	now := d.Now()
 	p.Since = time.Now()
 	d.mu.Lock()
-	if d.playing, d.skipped = &p, false; !p.Relay {
+	d.playing, d.skipped = &p, false
+	if !p.Relay {
 		d.history.Start(p.Choice, now)
 		d.version++
 	}

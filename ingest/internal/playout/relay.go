@@ -67,7 +67,8 @@ func StartRelay(ctx context.Context, o Origin, failure error, delay time.Duratio
 		source, backoff := remote.New(o.Options), retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}
 		for err := retry.Sleep(ctx, delay); err == nil; err = backoff.Wait(ctx) {
 			began := time.Now()
-			if r.err.Store(new(r.read(ctx, source))); time.Since(began) > maxRetryDelay {
+			r.err.Store(new(r.read(ctx, source)))
+			if time.Since(began) > maxRetryDelay {
 				backoff.Reset()
 			}
 		}
@@ -107,7 +108,7 @@ func (r *Relay) read(ctx context.Context, source *remote.Source) error {
 					return nil
 				}
 				select {
-				case r.frames <- Frame{codec, p.Data, r.title.Load().(string)}:
+				case r.frames <- Frame{Codec: codec, Data: p.Data, Title: r.title.Load().(string)}:
 					return nil
 				case <-ctx.Done():
 					return ctx.Err()

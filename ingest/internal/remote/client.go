@@ -158,9 +158,9 @@ type sizeLimit struct {
 }
 
 var (
-	playlistLimit = sizeLimit{"playlist", maxPlaylistSize}
-	segmentLimit  = sizeLimit{"segment", maxQueuedBytes}
-	metadataLimit = sizeLimit{"header or description", 1 << 20}
+	playlistLimit = sizeLimit{what: "playlist", bytes: maxPlaylistSize}
+	segmentLimit  = sizeLimit{what: "segment", bytes: maxQueuedBytes}
+	metadataLimit = sizeLimit{what: "header or description", bytes: 1 << 20}
 )
 
 // read reads all of r, whose declared size is negative if unknown.

@@ -69,7 +69,8 @@ func (f *follower) next(ctx context.Context, buf []byte) (*download, error) {
 	for start := time.Now(); ctx.Err() == nil; {
 		if len(f.pending) > 0 {
 			var d *download
-			if d, err = f.fetch(ctx, buf); d != nil {
+			d, err = f.fetch(ctx, buf)
+			if d != nil {
 				return d, nil
 			}
 		} else if f.list.ended {
@@ -193,17 +194,20 @@ func (f *follower) fetch(ctx context.Context, buf []byte) (d *download, err erro
 	d.discontinuity = d.discontinuity || f.interrupted
 	d.schedule = schedule{due: f.loadedAt.Add(f.lead() - totalDuration(f.pending)), early: f.lead() / 3, late: f.lead() / 3}
 	if !d.gap {
-		if d.initData, err = f.loadInit(ctx, d.segment); err == nil {
+		d.initData, err = f.loadInit(ctx, d.segment)
+		if err == nil {
 			d.data, _, err = f.source.client.download(ctx, f.base, d.resource, segmentLimit, buf)
 		}
 	}
 	if err != nil {
-		if f.attempts++; !isTemporary(err) || f.attempts < maxSegmentAttempts || len(f.pending) == 1 {
+		f.attempts++
+		if !isTemporary(err) || f.attempts < maxSegmentAttempts || len(f.pending) == 1 {
 			return nil, err
 		}
 	}
 	f.last, f.pending, f.attempts = d.segment, f.pending[1:], 0
-	if f.interrupted = err != nil || len(d.data) == 0 || f.interrupted && f.seen.contains(d.data); f.interrupted {
+	f.interrupted = err != nil || len(d.data) == 0 || f.interrupted && f.seen.contains(d.data)
+	if f.interrupted {
 		return nil, nil
 	}
 	f.seen.add(d.data)

@@ -128,7 +128,8 @@ func (r *hlsReader) readTS(ctx context.Context) error {
 	return mpegts.Demux(ctx, readerFunc(func(p []byte) (int, error) {
 		if len(rest) == 0 && !done {
 			r.advance(ctx, r.current.data)
-			if done = r.err != nil || r.current.discontinuity || !r.current.isTS(); !done {
+			done = r.err != nil || r.current.discontinuity || !r.current.isTS()
+			if !done {
 				rest = r.current.data
 			}
 		}
@@ -181,7 +182,8 @@ func (r *hlsReader) readMP4(ctx context.Context) (err error) {
 		}
 		r.Announce(a)
 	}
-	if err = cmp.Or(err, parseFragments(r.current.data, r.tracks, r.add)); err == nil {
+	err = cmp.Or(err, parseFragments(r.current.data, r.tracks, r.add))
+	if err == nil {
 		r.advance(ctx, r.current.data)
 	}
 	return err
@@ -192,7 +194,8 @@ func (r *hlsReader) SetOrigin(stamp int64) { r.origin = r.shared.unwrap(stamp) }
 
 // Announce implements mpegts.Sink.
 func (r *hlsReader) Announce(a ingest.Announcement) {
-	if a.Audio = a.Audio || r.follower.count > 1; r.follower.index == 0 && len(r.events) < maxSegmentFrames {
+	a.Audio = a.Audio || r.follower.count > 1
+	if r.follower.index == 0 && len(r.events) < maxSegmentFrames {
 		r.events = append(r.events, event{announcement: &a})
 	}
 }

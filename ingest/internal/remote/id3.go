@@ -42,7 +42,8 @@ func findID3(d *download) (tags []byte) {
 			payload = payload[min(1+int(p[4]), len(payload)):]
 		}
 		if p[1]&0x40 != 0 && len(payload) > pesHeaderSize && string(payload[:4]) == privateStream {
-			if payload = payload[min(pesHeaderSize+int(payload[8]), len(payload)):]; bytes.HasPrefix(payload, []byte("ID3")) {
+			payload = payload[min(pesHeaderSize+int(payload[8]), len(payload)):]
+			if bytes.HasPrefix(payload, []byte("ID3")) {
 				tagPID = pid
 			}
 		}
@@ -103,7 +104,8 @@ func id3Text(content []byte) string {
 }
 
 func joinTitle(artist, title string) string {
-	if artist, title = strings.TrimSpace(artist), strings.TrimSpace(title); artist == "" || title == "" {
+	artist, title = strings.TrimSpace(artist), strings.TrimSpace(title)
+	if artist == "" || title == "" {
 		return artist + title
 	}
 	return artist + " - " + title

@@ -84,10 +84,12 @@ func parseFragments(data []byte, tracks map[uint32]*mp4Track, emit func(ingest.P
 					duration, size := trun.optional(0x100, defaultDuration), int64(trun.optional(0x200, defaultSize))
 					trun.optional(0x400, 0) // sample_flags
 					pts := t.nextDTS + int64(int32(trun.optional(0x800, 0)))
-					if unused -= size; trun.truncated || at < 0 || at+size > int64(len(data)) || unused < 0 {
+					unused -= size
+					if trun.truncated || at < 0 || at+size > int64(len(data)) || unused < 0 {
 						return errFragment
 					}
-					if frames++; frames > maxSegmentFrames {
+					frames++
+					if frames > maxSegmentFrames {
 						return errTooManyFrames
 					}
 					p := ingest.Packet{Kind: t.codec.Kind(), Timescale: t.timescale, DTS: t.nextDTS, PTS: pts, Data: bytes.Clone(data[at : at+size])}
@@ -139,7 +141,8 @@ func newFields(box []byte) fields {
 }
 
 func (f *fields) next() (v uint32) {
-	if f.truncated = len(f.rest) < 4; !f.truncated {
+	f.truncated = len(f.rest) < 4
+	if !f.truncated {
 		v, f.rest = binary.BigEndian.Uint32(f.rest), f.rest[4:]
 	}
 	return v

@@ -64,7 +64,7 @@ type queue struct {
 }
 
 func newQueue(length int) *queue {
-	return &queue{make(chan batch, length), semaphore.NewWeighted(maxQueuedBytes)}
+	return &queue{batches: make(chan batch, length), space: semaphore.NewWeighted(maxQueuedBytes)}
 }
 
 func (q *queue) put(ctx context.Context, b batch) error {
@@ -139,7 +139,8 @@ func (p *pacer) peek(in *input) *event {
 	for len(p.held) <= maxHeldEvents {
 		if len(in.events) == 0 {
 			in.space.Release(in.size)
-			if in.batch, in.fresh = <-in.batches; !in.fresh {
+			in.batch, in.fresh = <-in.batches
+			if !in.fresh {
 				break
 			}
 		} else if in.events[0].isFrame() {

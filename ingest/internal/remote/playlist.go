@@ -63,7 +63,8 @@ func parsePlaylist(text string) (p playlist, err error) {
 			}
 		case "#EXT-X-MAP":
 			a := attributes(value)
-			if next.init = (resource{uri: a["URI"]}); a["BYTERANGE"] != "" {
+			next.init = (resource{uri: a["URI"]})
+			if a["BYTERANGE"] != "" {
 				err = next.init.setRange(a["BYTERANGE"], 0)
 			}
 		case "#EXT-X-BYTERANGE":
@@ -115,7 +116,8 @@ func parseCount(text string) (int64, error) {
 func (r *resource) setRange(text string, defaultOffset int64) (err error) {
 	length, offset, hasOffset := strings.Cut(text, "@")
 	r.offset = defaultOffset
-	if r.length, err = parseCount(length); err == nil && hasOffset {
+	r.length, err = parseCount(length)
+	if err == nil && hasOffset {
 		r.offset, err = parseCount(offset)
 	}
 	return err

@@ -48,7 +48,8 @@ func (r *radioReader) read(ctx context.Context) error {
 	err := r.readStream(ctx, r.stream)
 	for isTemporary(err) && time.Since(r.lastFrameAt) < radioDelay+offlineDelay && retry.Sleep(ctx, retryDelay) == nil {
 		var t target
-		if t, err = r.source.resolve(ctx); t.audio != nil {
+		t, err = r.source.resolve(ctx)
+		if t.audio != nil {
 			err = r.readStream(ctx, t.audio)
 		}
 	}
@@ -73,7 +74,8 @@ func (r *radioReader) readStream(ctx context.Context, stream *audioStream) error
 	// A server starts each connection with its last few seconds of audio.
 	began, repeating := time.Now(), true
 	o.Skip = func(data []byte) bool {
-		if repeating = repeating && time.Since(began) < burstTimeout && r.source.frames.contains(data); !repeating {
+		repeating = repeating && time.Since(began) < burstTimeout && r.source.frames.contains(data)
+		if !repeating {
 			r.source.frames.add(data)
 		}
 		return repeating
@@ -82,7 +84,8 @@ func (r *radioReader) readStream(ctx context.Context, stream *audioStream) error
 	o.Packet = func(p ingest.Packet) error {
 		rate := int64(p.Timescale)
 		micros := start + p.DTS/rate*1e6 + p.DTS%rate*1e6/rate
-		if p.Timescale, p.DTS, p.PTS = 1e6, micros, micros; p.Data != nil {
+		p.Timescale, p.DTS, p.PTS = 1e6, micros, micros
+		if p.Data != nil {
 			r.lastMicros, r.frameMicros, r.lastFrameAt = micros, micros-r.lastMicros, time.Now()
 		}
 		return r.put(ctx, packetEvent(p))

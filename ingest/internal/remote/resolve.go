@@ -45,7 +45,8 @@ type resolver struct {
 }
 
 func (r *resolver) follow(ctx context.Context, u *url.URL) (target, error) {
-	if r.lookups++; r.lookups > maxLookups {
+	r.lookups++
+	if r.lookups > maxLookups {
 		return target{}, fail(reasonFormat, "no stream was found in %d URLs", maxLookups)
 	}
 	if r.client.isOwn(ctx, u.Path) {
@@ -122,7 +123,7 @@ func (r *resolver) open(ctx context.Context, u *url.URL) (audio *audioStream, te
 	if isAudio, err := sniff(response, start); err != nil {
 		return nil, "", final, err
 	} else if isAudio {
-		return &audioStream{body, response.Header, cancel}, "", final, nil
+		return &audioStream{body: body, header: response.Header, close: cancel}, "", final, nil
 	}
 	data, err := playlistLimit.read(body, response.ContentLength, nil)
 	return nil, decodeText(data), final, err

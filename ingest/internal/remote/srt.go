@@ -98,7 +98,8 @@ func parseSRTQuery(query string) (o srt.CallOptions) {
 			o.Passphrase = value
 		case "latency", "rcvlatency":
 			n, _ := strconv.ParseUint(value, 10, 32)
-			if o.Latency = time.Duration(n) * time.Millisecond; n >= 20_000 { // ffmpeg and OBS count microseconds
+			o.Latency = time.Duration(n) * time.Millisecond
+			if n >= 20_000 { // ffmpeg and OBS count microseconds
 				o.Latency /= 1000
 			}
 		}

@@ -35,7 +35,8 @@ func decodeText(b []byte) string {
 func lines(text string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
-			if line = strings.Trim(line, " \t\x1a\u00a0\u200b\ufeff"); line != "" && !yield(line) {
+			line = strings.Trim(line, " \t\x1a\u00a0\u200b\ufeff")
+			if line != "" && !yield(line) {
 				return
 			}
 		}
@@ -60,7 +61,8 @@ func parseStationList(base *url.URL, text string) []*url.URL {
 		switch u, err := url.Parse(strings.ReplaceAll(line, " ", "%20")); {
 		case err != nil:
 		case isHTTP(u):
-			if absolute = append(absolute, u); len(absolute) == maxLookups {
+			absolute = append(absolute, u)
+			if len(absolute) == maxLookups {
 				return absolute
 			}
 		case len(relative) < maxLookups && relativeEntry.MatchString(line):

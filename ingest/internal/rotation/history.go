@@ -62,7 +62,8 @@ func (h *History) cursor(list string) Cursor {
 // Start records that a track started at now.
 func (h *History) Start(c Choice, now time.Time) {
 	h.advance(c)
-	if h.At = now; c.Kind == Jingle {
+	h.At = now
+	if c.Kind == Jingle {
 		h.SinceJingle = 0
 		return
 	}

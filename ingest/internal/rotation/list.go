@@ -77,8 +77,10 @@ func (l *List) remainder(h *History, round uint32) (r remainder) {
 	oldest, newest := uint32(math.MaxUint32), uint32(0)
 	for i := range l.tracks {
 		turn := turns.of(l.tracks[i].Video)
-		if newest = max(newest, turn); turn <= round {
-			if r.count++; turn > 0 {
+		newest = max(newest, turn)
+		if turn <= round {
+			r.count++
+			if turn > 0 {
 				oldest = min(oldest, turn)
 			}
 		}
@@ -90,7 +92,8 @@ func (l *List) remainder(h *History, round uint32) (r remainder) {
 	counts := map[uint32]int{}
 	for _, t := range l.tracks {
 		if turns.of(t.Video) <= round {
-			if counts[t.Artist]++; 2*counts[t.Artist] > r.count {
+			counts[t.Artist]++
+			if 2*counts[t.Artist] > r.count {
 				r.majority = t.Artist
 			}
 		}
@@ -104,7 +107,8 @@ func (l *List) shuffle(h *History, c Cursor, nextRound uint32) (_ Cursor, ok boo
 	r := l.remainder(h, c.Round)
 	if r.count == 0 {
 		c.Round = nextRound
-		if r = l.remainder(h, c.Round); r.count == 0 {
+		r = l.remainder(h, c.Round)
+		if r.count == 0 {
 			return c, false
 		}
 	}

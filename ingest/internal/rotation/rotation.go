@@ -115,7 +115,8 @@ func nextInShow(s *Source, h *History, now time.Time) (c Choice, ok bool) {
 	}
 	c = Choice{Kind: Show}
 	if s.Shuffle {
-		if c.cursor, ok = list.shuffle(h, h.cursor(s.ID), a.Turn); ok {
+		c.cursor, ok = list.shuffle(h, h.cursor(s.ID), a.Turn)
+		if ok {
 			c.Track, c.source, c.airing = list.tracks[c.cursor.Index], s.ID, a
 		}
 		return c, ok

@@ -184,7 +184,7 @@ func (m *mailer) startSession(conn net.Conn, s *Setting) (c *smtp.Client, err er
 	case securityTLS:
 		c = smtp.NewClient(tls.Client(conn, config))
 	default:
-		if c, err = smtp.NewClientStartTLS(greetingConn{conn, s.senderDomain()}, config); err != nil {
+		if c, err = smtp.NewClientStartTLS(greetingConn{Conn: conn, name: s.senderDomain()}, config); err != nil {
 			return nil, err
 		}
 	}

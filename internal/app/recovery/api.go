@@ -52,7 +52,12 @@ func (r Routes) list(c *api.Call, _, _ *api.None) (backupList, error) {
 	reply := backupList{Backups: []storedBackup{}, Incomplete: err != nil}
 	for _, e := range all {
 		_, inBucket := e.location.(bucketLocation)
-		reply.Backups = append(reply.Backups, storedBackup{e.id(), e.made, e.size, inBucket})
+		reply.Backups = append(reply.Backups, storedBackup{
+			ID:        e.id(),
+			CreatedAt: e.made,
+			Size:      e.size,
+			InBucket:  inBucket,
+		})
 	}
 	return reply, nil
 }

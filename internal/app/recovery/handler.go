@@ -87,7 +87,13 @@ func (h *handler) Operations() []api.Operation {
 	}
 	ops := []api.Operation{
 		api.Handle(public("getRecovery", http.MethodGet, "/recovery"), func(*api.Call, *api.None, *api.None) (statusReply, error) {
-			return statusReply{string(h.Cause.Part), filepath.Base(h.Cause.File), h.Cause.Member, h.SetupPassword != nil, h.Cause.DiskFull}, nil
+			return statusReply{
+				Part:      string(h.Cause.Part),
+				File:      filepath.Base(h.Cause.File),
+				Member:    h.Cause.Member,
+				Appliance: h.SetupPassword != nil,
+				DiskFull:  h.Cause.DiskFull,
+			}, nil
 		}),
 		api.Handle(public("getBoot", http.MethodGet, "/boot"), func(*api.Call, *api.None, *api.None) (bootReply, error) {
 			return bootReply{h.BootID}, nil
@@ -96,7 +102,7 @@ func (h *handler) Operations() []api.Operation {
 		h.ownerOnly(api.Handle(api.Operation{ID: "resetNode", Method: http.MethodPost, Path: "/recovery/reset"}, h.reset)),
 	}
 	files := &backup.Routes{Target: h.Store.target, IsNew: func(context.Context) (bool, error) { return true, nil }, Restart: h.finishRestore}
-	for _, op := range append(files.Operations(), Routes{h.Store, files}.Operations()...) {
+	for _, op := range append(files.Operations(), Routes{Store: h.Store, Files: files}.Operations()...) {
 		if op.ID != "downloadBackup" {
 			ops = append(ops, h.ownerOnly(op))
 		}

@@ -78,7 +78,7 @@ func NewStore(target backup.Target, bucket *objects.Bucket, log *slog.Logger) *S
 	s := &Store{target: target, log: log, inspecting: make(chan struct{}, 1), hashes: map[string][]string{}}
 	s.locations = []location{diskLocation(filepath.Join(target.Data, target.Recordings, diskDir))}
 	if bucket != nil {
-		s.locations = append(s.locations, bucketLocation{bucket, target.Data})
+		s.locations = append(s.locations, bucketLocation{bucket: bucket, dataDir: target.Data})
 	}
 	return s
 }

@@ -63,7 +63,11 @@ func (m *Monitor) getSummary(c *api.Call, _, _ *api.None) (summaryReply, error) 
 		all = append(all, reports...)
 	}
 	for _, p := range mergeReports(all) {
-		reply.Problems = append(reply.Problems, pastProblem{status.Describe(p.Finding), p.Count, p.Seconds})
+		reply.Problems = append(reply.Problems, pastProblem{
+			StreamFinding: status.Describe(p.Finding),
+			Count:         p.Count,
+			Seconds:       p.Seconds,
+		})
 	}
 	if c.Video.IsLive && (c.Video.Live == nil || !c.Video.Live.SaveReplay) {
 		parts = parts[1:] // replays may have been turned off during the broadcast
@@ -100,7 +104,8 @@ func (m *Monitor) partsOf(c *api.Call) ([]part, error) {
 	if s.UUID == "" && len(c.Video.Recordings) > 0 { // the replay's stream was deleted
 		s.UUID = c.Video.Recordings[0].Session
 	}
-	if err = catalog.IgnoreNotFound(err); err != nil || s.UUID == "" {
+	err = catalog.IgnoreNotFound(err)
+	if err != nil || s.UUID == "" {
 		return nil, err
 	}
 	parts := []part{{session: s.UUID, recording: s.UUID}}

@@ -45,7 +45,8 @@ func (r *reception) update(f *Flow, mustFollow bool, now time.Time) vitals.Recep
 		r.followedAt = now
 	}
 	if f == nil {
-		if r.dropped = 0; now.Sub(r.followedAt) > followTimeout {
+		r.dropped = 0
+		if now.Sub(r.followedAt) > followTimeout {
 			return vitals.Nothing
 		}
 		return vitals.Idle
@@ -85,7 +86,8 @@ func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server stri
 		if hasMedia && isDelayed {
 			f = cmp.Or(f, &Flow{Stalled: true})
 			// The reserve hides lateness, but not the video that is left out to catch up.
-			if f.Backlog = delay - reserve; f.Withheld && !f.Stalled && reserve > 0 {
+			f.Backlog = delay - reserve
+			if f.Withheld && !f.Stalled && reserve > 0 {
 				f.Backlog = 0
 			}
 		}
@@ -138,7 +140,7 @@ func (m *Monitor) sampleTraffic(server string) int64 {
 		return 0
 	}
 	sent, _ := m.o.Traffic(server)
-	latest := counter{sent, time.Since(m.started)}
+	latest := counter{Bytes: sent, At: time.Since(m.started)}
 	m.traffic = append(m.traffic[max(0, len(m.traffic)+1-trafficSamples):], latest)
 	return latest.rateSince(m.traffic[0])
 }

@@ -43,7 +43,7 @@ type lineRate struct {
 }
 
 func (m *Monitor) setLineRate(bits int64, tested bool) {
-	m.measured.Store(&lineRate{bits, time.Now(), tested, m.o.OnSpareLine()})
+	m.measured.Store(&lineRate{bits: bits, at: time.Now(), tested: tested, spare: m.o.OnSpareLine()})
 }
 
 // lineRate returns the latest measurement of the line in use, or the zero value.
@@ -110,7 +110,8 @@ func (m *Monitor) testCarrier(ctx context.Context, server string) (int64, error)
 	})
 	var readings [2]answer
 	for i, wait := range []time.Duration{testWarmup, testLength} {
-		if err = retry.Sleep(ctx, wait); err == nil {
+		err = retry.Sleep(ctx, wait)
+		if err == nil {
 			readings[i], err = m.ask(ctx, server, query{})
 		}
 		if err != nil {

@@ -110,7 +110,8 @@ func (m *Monitor) sample(ctx context.Context) {
 			d.Viewers, d.Freezing = m.o.Audience(s.ID)
 		}
 		if server != "" && !d.IngestLost {
-			if receptions[s.ID] = m.receptions[s.ID]; receptions[s.ID] == nil {
+			receptions[s.ID] = m.receptions[s.ID]
+			if receptions[s.ID] == nil {
 				receptions[s.ID] = &reception{followedAt: time.Now()}
 			}
 			d.Internet = m.internet(ctx, s, server, receptions[s.ID])

@@ -117,7 +117,8 @@ func (l *problemLog) due() (all map[*entry]report, isNew bool) {
 	closed := 0
 	for i, e := range slices.Backward(l.entries) {
 		if e.stream == "" {
-			if closed++; e.equal(e.saved) || closed > maxUnsaved {
+			closed++
+			if e.equal(e.saved) || closed > maxUnsaved {
 				l.entries = slices.Delete(l.entries, i, i+1)
 				continue
 			}
@@ -147,7 +148,7 @@ func (l *problemLog) save(ctx context.Context) {
 		}
 		text, err := json.Marshal(r)
 		if err == nil {
-			_, err = l.o.Proposer.Propose(ctx, putReport{r.Session, r.ID, string(text)})
+			_, err = l.o.Proposer.Propose(ctx, putReport{Session: r.Session, ID: r.ID, Report: string(text)})
 		}
 		if err != nil {
 			l.o.Log.Debug("failed to save a broadcast's problems", "session", r.Session, "error", err)
@@ -157,7 +158,8 @@ func (l *problemLog) save(ctx context.Context) {
 		e.saved, changed = r, true
 		l.mu.Unlock()
 	}
-	if l.retryAt = time.Now().Add(retryDelay); changed {
+	l.retryAt = time.Now().Add(retryDelay)
+	if changed {
 		l.writeFile()
 	}
 }

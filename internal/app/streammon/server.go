@@ -98,7 +98,7 @@ func (m *Monitor) Serve(node string, c net.Conn) {
 
 func (m *Monitor) answer(node string, q query) answer {
 	_, received := m.o.Traffic(node)
-	a := answer{Received: counter{received, time.Since(m.started)}}
+	a := answer{Received: counter{Bytes: received, At: time.Since(m.started)}}
 	if q.Stream != "" {
 		a.Flow = m.o.Flow(q.Stream, q.To)
 	}

@@ -72,7 +72,8 @@ func loadReports(ctx context.Context, r state.Reader, session string) (all []rep
 	err = state.TableReader(r, "status_report").Read(ctx, func(q state.Querier) error {
 		all, err = state.List(ctx, q, "problem reports", func(row state.Row) (r report, err error) {
 			var text []byte
-			if err = row.Scan(&text); err == nil {
+			err = row.Scan(&text)
+			if err == nil {
 				err = json.Unmarshal(text, &r)
 			}
 			return r, err

@@ -40,7 +40,7 @@ func (m *Monitor) upload(ctx context.Context, parts []part) *replayUpload {
 			continue
 		case p.bytes > 0 && m.o.Replicas.HasWhole(p.recording, server, p.bytes):
 			// Only the ingest node rolls over, so this size is final, and no index needs to be read.
-			all = append(all, progress{p.bytes, new(100)})
+			all = append(all, progress{bytes: p.bytes, percent: new(100)})
 			continue
 		case server == m.o.Self:
 			if !m.o.Replicas.IsShort(ctx, p.recording) {
@@ -85,7 +85,8 @@ func totalPercent(all []progress) *int {
 	var total, sum int64
 	var unknown, measured bool
 	for _, p := range all {
-		if total += p.bytes; p.percent == nil {
+		total += p.bytes
+		if p.percent == nil {
 			unknown = true
 			continue
 		}

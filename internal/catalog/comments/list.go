@@ -46,7 +46,8 @@ func (s *Store) Threads(ctx context.Context, video string, viewer Viewer, order 
 		count = defaultCount
 	}
 	err = s.reader.Read(ctx, func(q state.Querier) (err error) {
-		if total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*)`+from, video, viewer.Moderates, viewer.Name); err != nil || total == 0 {
+		total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*)`+from, video, viewer.Moderates, viewer.Name)
+		if err != nil || total == 0 {
 			return err
 		}
 		all, err = queryComments(ctx, q, `SELECT `+columns+replyCountColumns+from+map[Order]string{

@@ -20,10 +20,12 @@ func readOwner(q state.Querier, video string) (int64, error) {
 
 // takeSnapshot reads the audiences that an entry's command can change.
 func (e *entry) takeSnapshot(q state.Querier, r rule) (s snapshot, err error) {
-	if s.owner, err = readOwner(q, e.Video); err != nil || s.owner == 0 || e.Basis == nil {
+	s.owner, err = readOwner(q, e.Video)
+	if err != nil || s.owner == 0 || e.Basis == nil {
 		return s, err
 	}
-	if s.audiences, err = sessionAudiences(q, e.Video); err != nil || r.subject == session {
+	s.audiences, err = sessionAudiences(q, e.Video)
+	if err != nil || r.subject == session {
 		return s, err
 	}
 	own, err := catalog.ReadAudience(context.Background(), q, e.Video, e.Basis.Session)

@@ -203,7 +203,7 @@ func (s *Store) credentialOf(ctx context.Context, id int64) (credential, catalog
 	if err == nil && u.Blocked {
 		err = catalog.ErrBlocked
 	}
-	return credential{id, digest(fmt.Sprintf("%d %s", u.Role, hash))}, u, err
+	return credential{User: id, Digest: digest(fmt.Sprintf("%d %s", u.Role, hash))}, u, err
 }
 
 // verify returns the user who holds a credential, or catalog.ErrNotFound if the credential is no

@@ -60,7 +60,8 @@ func (s *Store) eventWithBreak(ctx context.Context, uuid string) (catalog.Event,
 	if !uncommitted {
 		return s.Catalog.Event(ctx, uuid) // it may have been committed since the first read
 	}
-	if event.Paused, event.BreakMessage = open, ""; open {
+	event.Paused, event.BreakMessage = open, ""
+	if open {
 		event.BreakMessage = event.LastBreak.Message
 	}
 	return event, nil

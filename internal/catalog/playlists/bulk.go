@@ -11,13 +11,13 @@ import (
 // AddAll appends the videos that exist and that a playlist does not have yet. It can return
 // ErrNotFound or ErrFull, and returns state.ErrNotYet until all nodes are upgraded.
 func (p *Playlists) AddAll(ctx context.Context, playlist int64, videos []int64) error {
-	return p.propose(ctx, addAll{playlist, videos})
+	return p.propose(ctx, addAll{Playlist: playlist, Videos: videos})
 }
 
 // RemoveAll removes every occurrence of the videos from a playlist. It returns state.ErrNotYet until
 // all nodes are upgraded.
 func (p *Playlists) RemoveAll(ctx context.Context, playlist int64, videos []int64) error {
-	return p.propose(ctx, removeAll{playlist, videos})
+	return p.propose(ctx, removeAll{Playlist: playlist, Videos: videos})
 }
 
 // addV2 is like add, with the limits of checkLength.

@@ -99,7 +99,7 @@ func (p *Playlists) Delete(ctx context.Context, id int64) error { return p.propo
 // Add appends a video to a playlist and returns the new element's ID. It can return ErrNotFound or
 // ErrFull.
 func (p *Playlists) Add(ctx context.Context, playlist, video int64, start, stop *int64) (int64, error) {
-	c := add{playlist, video, start, stop}
+	c := add{Playlist: playlist, Video: video, Start: start, Stop: stop}
 	result, err := state.Newest(ctx, p.proposer, addV2(c), c)
 	id, _ := result.(int64)
 	return id, err

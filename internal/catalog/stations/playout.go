@@ -55,15 +55,24 @@ type Position struct {
 func (s *Store) SavePlayout(ctx context.Context, id media.LiveID, plays, ended []Play, position *Position) (complete bool, err error) {
 	c := savePlayout{Log: newAddPlays(id, plays)}
 	for _, p := range slices.Concat(ended, plays) {
-		c.Details = append(c.Details, playDetail{p.At.UnixMilli(), p.Title, p.Artist, p.Track, p.Album, p.ISRC, int64(math.Round(p.Played * 1000))})
+		c.Details = append(c.Details, playDetail{
+			At:     p.At.UnixMilli(),
+			Title:  p.Title,
+			Artist: p.Artist,
+			Track:  p.Track,
+			Album:  p.Album,
+			ISRC:   p.ISRC,
+			Played: int64(math.Round(p.Played * 1000)),
+		})
 	}
 	if position != nil {
 		c.Version, c.State = position.Version, position.State
 		for _, video := range slices.Sorted(maps.Keys(position.Turns)) {
-			c.Turns = append(c.Turns, trackTurn{video, int64(position.Turns[video])})
+			c.Turns = append(c.Turns, trackTurn{Track: video, Turn: int64(position.Turns[video])})
 		}
 	}
-	if _, err = s.proposer.Propose(ctx, c); !errors.Is(err, state.ErrNotYet) {
+	_, err = s.proposer.Propose(ctx, c)
+	if !errors.Is(err, state.ErrNotYet) {
 		return err == nil, err
 	}
 	if len(plays) == 0 {

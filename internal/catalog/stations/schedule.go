@@ -201,7 +201,7 @@ func (s *Schedule) Between(from, to time.Time) (airings []Airing) {
 		if !a.Show {
 			for _, show := range s.occurrences(a.Start, a.End) {
 				if show.Show {
-					add(Airing{a.Slot, a.Start, show.Start})
+					add(Airing{Slot: a.Slot, Start: a.Start, End: show.Start})
 					a.Start = show.End
 				}
 			}

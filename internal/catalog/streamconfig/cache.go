@@ -24,7 +24,7 @@ type cacheKey struct {
 
 // lookup returns at most one entry, which the caller must not modify.
 func (s *Store) lookup(ctx context.Context, stream media.LiveID, name string) ([]Entry, error) {
-	c, key := s.cache, cacheKey{stream, name}
+	c, key := s.cache, cacheKey{stream: stream, name: name}
 	index := s.reader.Index() // read first, so that the query sees at least this state
 	c.mu.Lock()
 	entries, ok := c.entries[key]

@@ -24,7 +24,7 @@ type Store struct {
 
 // New returns a Store for the replicated state.
 func New(p state.Proposer, r state.Reader) *Store {
-	return &Store{p, state.TableReader(r, "stream_config"), &cache{}}
+	return &Store{proposer: p, reader: state.TableReader(r, "stream_config"), cache: &cache{}}
 }
 
 // Entry is one setting of one stream.

@@ -88,7 +88,16 @@ func (routes Routes) list(c *api.Call, q *trackQuery, _ *api.None) (page library
 	ids = ids[min(q.Start, len(ids)):]
 	found, err := routes.Store.owned(c.Context(), f.account, ids[:min(q.Count, len(ids))])
 	for _, t := range found {
-		page.Data = append(page.Data, libraryTrack{t.ID, t.UUID, t.Artist, t.Title, t.Album, t.ISRC, t.Duration.Seconds(), int(t.Privacy)})
+		page.Data = append(page.Data, libraryTrack{
+			ID:       t.ID,
+			UUID:     t.UUID,
+			Artist:   t.Artist,
+			Title:    t.Title,
+			Album:    t.Album,
+			ISRC:     t.ISRC,
+			Duration: t.Duration.Seconds(),
+			Privacy:  int(t.Privacy),
+		})
 	}
 	return page, err
 }

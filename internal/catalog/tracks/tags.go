@@ -73,7 +73,12 @@ func (t Tags) orName(name string) Tags {
 
 // sanitized returns t as single lines of limited length. It drops an invalid ISRC.
 func (t Tags) sanitized() Tags {
-	return Tags{shorten(t.Artist, maxTag), shorten(t.Title, maxTag), shorten(t.Album, maxTag), parseISRC(t.ISRC)}
+	return Tags{
+		Artist: shorten(t.Artist, maxTag),
+		Title:  shorten(t.Title, maxTag),
+		Album:  shorten(t.Album, maxTag),
+		ISRC:   parseISRC(t.ISRC),
+	}
 }
 
 // isrcPattern matches an International Standard Recording Code: a prefix, a year and a number.

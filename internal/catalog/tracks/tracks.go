@@ -32,7 +32,7 @@ type Store struct {
 }
 
 // New returns a Store for the replicated state.
-func New(p state.Proposer, r state.Reader) *Store { return &Store{p, r} }
+func New(p state.Proposer, r state.Reader) *Store { return &Store{proposer: p, reader: r} }
 
 const (
 	tagColumns   = `coalesce(t.artist, ''), coalesce(t.title, ''), coalesce(t.album, ''), coalesce(t.isrc, '')`
@@ -89,7 +89,14 @@ func (s *Store) owned(ctx context.Context, account int64, ids []int64) (all []Tr
 // upgraded.
 func (s *Store) SetTags(ctx context.Context, video string, t Tags) error {
 	t = t.sanitized()
-	_, err := s.proposer.Propose(ctx, setTags{[]taggedVideo{{video, "", t.Artist, t.Title, t.Album, t.ISRC}}})
+	_, err := s.proposer.Propose(ctx, setTags{[]taggedVideo{{
+		UUID:   video,
+		Name:   "",
+		Artist: t.Artist,
+		Title:  t.Title,
+		Album:  t.Album,
+		ISRC:   t.ISRC,
+	}}})
 	return err
 }
 
@@ -99,10 +106,18 @@ func (s *Store) edit(ctx context.Context, all []Track, change func(*Tags)) error
 	for _, track := range all {
 		t, name := track.Tags, ""
 		change(&t)
-		if t = t.sanitized(); t.Artist != track.Artist || t.Title != track.Title {
+		t = t.sanitized()
+		if t.Artist != track.Artist || t.Title != track.Title {
 			name = t.Name()
 		}
-		c.Tracks = append(c.Tracks, taggedVideo{track.UUID, name, t.Artist, t.Title, t.Album, t.ISRC})
+		c.Tracks = append(c.Tracks, taggedVideo{
+			UUID:   track.UUID,
+			Name:   name,
+			Artist: t.Artist,
+			Title:  t.Title,
+			Album:  t.Album,
+			ISRC:   t.ISRC,
+		})
 	}
 	_, err := s.proposer.Propose(ctx, c)
 	return err

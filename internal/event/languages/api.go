@@ -84,7 +84,8 @@ func (a API) listChannels(c *api.Call, q *channelsQuery, _ *api.None) (audioChan
 	}
 	reply.State, reply.BreakMessage = a.listenerState(id, event)
 	rules := c.Video
-	if reply.Preview = q.Preview && reply.State != "live" && c.CanManage(&c.Video); reply.Preview {
+	reply.Preview = q.Preview && reply.State != "live" && c.CanManage(&c.Video)
+	if reply.Preview {
 		rules = c.Video.Rehearsal()
 	}
 	query := ""

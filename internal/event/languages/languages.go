@@ -90,7 +90,12 @@ func (s *Store) load(ctx context.Context) (*snapshot, error) {
 	if snap := s.cached.Load(); snap != nil && snap.index == index {
 		return snap, nil
 	}
-	snap := &snapshot{index, map[media.LiveID][]language{}, map[string]language{}, map[[sha256.Size]byte]language{}}
+	snap := &snapshot{
+		index:    index,
+		byParent: map[media.LiveID][]language{},
+		byPrefix: map[string]language{},
+		byKey:    map[[sha256.Size]byte]language{},
+	}
 	entries, err := s.settings.List(ctx, SettingName)
 	for _, e := range entries {
 		var stored setting

@@ -111,7 +111,7 @@ func (r Register) Begin(ctx context.Context, l *broadcast.Live, session string, 
 		}
 	}
 	// If two nodes get here at once, one broadcast is left over. It ends for lack of a source.
-	err = r.Open.Set(ctx, l.LanguageOf, openPrefix+session, openBroadcast{l.ID, l.Name, at}, false)
+	err = r.Open.Set(ctx, l.LanguageOf, openPrefix+session, openBroadcast{Stream: l.ID, Name: l.Name, Start: at}, false)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return broadcast.OpenBroadcast{}, &broadcast.Refusal{Reason: "ended", Text: "this stream has ended"}
 	} else if err != nil {

@@ -55,9 +55,9 @@ func Routes(upgraded func() bool) api.Routes {
 			case !ok:
 				return captionLink{}, api.Invalid("language", "must be a language code, such as en")
 			case old != nil && !in.Renew:
-				return captionLink{language, old.Key}, nil
+				return captionLink{Language: language, Key: old.Key}, nil
 			default:
-				return captionLink{language, newKey(r.Video.LiveID())}, nil
+				return captionLink{Language: language, Key: newKey(r.Video.LiveID())}, nil
 			}
 		},
 	}
@@ -72,7 +72,7 @@ func (s *Service) linkOf(ctx context.Context, id media.LiveID) *captionLink {
 		if err != nil {
 			return nil
 		}
-		cache = &linkCache{index, map[media.LiveID]*captionLink{}}
+		cache = &linkCache{index: index, links: map[media.LiveID]*captionLink{}}
 		for _, e := range entries {
 			if link := new(captionLink); e.Decode(link) == nil {
 				cache.links[e.Stream], cache.links[catalog.RehearsalID(e.Stream)] = link, link
@@ -130,7 +130,8 @@ func (p *post) read(r *http.Request) error {
 	}
 	if code := query.Get("lang"); code != "" {
 		var ok bool
-		if p.Language, ok = parseLanguage(code); !ok {
+		p.Language, ok = parseLanguage(code)
+		if !ok {
 			return badRequest("lang must be a language code, such as en-US")
 		}
 	}

@@ -61,7 +61,7 @@ func (l lateness) next(written, arrived time.Duration) lateness {
 	case l.steady+written >= maxSteadyDelay:
 		return lateness{}
 	}
-	return lateness{max(l.delay+change, 0), l.steady + written}
+	return lateness{delay: max(l.delay+change, 0), steady: l.steady + written}
 }
 
 // position is a stream's live edge at one time.

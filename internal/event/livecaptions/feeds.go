@@ -129,7 +129,8 @@ func (fs *Feeds) feed(id media.LiveID) *feed {
 	}
 	f := &feed{changed: make(chan struct{}), running: true, clockAt: time.Now()}
 	f.ctx, f.stop = context.WithCancel(context.Background())
-	if fs.feeds[id] = f; fs.fill != nil {
+	fs.feeds[id] = f
+	if fs.fill != nil {
 		fs.filling.Go(func() { fs.fill(id, f) })
 	}
 	return f
@@ -139,7 +140,16 @@ func (fs *Feeds) publish(e entry) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	f, c := fs.feed(e.Stream), &e.Cue
-	f.append(&line{f.next, c.ID, f.now() - e.Age.Milliseconds(), c.Language, c.Text, c.Embedded, e, time.Now().Add(-e.Age)})
+	f.append(&line{
+		Number:   f.next,
+		ID:       c.ID,
+		At:       f.now() - e.Age.Milliseconds(),
+		Language: c.Language,
+		Text:     c.Text,
+		Embedded: c.Embedded,
+		source:   e,
+		shownAt:  time.Now().Add(-e.Age),
+	})
 	f.notify()
 }
 
@@ -186,7 +196,8 @@ func (fs *Feeds) leave(id media.LiveID, f *feed) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	fs.readers--
-	if f.readers--; f.readers == 0 && (fs.fill != nil || len(f.lines) == 0) && fs.feeds[id] == f {
+	f.readers--
+	if f.readers == 0 && (fs.fill != nil || len(f.lines) == 0) && fs.feeds[id] == f {
 		f.stop()
 		delete(fs.feeds, id)
 	}
@@ -195,7 +206,7 @@ func (fs *Feeds) leave(id media.LiveID, f *feed) {
 // snapshot returns the feed's state with all lines from the first visible one on.
 func (fs *Feeds) snapshot(f *feed) (update, <-chan struct{}) {
 	fs.mu.Lock()
-	u, changed := update{f.now(), f.running, f.next, f.lines}, f.changed
+	u, changed := update{Clock: f.now(), Running: f.running, First: f.next, Lines: f.lines}, f.changed
 	fs.mu.Unlock()
 	for len(u.Lines) > 0 && !fs.isVisible(u.Lines[0]) {
 		u.Lines = u.Lines[1:]
@@ -226,7 +237,8 @@ func (fs *Feeds) read(ctx context.Context, id media.LiveID, query url.Values, hi
 		u, changed := fs.snapshot(f)
 		unsent := u.Lines[max(len(u.Lines)-history, sort.Search(len(u.Lines), func(i int) bool { return u.Lines[i].Number >= next })):]
 		for u.Lines = nil; len(unsent) > 0 && len(u.Lines) < maxBatch; unsent = unsent[1:] {
-			if next = unsent[0].Number + 1; fs.isVisible(unsent[0]) {
+			next = unsent[0].Number + 1
+			if fs.isVisible(unsent[0]) {
 				u.Lines = append(u.Lines, unsent[0])
 			}
 		}
@@ -260,7 +272,8 @@ func (fs *Feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Access-Control-Allow-Origin", "*") // players move between nodes
 	query, history, started := r.URL.Query(), maxBatch, false
 	if query.Has("history") {
-		if history, _ = strconv.Atoi(query.Get("history")); history < 1 || history > maxLines {
+		history, _ = strconv.Atoi(query.Get("history"))
+		if history < 1 || history > maxLines {
 			httpd.WriteError(w, badRequest(fmt.Sprintf("history must be between 1 and %d", maxLines)))
 			return
 		}

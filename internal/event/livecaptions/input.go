@@ -129,7 +129,7 @@ func (s *Service) accept(p post) receipt {
 	in := &st.input
 	switch {
 	case cost == 0 || in.isRedundant(p):
-		return receipt{accepted, in.lastSeq}
+		return receipt{Result: accepted, LastSeq: in.lastSeq}
 	case len(st.languages) >= maxLanguages && !slices.Contains(st.languages, p.Language):
 		return receipt{Result: tooManyLanguages}
 	case !in.limiter.AllowN(time.Now(), cost):
@@ -137,7 +137,11 @@ func (s *Service) accept(p post) receipt {
 	}
 	late := p.lateness(s.recentPosts(p.Stream))
 	if !p.embedded {
-		in.recent = append(in.recent[max(0, len(in.recent)+1-maxRecent):], acceptedPost{p, time.Now(), late})
+		in.recent = append(in.recent[max(0, len(in.recent)+1-maxRecent):], acceptedPost{
+			post: p,
+			at:   time.Now(),
+			late: late,
+		})
 	}
 	if p.Seq != nil {
 		in.lastSeq = *p.Seq
@@ -155,5 +159,5 @@ func (s *Service) accept(p post) receipt {
 		s.outbox.add(e)
 		s.add(e, false)
 	}
-	return receipt{accepted, in.lastSeq}
+	return receipt{Result: accepted, LastSeq: in.lastSeq}
 }

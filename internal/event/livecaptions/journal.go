@@ -69,7 +69,7 @@ func (j *journals) add(session string, c cue) {
 	if j.unwritten == nil {
 		j.unwritten = map[journalID][]byte{}
 	}
-	id := journalID{session, c.Language}
+	id := journalID{Session: session, Language: c.Language}
 	if b := j.unwritten[id]; id.isValid() && len(b) < maxUnwrittenBytes {
 		j.unwritten[id] = appendLine(b, c)
 	}
@@ -83,7 +83,8 @@ func (j *journals) flush() (failure error) {
 	j.mu.Unlock()
 	for id, data := range queued {
 		err := j.write(id, data)
-		if failure = errors.Join(failure, err); err != nil && !errors.Is(err, errJournalFull) {
+		failure = errors.Join(failure, err)
+		if err != nil && !errors.Is(err, errJournalFull) {
 			j.mu.Lock()
 			data = append(data, j.unwritten[id]...)
 			j.unwritten[id] = data[:min(len(data), maxUnwrittenBytes)]
@@ -122,7 +123,7 @@ func (j *journals) list(ext string) (ids []journalID) {
 	for _, f := range files {
 		name, ok := strings.CutSuffix(f.Name(), ext)
 		session, language, _ := strings.Cut(name, ".")
-		if id := (journalID{session, language}); ok && id.isValid() {
+		if id := (journalID{Session: session, Language: language}); ok && id.isValid() {
 			ids = append(ids, id)
 		}
 	}
@@ -151,7 +152,7 @@ func (j *journals) read(id journalID, visit func(cue)) error {
 
 // carry copies the selected cues of a journal to the start of another session's journal.
 func (j *journals) carry(id journalID, nextSession string, selects func(cue) bool) error {
-	next := journalID{nextSession, id.Language}
+	next := journalID{Session: nextSession, Language: id.Language}
 	var tail []byte
 	err := j.read(id, func(c cue) {
 		if selects(c) {

@@ -43,7 +43,8 @@ func parseBody(body []byte) ([]fragment, error) {
 	}
 	var all []fragment
 	for _, f := range raw {
-		if f.Text = cleanText(f.Text); utf8.RuneCountInString(f.Text) > maxCueLength {
+		f.Text = cleanText(f.Text)
+		if utf8.RuneCountInString(f.Text) > maxCueLength {
 			return nil, fmt.Errorf("a caption exceeds %d characters", maxCueLength)
 		} else if f.Text != "" {
 			all = append(all, f)

@@ -49,7 +49,8 @@ func NewRelay(isOffered func(media.LiveID) bool, open func(context.Context, medi
 		defer c.Close()
 		for err = c.Send(relayRequest{id}); err == nil; {
 			var u update
-			if err = c.Receive(&u); err == nil {
+			err = c.Receive(&u)
+			if err == nil {
 				fs.apply(f, u)
 			}
 		}

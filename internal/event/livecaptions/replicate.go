@@ -61,7 +61,7 @@ type progress struct {
 func (o *outbox) add(e entry) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.entries = append(o.entries, queuedEntry{e, time.Now()})
+	o.entries = append(o.entries, queuedEntry{entry: e, at: time.Now()})
 }
 
 // expire drops the oldest entries and reports whether any are left.
@@ -94,7 +94,7 @@ func (o *outbox) take(node string) *batch {
 		return nil
 	}
 	p.sending = true
-	b := &batch{From: cursor{o.process, p.next}}
+	b := &batch{From: cursor{Process: o.process, Index: p.next}}
 	for _, e := range unsent[:min(len(unsent), maxBatch)] {
 		e.Age = time.Since(e.at)
 		b.Entries = append(b.Entries, e.entry)
@@ -156,7 +156,7 @@ func (s *Service) receive(node string, b *batch) {
 	defer s.mu.Unlock()
 	for i, e := range b.Entries {
 		if next, index := s.cursors[node], b.From.Index+int64(i); next.Process != b.From.Process || index >= next.Index {
-			s.cursors[node] = cursor{b.From.Process, index + 1}
+			s.cursors[node] = cursor{Process: b.From.Process, Index: index + 1}
 			s.add(e, delayed[e.Stream])
 		}
 	}

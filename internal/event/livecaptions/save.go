@@ -72,7 +72,8 @@ func (s *Service) runSaver(ctx context.Context) {
 		}
 		if err := s.journals.flush(); time.Since(sweptAt) >= sweepInterval {
 			sweptAt = time.Now()
-			if err = errors.Join(err, sv.sweep(ctx)); ctx.Err() == nil {
+			err = errors.Join(err, sv.sweep(ctx))
+			if ctx.Err() == nil {
 				sv.report(err)
 			}
 		}
@@ -111,7 +112,7 @@ func (s *saver) process(ctx context.Context, id journalID) error {
 	if err != nil || !discarded && status.State != catalog.RecordingSaved {
 		return err
 	}
-	from := sources{s.journals.size(id), status.Recording.Duration}
+	from := sources{journalBytes: s.journals.size(id), duration: status.Recording.Duration}
 	// A rollover cuts in the past, so the last cues may belong to the next session.
 	if status.EndSegment != catalog.NoEndSegment && s.carried[id] != from.journalBytes {
 		pastCut := func(c cue) bool { return c.Segment >= status.EndSegment }
@@ -129,7 +130,8 @@ func (s *saver) process(ctx context.Context, id journalID) error {
 		err = s.save(ctx, id, from)
 	}
 	if path := s.journals.path(id, journalExt); err == nil && (discarded || isOlder(path, keepJournals)) {
-		if err = os.Remove(path); err == nil {
+		err = os.Remove(path)
+		if err == nil {
 			delete(s.settled, id)
 			delete(s.carried, id)
 		}
@@ -205,10 +207,10 @@ func (s *saver) place(ctx context.Context, id journalID, t *Timeline) (cues []pl
 		return nil, err
 	}
 	err = s.journals.read(id, func(c cue) {
-		start, recorded := t.Starts[SegmentID{c.Epoch, c.Segment}]
+		start, recorded := t.Starts[SegmentID{Epoch: c.Epoch, Number: c.Segment}]
 		leadingBlank := len(cues) == 0 && (c.Text == "" || c.Text == "\n")
 		if at := start + c.Offset; recorded && at >= first && !leadingBlank {
-			cues = append(cues, placedCue{start, at, c.Text})
+			cues = append(cues, placedCue{segment: start, at: at, text: c.Text})
 		}
 	})
 	return cues, err

@@ -206,12 +206,14 @@ func (s *Service) updateStreams() (holding bool) {
 		if isLocal {
 			st.input.positions = st.input.positions.add(now)
 		}
-		if st.session = ""; status.State.IsOpen() {
+		st.session = ""
+		if status.State.IsOpen() {
 			st.session, st.activeAt = status.Session, time.Now()
 		}
 		for len(st.held) > 0 && (!delayed || st.held[0].Cue.playedBy(edge)) {
 			e := st.held[0]
-			if e.Age = 0; edge != nil && edge.Number > e.Cue.Segment {
+			e.Age = 0
+			if edge != nil && edge.Number > e.Cue.Segment {
 				e.Age = time.Duration(edge.Number-e.Cue.Segment-1) * live.TargetDuration
 			}
 			s.publish(e)

@@ -55,8 +55,9 @@ func (s *saver) redactReplays(ctx context.Context) error {
 		tracks, err := s.opts.Catalog.Captions(ctx, next.Replay)
 		failure = errors.Join(failure, err)
 		for _, track := range tracks {
-			r := redaction{next.Replay, track, maxLag - next.Since}
-			if done[r] = s.redacted[r]; !done[r] {
+			r := redaction{video: next.Replay, track: track, until: maxLag - next.Since}
+			done[r] = s.redacted[r]
+			if !done[r] {
 				err := s.redact(ctx, r)
 				done[r], failure = err == nil, errors.Join(failure, err)
 			}

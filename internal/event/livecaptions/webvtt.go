@@ -65,7 +65,8 @@ func encodeTrack(cues []placedCue, duration time.Duration) (body []byte, omitted
 		for _, b := range group(cues[:kept], duration, shortest) {
 			vtt = captions.AppendCue(vtt, b.start, b.end, escaper.Replace(strings.TrimSpace(cleanText(b.text))))
 		}
-		if body, err = captions.Compress(vtt); err != nil || len(body) <= catalog.MaxCaptionBytes && len(vtt) <= captions.MaxTrackSize {
+		body, err = captions.Compress(vtt)
+		if err != nil || len(body) <= catalog.MaxCaptionBytes && len(vtt) <= captions.MaxTrackSize {
 			return body, len(cues) - kept, err
 		}
 		if shortest == minDisplay {
@@ -102,7 +103,7 @@ func group(cues []placedCue, duration, shortest time.Duration) (blocks []block) 
 			}
 		}
 		if strings.TrimSpace(c.text) != "" && at < end {
-			blocks = append(blocks, block{at, end, c.text})
+			blocks = append(blocks, block{start: at, end: end, text: c.text})
 		}
 	}
 	return blocks

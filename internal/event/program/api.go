@@ -121,7 +121,7 @@ func (r *Routes) current(c *api.Call, _, _ *api.None) (currentTalk, error) {
 	if err != nil {
 		return currentTalk{}, err
 	}
-	return currentTalk{p.Now, p.Next, len(p.Talks)}, nil
+	return currentTalk{Now: p.Now, Next: p.Next, Count: len(p.Talks)}, nil
 }
 
 func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
@@ -132,7 +132,14 @@ func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
 	reply := talkList{Revision: p.Revision, Talks: api.EmptyIfNil(p.Talks), Now: p.Now, Next: p.Next, Replays: []talkReplay{}}
 	for _, v := range p.replays {
 		if v.Privacy == catalog.Public || v.Privacy == catalog.Internal && c.User != nil || c.CanManage(&c.Video) {
-			reply.Replays = append(reply.Replays, talkReplay{v.UUID, v.Talk, v.Name, v.Privacy == catalog.Private, v.Duration.Seconds(), v.HasCut})
+			reply.Replays = append(reply.Replays, talkReplay{
+				UUID:     v.UUID,
+				Talk:     v.Talk,
+				Name:     v.Name,
+				Private:  v.Privacy == catalog.Private,
+				Duration: v.Duration.Seconds(),
+				HasCut:   v.HasCut,
+			})
 		}
 	}
 	return reply, nil

@@ -31,7 +31,8 @@ func (c *cache) get(ctx context.Context, store *talks.Store, stream int64, index
 		return s, nil
 	}
 	s = new(snapshot)
-	if s.Program, err = store.Get(ctx, stream); err == nil && s.Revision > 0 {
+	s.Program, err = store.Get(ctx, stream)
+	if err == nil && s.Revision > 0 {
 		s.replays, err = store.Replays(ctx, stream)
 	}
 	if err != nil {

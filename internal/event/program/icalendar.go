@@ -76,13 +76,15 @@ func (im *importer) readCalendar(data []byte) error {
 		case len(events) > maxFileTalks:
 			return errTooMany
 		case name == "BEGIN":
-			if open = append(open, component{}); len(open) > maxDepth {
+			open = append(open, component{})
+			if len(open) > maxDepth {
 				return errFormat
 			}
 		case len(open) == 0: // text after the calendar
 		case name == "END":
 			c := open[len(open)-1]
-			if open = open[:len(open)-1]; strings.EqualFold(rest, ":VEVENT") {
+			open = open[:len(open)-1]
+			if strings.EqualFold(rest, ":VEVENT") {
 				events = append(events, c)
 			} else if len(open) == 2 && len(im.observances) < maxObservances {
 				if o, ok := parseObservance(open[1].text("TZID"), c); ok {
@@ -146,7 +148,8 @@ func (im *importer) calendarTime(e component, name, zone string) (time.Time, err
 		return local, fmt.Errorf("invalid %s %q", name, cleanText(value))
 	}
 	// For a name such as Europe/Berlin, the database is more complete than most files.
-	if zone = cmp.Or(e[name].zone, zone); !strings.Contains(zone, "/") {
+	zone = cmp.Or(e[name].zone, zone)
+	if !strings.Contains(zone, "/") {
 		if offset, ok := offsetAt(im.observances, zone, local); ok {
 			return local.Add(-time.Duration(offset) * time.Second), nil
 		}

@@ -97,7 +97,8 @@ func toUTF8(data []byte) []byte {
 
 // add adds a talk. Its ID is derived from the file's, so that it survives another import.
 func (im *importer) add(room string, t talks.Talk) error {
-	if im.count++; im.count > maxFileTalks {
+	im.count++
+	if im.count > maxFileTalks {
 		return errTooMany
 	}
 	room, t.Title, t.Speakers = cleanText(room), cleanText(t.Title), cleanText(t.Speakers)
@@ -166,7 +167,8 @@ func cleanText(s string) string {
 		if length < maxText {
 			cut = i
 		}
-		if length += utf16.RuneLen(r); length > maxText {
+		length += utf16.RuneLen(r)
+		if length > maxText {
 			return s[:cut] + "…"
 		}
 	}

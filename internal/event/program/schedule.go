@@ -64,7 +64,8 @@ func (im *importer) readSchedule(data []byte) error {
 			if path == "" && token.Name.Local != "schedule" || strings.Count(path, "/") >= maxDepth || len(token.Name.Local) > maxText {
 				return errFormat
 			}
-			if path += "/" + token.Name.Local; !strings.HasPrefix(path, eventPath+"/title/") {
+			path += "/" + token.Name.Local
+			if !strings.HasPrefix(path, eventPath+"/title/") {
 				text = text[:0]
 			}
 			r.begin(path, token.Attr)

@@ -58,7 +58,11 @@ func (r Routes) getLimit(c *api.Call, _, _ *api.None) (streamLimit, error) {
 	}
 	own, all, err := r.countStreams(c.Context(), c.Channel.Account.UserID)
 	limits := slices.DeleteFunc([]streamLimit{
-		{r.MaxStreams(), "memory", all}, {settings.Live.MaxLives, "instance", all}, {settings.Live.MaxUser, "user", own},
+		{r.MaxStreams(), "memory", all}, {Limit: settings.Live.MaxLives, Reason: "instance", Streams: all}, {
+			Limit:   settings.Live.MaxUser,
+			Reason:  "user",
+			Streams: own,
+		},
 	}, func(l streamLimit) bool { return l.Limit == catalog.Unlimited })
 	return slices.MinFunc(limits, func(a, b streamLimit) int { return (a.Limit - a.Streams) - (b.Limit - b.Streams) }), err
 }

@@ -18,7 +18,7 @@ var (
 // talks. The talks must be sorted and have unique IDs. The stream becomes permanent, so that its last
 // talk also gets a video of its own. What exists of a talk that becomes DoNotRecord is made private.
 func (s *Store) Save(ctx context.Context, stream, revision int64, talks []Talk) error {
-	_, err := s.proposer.Propose(ctx, saveProgram{stream, revision, talks})
+	_, err := s.proposer.Propose(ctx, saveProgram{Stream: stream, Revision: revision, Talks: talks})
 	return err
 }
 

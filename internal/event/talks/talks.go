@@ -49,7 +49,7 @@ type Store struct {
 
 // New returns a Store for the replicated state.
 func New(p state.Proposer, r state.Reader) *Store {
-	return &Store{state.TableProposer(p, r, "talk_program"), state.TableReader(r, "talk_program")}
+	return &Store{proposer: state.TableProposer(p, r, "talk_program"), reader: state.TableReader(r, "talk_program")}
 }
 
 // Get returns the program of the stream with the given video ID.

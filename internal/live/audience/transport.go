@@ -74,7 +74,8 @@ func (l *viewerList) countPlayback(v *viewer, delta int) {
 		delete(l.perTransport, key)
 	}
 	if v.freezing {
-		if l.freezing[v.video] += delta; l.freezing[v.video] == 0 {
+		l.freezing[v.video] += delta
+		if l.freezing[v.video] == 0 {
 			delete(l.freezing, v.video)
 		}
 	}

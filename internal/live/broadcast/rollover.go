@@ -116,7 +116,8 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 	var policy RolloverPolicy
 	if pending == nil {
 		var err error
-		if policy, err = a.rolloverPolicy(ctx, session, recording.Progress().Duration); err != nil || policy == (RolloverPolicy{}) {
+		policy, err = a.rolloverPolicy(ctx, session, recording.Progress().Duration)
+		if err != nil || policy == (RolloverPolicy{}) {
 			return err
 		}
 		if _, due := splitPoint(stream, recording.Progress(), policy); !due {

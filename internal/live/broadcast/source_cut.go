@@ -87,7 +87,16 @@ func (a *actor) restartRecording(ctx context.Context, cuts SourceCuts, s *Sessio
 		recorded, _ = a.lives.Recorder.Recover(ctx, session) // it may be on another node
 	}
 	if a.needsCut(ctx, cuts, s, session, recorded) {
-		pending = &splitRecording{nil, Split{session, s.firstSegment, s.claimedAt, *recorded}, a.lives.Recorder}
+		pending = &splitRecording{
+			Recording: nil,
+			split: Split{
+				Session:  session,
+				Segment:  s.firstSegment,
+				At:       s.claimedAt,
+				Recorded: *recorded,
+			},
+			recorder: a.lives.Recorder,
+		}
 		session = NextSession(session)
 	}
 	if r, err = a.lives.Recorder.Record(ctx, s.stream, &settings, session, s.firstSegment); err != nil {

@@ -98,7 +98,8 @@ func (l *Limiter) AdmitStream(id media.LiveID) bool {
 // ones. The first stream is always accepted.
 func (l *Limiter) MaxStreams() int {
 	all := l.measureHub()
-	if all.endedBytes = 0; len(all.running) == 0 {
+	all.endedBytes = 0
+	if len(all.running) == 0 {
 		all.running[""] = assumedUsage
 	}
 	average := max(1, l.totalSize(all, 0)/int64(len(all.running)))

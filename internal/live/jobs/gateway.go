@@ -60,7 +60,8 @@ func (s *Supervisor) updateRoute(p plan) route {
 	defer s.mu.Unlock()
 	r := s.routes[id]
 	// An unreachable gateway cannot know that it has been replaced.
-	if r.owner = owner; r.gateway == "" || slices.Contains(online, r.gateway) || s.leaseExpired(r) {
+	r.owner = owner
+	if r.gateway == "" || slices.Contains(online, r.gateway) || s.leaseExpired(r) {
 		r.gateway = p.Node
 	}
 	isLost := r.gateway != "" && !slices.Contains(online, r.gateway)
@@ -180,7 +181,7 @@ func (s *Supervisor) awaitPeers(ctx context.Context, id jobID, j *Job, local boo
 	for ctx.Err() == nil {
 		owner := s.route(id).owner
 		objects := func(peer string) bool {
-			all, _ := s.remoteStatus(ctx, peer, statusRequest{id.stream, id.name})
+			all, _ := s.remoteStatus(ctx, peer, statusRequest{Stream: id.stream, Name: id.name})
 			status, exists := all[id.part]
 			if local {
 				return status.State == Running // the gateway waits here for as long as the job is local
@@ -193,7 +194,8 @@ func (s *Supervisor) awaitPeers(ctx context.Context, id jobID, j *Job, local boo
 		case owner != s.cluster.Self() && !slices.Contains(peers, owner):
 			j.setStatus(Offline, nil)
 		default:
-			if j.setStatus(Starting, nil); !slices.ContainsFunc(peers, objects) {
+			j.setStatus(Starting, nil)
+			if !slices.ContainsFunc(peers, objects) {
 				return
 			}
 		}

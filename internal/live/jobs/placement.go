@@ -81,7 +81,7 @@ func (s *Supervisor) reassignments(plans []plan) (moves []reassignment) {
 	for _, p := range plans {
 		if p.placement == outbound {
 			if gateway, _ := s.wantedGateway(p); gateway != p.Node {
-				moves = append(moves, reassignment{p.Entry, gateway})
+				moves = append(moves, reassignment{Entry: p.Entry, targetNode: gateway})
 			}
 		}
 		available := reachable

@@ -30,7 +30,14 @@ type StreamFinding struct {
 
 // Describe converts a finding to the API's form.
 func Describe(f vitals.Finding) StreamFinding {
-	return StreamFinding{f.Code, string(f.Severity), f.Since.Round(time.Millisecond), f.Values, vitals.Text(f), f.Format}
+	return StreamFinding{
+		Code:     f.Code,
+		Severity: string(f.Severity),
+		Since:    f.Since.Round(time.Millisecond),
+		Values:   f.Values,
+		Text:     vitals.Text(f),
+		Format:   f.Format,
+	}
 }
 
 // Of returns the status of a stream. The rehearsal is nil unless it is more recent than any
@@ -53,7 +60,7 @@ func Of(s, rehearsal *broadcast.Status, paused bool) StreamStatus {
 		if level != "error" {
 			level = string(findings[i].Severity)
 		}
-		return StreamStatus{phase, level, new(Describe(findings[i]))}
+		return StreamStatus{Phase: phase, Level: level, Problem: new(Describe(findings[i]))}
 	}
 	isUnknown := slices.ContainsFunc(findings, func(f vitals.Finding) bool { return f.Code == vitals.HealthUnknown })
 	switch {

@@ -144,13 +144,19 @@ var rules = [ruleCount]rule{
 		}
 		return Error
 	}},
-	noAudio: {NoAudio, 1, 3, []string{"track"}, always(Warning)},
-	audioSilent: {AudioSilent, 1, 3, []string{"long"}, func(v [3]float64) Severity {
-		if v[0] == 0 {
-			return Info
-		}
-		return Warning
-	}},
+	noAudio: {code: NoAudio, raiseAfter: 1, clearAfter: 3, values: []string{"track"}, severity: always(Warning)},
+	audioSilent: {
+		code:       AudioSilent,
+		raiseAfter: 1,
+		clearAfter: 3,
+		values:     []string{"long"},
+		severity: func(v [3]float64) Severity {
+			if v[0] == 0 {
+				return Info
+			}
+			return Warning
+		},
+	},
 	clockSlow:        {ClockSlow, 5, 10, []string{"percent", "seconds"}, always(Warning)},
 	clockFast:        {ClockFast, 5, 10, []string{"percent", "seconds"}, always(Warning)},
 	bitRateOverLimit: {BitRateOverLimit, 3, 5, []string{"actual", "limit"}, always(Error)},
@@ -184,16 +190,58 @@ var rules = [ruleCount]rule{
 	}},
 	audioMismatch: {AudioMismatch, 1, 1, []string{"type"}, always(Warning)},
 
-	internetDown:      {InternetDown, 1, 1, nil, always(Error)},
-	internetGaps:      {InternetGaps, 1, 1, []string{"advised"}, always(Error)},
-	internetAudioOnly: {InternetAudioOnly, 1, 1, []string{"advised"}, always(Error)},
-	internetReduced:   {InternetReduced, 1, 1, []string{"advised"}, always(Warning)},
-	internetReserve:   {InternetReserve, 1, 1, nil, always(Warning)},
-	spareLine:         {SpareLine, 1, 1, nil, always(Warning)},
-	viewersFreezing:   {ViewersFreezing, 3, 10, []string{"count", "percent"}, always(Warning)},
-	recordingStopped:  {RecordingStopped, 1, 1, nil, always(Error)},
-	quotaExceeded:     {QuotaExceeded, 1, 1, nil, always(Warning)},
-	ingestLost:        {IngestLost, 1, 1, nil, always(Error)},
+	internetDown: {code: InternetDown, raiseAfter: 1, clearAfter: 1, values: nil, severity: always(Error)},
+	internetGaps: {
+		code:       InternetGaps,
+		raiseAfter: 1,
+		clearAfter: 1,
+		values:     []string{"advised"},
+		severity:   always(Error),
+	},
+	internetAudioOnly: {
+		code:       InternetAudioOnly,
+		raiseAfter: 1,
+		clearAfter: 1,
+		values:     []string{"advised"},
+		severity:   always(Error),
+	},
+	internetReduced: {
+		code:       InternetReduced,
+		raiseAfter: 1,
+		clearAfter: 1,
+		values:     []string{"advised"},
+		severity:   always(Warning),
+	},
+	internetReserve: {
+		code:       InternetReserve,
+		raiseAfter: 1,
+		clearAfter: 1,
+		values:     nil,
+		severity:   always(Warning),
+	},
+	spareLine: {code: SpareLine, raiseAfter: 1, clearAfter: 1, values: nil, severity: always(Warning)},
+	viewersFreezing: {
+		code:       ViewersFreezing,
+		raiseAfter: 3,
+		clearAfter: 10,
+		values:     []string{"count", "percent"},
+		severity:   always(Warning),
+	},
+	recordingStopped: {
+		code:       RecordingStopped,
+		raiseAfter: 1,
+		clearAfter: 1,
+		values:     nil,
+		severity:   always(Error),
+	},
+	quotaExceeded: {
+		code:       QuotaExceeded,
+		raiseAfter: 1,
+		clearAfter: 1,
+		values:     nil,
+		severity:   always(Warning),
+	},
+	ingestLost: {code: IngestLost, raiseAfter: 1, clearAfter: 1, values: nil, severity: always(Error)},
 }
 
 // Codes lists all codes.

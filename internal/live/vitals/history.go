@@ -35,7 +35,7 @@ func AddProblem(history []Problem, p Problem) []Problem {
 	if old.Since.After(p.Since) {
 		p.Since = old.Since
 	}
-	all[i] = Problem{p.Finding, old.Count + p.Count, old.Seconds + p.Seconds}
+	all[i] = Problem{Finding: p.Finding, Count: old.Count + p.Count, Seconds: old.Seconds + p.Seconds}
 	return all
 }
 

@@ -54,7 +54,8 @@ func (d *Decoder) Decode(pairs []byte) []string {
 			}
 		case previous != [2]byte{a, b} && b >= 0x20: // control codes are normally sent twice
 			d.lastControl = [2]byte{a, b}
-			if d.otherChannel = a&0x08 != 0; !d.otherChannel {
+			d.otherChannel = a&0x08 != 0
+			if !d.otherChannel {
 				d.control(a, b)
 			}
 		}
@@ -160,7 +161,8 @@ func (d *Decoder) show() {
 	if text == strings.Join(previous, " ") {
 		return
 	}
-	if d.out = append(d.out, ""); text != "" {
+	d.out = append(d.out, "")
+	if text != "" {
 		d.out = append(d.out, strings.Join(d.shown, "\n"))
 	}
 }

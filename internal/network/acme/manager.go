@@ -175,7 +175,7 @@ func (m *Manager) recordFailure(_ context.Context, event string, data map[string
 		m.lastFailure.Store(&err)
 		host, _ := data["identifier"].(string)
 		current, _, _ := m.newest(host)
-		m.failedAttempts.Store(host, failedAttempt{err, current})
+		m.failedAttempts.Store(host, failedAttempt{err: err, current: current})
 	}
 	return nil
 }

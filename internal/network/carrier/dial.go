@@ -141,7 +141,8 @@ func (c *cappedConn) NetConn() net.Conn { return c.Conn }
 func (c *cappedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if !c.upgraded {
-		if c.remaining -= n; c.remaining < 0 {
+		c.remaining -= n
+		if c.remaining < 0 {
 			return 0, errUntrusted
 		}
 	}

@@ -67,7 +67,8 @@ func newTCPConn(ctx context.Context, secure *tls.Conn, remote net.Addr, limits L
 	c := &tcpConn{socket: secure.NetConn().(*socket), state: secure.ConnectionState(), remote: remote, incoming: make(chan *yamux.Stream)}
 	var closing *yamux.Stream
 	if isClient {
-		if c.session, err = yamux.Client(abruptConn{secure}, config, nil); err == nil {
+		c.session, err = yamux.Client(abruptConn{secure}, config, nil)
+		if err == nil {
 			closing, err = c.session.OpenStream(ctx)
 		}
 	} else if c.session, err = yamux.Server(abruptConn{secure}, config, nil); err == nil {

@@ -75,7 +75,8 @@ func request(ctx context.Context, last router, internal, external uint16) (route
 			continue
 		}
 		var granted netip.AddrPort
-		if granted, errs[i] = r.add(ctx, internal, external); errs[i] == nil {
+		granted, errs[i] = r.add(ctx, internal, external)
+		if errs[i] == nil {
 			return r, Mapping{External: granted}
 		}
 	}

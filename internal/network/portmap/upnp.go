@@ -51,7 +51,8 @@ func (r *upnpRouter) add(ctx context.Context, internal, external uint16) (grante
 			continue
 		}
 		var port uint16
-		if port, err = r.addMapping(ctx, internal, external); err == nil {
+		port, err = r.addMapping(ctx, internal, external)
+		if err == nil {
 			return netip.AddrPortFrom(addr, port), nil
 		}
 	}
@@ -65,8 +66,14 @@ func (r *upnpRouter) addMapping(ctx context.Context, internal, external uint16) 
 			NewRemoteHost, NewExternalPort, NewProtocol, NewInternalPort, NewInternalClient string
 			NewEnabled, NewPortMappingDescription, NewLeaseDuration                         string
 		}{
-			"", strconv.Itoa(int(external)), "UDP", strconv.Itoa(int(internal)), listen.SourceFor(r.gateway).String(),
-			"1", "Shoal relay", strconv.Itoa(lease),
+			NewRemoteHost:             "",
+			NewExternalPort:           strconv.Itoa(int(external)),
+			NewProtocol:               "UDP",
+			NewInternalPort:           strconv.Itoa(int(internal)),
+			NewInternalClient:         listen.SourceFor(r.gateway).String(),
+			NewEnabled:                "1",
+			NewPortMappingDescription: "Shoal relay",
+			NewLeaseDuration:          strconv.Itoa(lease),
 		}, nil)
 		fault, ok := errors.AsType[*soap.SOAPFaultError](err)
 		if !ok {
@@ -87,7 +94,11 @@ func (r *upnpRouter) addMapping(ctx context.Context, internal, external uint16) 
 }
 
 func (r *upnpRouter) remove(ctx context.Context, _, external uint16) {
-	request := struct{ NewRemoteHost, NewExternalPort, NewProtocol string }{"", strconv.Itoa(int(external)), "UDP"}
+	request := struct{ NewRemoteHost, NewExternalPort, NewProtocol string }{
+		NewRemoteHost:   "",
+		NewExternalPort: strconv.Itoa(int(external)),
+		NewProtocol:     "UDP",
+	}
 	_ = r.call(ctx, "DeletePortMapping", &request, nil) // otherwise the lease expires
 }
 

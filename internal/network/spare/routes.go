@@ -53,9 +53,9 @@ func parseRoutes(text string) (r routes) {
 		switch metric, err := strconv.ParseInt(f[6], 10, 64); {
 		case err != nil:
 		case metric == preferredMetric:
-			r.preferred = route{f[0], f[2]}
+			r.preferred = route{iface: f[0], gateway: f[2]}
 		case !slices.ContainsFunc(r.lines, func(l line) bool { return l.iface == f[0] }):
-			r.lines = append(r.lines, line{route{f[0], f[2]}, metric})
+			r.lines = append(r.lines, line{route: route{iface: f[0], gateway: f[2]}, metric: metric})
 		}
 	}
 	slices.SortStableFunc(r.lines, func(a, b line) int { return cmp.Compare(a.metric, b.metric) })

@@ -128,7 +128,8 @@ func (f *Flow) settle(now time.Time) {
 	var newestChunk write
 	for ; count < len(f.unacked) && f.unacked[count].end <= f.acked; count++ {
 		w := f.unacked[count]
-		if d.bytes += w.size; !w.producedAt.IsZero() {
+		d.bytes += w.size
+		if !w.producedAt.IsZero() {
 			d.mediaBytes += w.size
 			newestChunk = w
 		}

@@ -182,9 +182,9 @@ type recentMinimum struct {
 func (m *recentMinimum) add(d time.Duration, now time.Time) {
 	switch {
 	case m.since.IsZero():
-		*m = recentMinimum{d, d, now}
+		*m = recentMinimum{current: d, previous: d, since: now}
 	case now.Sub(m.since) > 30*time.Second:
-		*m = recentMinimum{d, m.current, now}
+		*m = recentMinimum{current: d, previous: m.current, since: now}
 	default:
 		m.current = min(m.current, d)
 	}

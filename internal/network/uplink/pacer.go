@@ -59,7 +59,8 @@ func (l *line) reserve(class Class, size int, now time.Time) (int, time.Duration
 	size = min(size, max(trickle, int(p.rate*slot.Seconds())))
 	wait := max(p.freeAt.Sub(now), -slot)
 	p.freeAt = now.Add(wait + time.Duration(float64(size)/p.rate*float64(time.Second)))
-	if p.used += float64(size); class == Repair {
+	p.used += float64(size)
+	if class == Repair {
 		p.repairedAt = p.freeAt
 	}
 	return size, wait

@@ -75,7 +75,13 @@ func (l *line) status(node string, now time.Time) LineStatus {
 		status.Rate += int(8 * mediaBytes / historySpan.Seconds())
 		for _, q := range f.qualities {
 			if active := q.isActive(now); active || q.id == media.Main {
-				status.Flows = append(status.Flows, FlowStatus{f.Stream, q.id, active && q.dropping, q.droppedGroups, f.backlog(now)})
+				status.Flows = append(status.Flows, FlowStatus{
+					Stream:        f.Stream,
+					Rendition:     q.id,
+					Withheld:      active && q.dropping,
+					DroppedGroups: q.droppedGroups,
+					Backlog:       f.backlog(now),
+				})
 			}
 		}
 	}

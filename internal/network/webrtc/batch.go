@@ -63,17 +63,20 @@ func (b *batcher) add(packet []byte, to netip.AddrPort) (complete *batch, added 
 		}
 		current = b.unused.Get().(*batch)
 		current.data, current.packetSize = current.data[:0], len(packet)
-		if b.open[to] = current; len(b.open) == 1 {
+		b.open[to] = current
+		if len(b.open) == 1 {
 			b.flusher.Reset(maxBatchDelay)
 		}
 	}
-	if added = len(packet) <= current.packetSize; added {
+	added = len(packet) <= current.packetSize
+	if added {
 		current.data = append(current.data, packet...)
 	}
 	if len(packet) == current.packetSize && len(current.data)+len(packet) <= maxBatchSize {
 		return nil, true
 	}
-	if delete(b.open, to); len(b.open) == 0 {
+	delete(b.open, to)
+	if len(b.open) == 0 {
 		b.flusher.Stop()
 	}
 	return current, added

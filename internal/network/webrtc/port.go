@@ -24,7 +24,7 @@ var _ ice.UDPMux = (*Port)(nil)
 func NewPort(udp *net.UDPConn) *Port {
 	reply := listen.NewReplyConn(udp)
 	conn := &portConn{ReplyConn: reply, batches: newBatcher(reply)}
-	return &Port{newUDPMux(udp, conn), conn}
+	return &Port{udpMux: newUDPMux(udp, conn), conn: conn}
 }
 
 // Number returns the local port number.

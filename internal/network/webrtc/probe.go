@@ -109,7 +109,7 @@ func (c *portConn) takeResponse(packet []byte, from netip.AddrPort) bool {
 	}
 	addr, _ := netip.AddrFromSlice(mapped.IP)
 	select {
-	case answers.(chan binding) <- binding{netip.AddrPortFrom(from.Addr().Unmap(), from.Port()), netip.AddrPortFrom(addr.Unmap(), uint16(mapped.Port))}:
+	case answers.(chan binding) <- binding{server: netip.AddrPortFrom(from.Addr().Unmap(), from.Port()), mapped: netip.AddrPortFrom(addr.Unmap(), uint16(mapped.Port))}:
 	default:
 	}
 	return true

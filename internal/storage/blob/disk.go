@@ -25,7 +25,8 @@ func (s *Store) Disk() Disk {
 	if isFresh {
 		return d
 	}
-	if d = (Disk{Reserve: s.cfg.Reserve, Err: s.Err()}); d.Err == nil {
+	d = (Disk{Reserve: s.cfg.Reserve, Err: s.Err()})
+	if d.Err == nil {
 		d = s.space(s.recordingsDir)
 	}
 	s.mu.Lock()
@@ -37,7 +38,8 @@ func (s *Store) Disk() Disk {
 // space measures the file system that contains dir.
 func (s *Store) space(dir string) Disk {
 	d := Disk{Reserve: s.cfg.Reserve}
-	if d.Free, d.Total, d.Err = s.statfs(dir); d.Err == nil {
+	d.Free, d.Total, d.Err = s.statfs(dir)
+	if d.Err == nil {
 		d.Reserve = max(d.Reserve, int64(float64(d.Total)*s.cfg.ReservePercent/100))
 		d.Low = d.Free < d.Reserve
 	}

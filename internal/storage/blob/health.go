@@ -77,7 +77,8 @@ func (s *Store) Err() error {
 		h.generation++
 	}
 	if err != nil {
-		if dir = nil; !errors.Is(err, ErrDiskMissing) {
+		dir = nil
+		if !errors.Is(err, ErrDiskMissing) {
 			err = describeFailure(err)
 		}
 	}

@@ -41,7 +41,8 @@ func (t *Target) Open() (dir string, err error) {
 	delete(s.copied, t.session)
 	s.openCache.Remove(t.session)
 	s.mu.Unlock()
-	if t.spooled = s.isSpooled(t.session); t.spooled {
+	t.spooled = s.isSpooled(t.session)
+	if t.spooled {
 		return filepath.Join(s.spoolDir, t.session), nil
 	}
 	t.generation, err = s.generation()

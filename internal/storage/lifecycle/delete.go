@@ -154,7 +154,8 @@ func (m *Manager) DeleteDuplicate(session string, copies [][]recording.Listing, 
 	}
 	contained := false
 	for _, other := range copies {
-		if contained, err = recording.ContainedIn(dir, other); !contained {
+		contained, err = recording.ContainedIn(dir, other)
+		if !contained {
 			break
 		}
 	}

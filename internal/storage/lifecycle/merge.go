@@ -142,7 +142,8 @@ func (m *Manager) CutAtRollover(session string, end uint64) error {
 // confirmCopy checks that a session's recording, which may be growing, has the given segments, and
 // syncs them. It checks only the main rendition, because others may lag and players can do without them.
 func (m *Manager) confirmCopy(segments []recording.Listing, session string) error {
-	if segments = mainRuns(segments); len(segments) == 0 {
+	segments = mainRuns(segments)
+	if len(segments) == 0 {
 		return nil
 	}
 	runs, err1 := m.Listings(session)

@@ -67,7 +67,8 @@ func (m *Manager) Sweep(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if pending[session] = err; isFailure(err) && !isFailure(s.pending[session]) {
+		pending[session] = err
+		if isFailure(err) && !isFailure(s.pending[session]) {
 			m.opts.Log.Warn("failed to check recording; keeping its files and retrying", "session", session, "error", err)
 		}
 	}

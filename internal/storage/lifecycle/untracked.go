@@ -28,7 +28,11 @@ func (m *Manager) watchBoundaries(ctx context.Context) error {
 		}
 		if !status.Untracked || m.opts.Store.Size(session) == 0 {
 			delete(m.sweep.boundaries, session)
-		} else if now := (boundary{status.EndSegment, nextStatus.State, m.opts.Store.Size(next)}); now != before {
+		} else if now := (boundary{
+			end:       status.EndSegment,
+			nextState: nextStatus.State,
+			nextSize:  m.opts.Store.Size(next),
+		}); now != before {
 			m.sweep.boundaries[session] = now
 			m.sweep.settled.forget(session)
 		}

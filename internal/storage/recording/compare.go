@@ -19,7 +19,8 @@ func Slice(runs []Listing, from, to uint64) (sliced []Listing) {
 		if i >= j {
 			continue
 		}
-		if l.entries = l.entries[i:j]; i > 0 {
+		l.entries = l.entries[i:j]
+		if i > 0 {
 			l.Run.First += i
 			l.Run.Piece, l.Run.Discontinuity = pieceAt(l.Run.First), l.entries[0].Discontinuity
 		}

@@ -294,7 +294,7 @@ func (m *Manager) removeLocal(ctx context.Context, input *planInput, planned *st
 		copies = append(copies, remote)
 	}
 	return m.removeSurplus(input.session, copies, func() error {
-		if _, err := m.proposer.Propose(ctx, dropReplica{input.session, m.self, planned.keep}); err != nil {
+		if _, err := m.proposer.Propose(ctx, dropReplica{Session: input.session, Node: m.self, Keep: planned.keep}); err != nil {
 			return fmt.Errorf("unregister replica of recording %s: %w", input.session, err)
 		}
 		return nil

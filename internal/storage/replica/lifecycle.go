@@ -86,7 +86,12 @@ func (m *Manager) Join(ctx context.Context, src, dst string) error {
 func (m *Manager) markChanged(ctx context.Context, session string) error {
 	all, err := m.replicasOf(ctx, session)
 	if slices.ContainsFunc(all, func(r Replica) bool { return r.Node == m.self && r.Complete }) {
-		_, err = m.proposer.Propose(ctx, putReplica{session, m.self, m.store.Size(session), false})
+		_, err = m.proposer.Propose(ctx, putReplica{
+			Session: session,
+			Node:    m.self,
+			Bytes:   m.store.Size(session),
+			Whole:   false,
+		})
 	}
 	return err
 }
@@ -134,6 +139,11 @@ func (m *Manager) recoverFromBucket(ctx context.Context, session string) error {
 	if saved, err := m.Lifecycle.RecoverRemote(ctx, session, runs); err != nil || !saved {
 		return err
 	}
-	_, err = m.proposer.Propose(ctx, putReplica{session, ArchiveNodeID, recording.SummaryOf(runs).Bytes, true})
+	_, err = m.proposer.Propose(ctx, putReplica{
+		Session: session,
+		Node:    ArchiveNodeID,
+		Bytes:   recording.SummaryOf(runs).Bytes,
+		Whole:   true,
+	})
 	return err
 }

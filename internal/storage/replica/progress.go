@@ -17,7 +17,7 @@ type Stored struct {
 func (m *Manager) Stored(session string) (s Stored) {
 	if rec, err := m.store.Open(session); err == nil {
 		summary := rec.Summary()
-		s = Stored{summary.Duration, summary.Bytes}
+		s = Stored{Duration: summary.Duration, Bytes: summary.Bytes}
 	}
 	if dir, err := m.store.StagingDir(session); err == nil {
 		files, _ := os.ReadDir(dir) // there usually is no such directory
@@ -51,7 +51,7 @@ func (m *Manager) TransferTo(ctx context.Context, session, node string, uncommit
 	if err != nil && !uncommitted {
 		return t, false
 	}
-	t.whole = Stored{cataloged.Duration, cataloged.Bytes}
+	t.whole = Stored{Duration: cataloged.Duration, Bytes: cataloged.Bytes}
 	if local := m.Stored(session); local.Duration > t.whole.Duration {
 		t.whole = local
 	}

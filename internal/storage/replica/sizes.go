@@ -142,7 +142,8 @@ func fileSizes(rec *recording.Recording) FileSizes {
 	if audio, err := rec.MP4(media.AudioOnly); err == nil && rec.Summary().HasVideo {
 		sizes.Audio = audio.Size()
 	}
-	if sizes.MP3File = rec.MP3Size(media.AudioOnly); sizes.MP3File == 0 {
+	sizes.MP3File = rec.MP3Size(media.AudioOnly)
+	if sizes.MP3File == 0 {
 		sizes.MP3File = rec.MP3Size(media.Main)
 	}
 	return sizes

@@ -42,7 +42,8 @@ func (u *Uploads) admitLocked(f *file, free int64, hasSpace bool) (evicted []*fi
 			free -= existing.Size - existing.received
 		}
 		if existing.User == f.User {
-			if userFiles++; !existing.Whole {
+			userFiles++
+			if !existing.Whole {
 				incompleteCount++
 			}
 		}
@@ -53,8 +54,10 @@ func (u *Uploads) admitLocked(f *file, free int64, hasSpace bool) (evicted []*fi
 	case !hasSpace:
 		return nil, ErrNoSpace
 	}
-	if free -= 2 * f.Size; free < 0 { // for the file and its recording
-		if evicted = u.evict(-free); evicted == nil {
+	free -= 2 * f.Size
+	if free < 0 { // for the file and its recording
+		evicted = u.evict(-free)
+		if evicted == nil {
 			return nil, ErrNoSpace
 		}
 	}
@@ -69,7 +72,8 @@ func (u *Uploads) evict(neededBytes int64) (evicted []*file) {
 	all := slices.AppendSeq(u.failedFiles(), maps.Values(u.replicas))
 	slices.SortFunc(all, func(a, b *file) int { return a.lastDataAt.Compare(b.lastDataAt) })
 	for i, f := range all {
-		if neededBytes -= f.received; neededBytes <= 0 {
+		neededBytes -= f.received
+		if neededBytes <= 0 {
 			evicted = all[:i+1]
 			break
 		}

@@ -122,7 +122,8 @@ func (u *Uploads) queuedFiles() []*file {
 	// Keep failed files only while they fit in the free space, newest first.
 	slices.SortFunc(failed, func(a, b *file) int { return b.Failed.Compare(a.Failed) })
 	for _, f := range failed {
-		if free -= f.received; !ok || free < 0 || u.Now().Sub(f.Failed) > failedRetention {
+		free -= f.received
+		if !ok || free < 0 || u.Now().Sub(f.Failed) > failedRetention {
 			expired = append(expired, f)
 		}
 	}

@@ -25,7 +25,8 @@ func readHead(r io.ReaderAt) (head []byte, offset int64, err error) {
 		if head = buf[:n]; n < headerSize || !bytes.HasPrefix(head, []byte("ID3")) {
 			break
 		}
-		if offset += headerSize + synchsafe(head[6:headerSize]); head[5]&hasFooter != 0 {
+		offset += headerSize + synchsafe(head[6:headerSize])
+		if head[5]&hasFooter != 0 {
 			offset += headerSize
 		}
 	}

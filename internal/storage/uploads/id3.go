@@ -36,7 +36,8 @@ func readID3(r io.ReaderAt) map[string]string {
 			if _, err := body.ReadAt(data, offset+headerSize); err != nil {
 				break
 			}
-			if frames[id] = id3Text(data[0], data[1:]); version == 3 { // which has one value per frame
+			frames[id] = id3Text(data[0], data[1:])
+			if version == 3 { // which has one value per frame
 				frames[id], _, _ = strings.Cut(frames[id], "\x00")
 			}
 		}

@@ -64,14 +64,16 @@ func (r *probeResult) tags(file io.ReaderAt, format, name string) tracks.Tags {
 	}
 	t.ISRC, _, _ = strings.Cut(string(cmp.Or(found.ISRC, found.ID3ISRC, found.ID3v2ISRC, found.WMAISRC)), ";")
 	hadArtist := t.Artist != ""
-	if repairEncoding(name, &t.Artist, &t.Title, &t.Album); hadArtist && t.Artist == "" {
+	repairEncoding(name, &t.Artist, &t.Title, &t.Album)
+	if hadArtist && t.Artist == "" {
 		t.Title = "" // the file's name may have both
 	}
 	// ffprobe joins the repeated tags of FLAC and Ogg files with semicolons.
 	t.Artist = strings.NewReplacer("; ", ", ", ";", ", ", "\x00", ", ").Replace(t.Artist)
 	for _, text := range []*string{&t.Artist, &t.Title, &t.Album} {
 		words := strings.FieldsFunc(norm.NFC.String(*text), func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) || r == '\ufeff' })
-		if *text = strings.Join(words, " "); placeholder.MatchString(*text) {
+		*text = strings.Join(words, " ")
+		if placeholder.MatchString(*text) {
 			*text = ""
 		}
 	}

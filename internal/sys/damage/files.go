@@ -136,7 +136,8 @@ func (f File) Repair(dataDir string) error {
 	case spareIntact:
 		repair.Kept = Keep(dataDir, path)
 		// Unlike a write, a rename works on a full disk.
-		if err = os.Rename(path+SpareSuffix, path); err == nil {
+		err = os.Rename(path+SpareSuffix, path)
+		if err == nil {
 			writeSpare(path, spare)
 		}
 	case f.Expendable:

@@ -43,7 +43,8 @@ func Keep(dataDir string, paths ...string) string {
 	size := dirSize(dir)
 	for i, n := range slices.Backward(numbers) {
 		old := filepath.Join(root, strconv.Itoa(n))
-		if size += dirSize(old); size > maxKeptBytes || len(numbers)-i >= maxKept {
+		size += dirSize(old)
+		if size > maxKeptBytes || len(numbers)-i >= maxKept {
 			_ = os.RemoveAll(old)
 		}
 	}

@@ -86,7 +86,7 @@ func Run(ctx context.Context, o Options) error {
 	socket.SetReadLimit(maxUpdate)
 	client := &http.Client{Transport: &http.Transport{DialContext: o.Dial}, Timeout: nodeTimeout}
 	defer client.CloseIdleConnections()
-	return run(ctx, webNode{socket, client, playlist}, o, RelayOptions{})
+	return run(ctx, webNode{socket: socket, http: client, playlist: playlist}, o, RelayOptions{})
 }
 
 func run(ctx context.Context, node upstream, o Options, relay RelayOptions) error {

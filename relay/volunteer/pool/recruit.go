@@ -76,7 +76,8 @@ func (s *session) capacity(need mesh.Need, now time.Time) int {
 		}
 		excluded = excluded || join == joinOf(need)
 	}
-	if swarmCount = max(swarmCount, report.Swarms); excluded || report.CPULimited || swarmCount >= link.MaxSwarms {
+	swarmCount = max(swarmCount, report.Swarms)
+	if excluded || report.CPULimited || swarmCount >= link.MaxSwarms {
 		return 0
 	}
 	return link.Slots(report.UploadLimit/int64(swarmCount+1), need.BitRate) / wire.Trees

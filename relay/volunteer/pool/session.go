@@ -167,7 +167,7 @@ func (s *session) serveRequest(ctx context.Context, stream net.Conn) {
 		return
 	}
 	_ = stream.SetReadDeadline(time.Time{})
-	whole := mediaStream{stream, s, io.MultiReader(bytes.NewReader(first), stream)}
+	whole := mediaStream{Conn: stream, session: s, reader: io.MultiReader(bytes.NewReader(first), stream)}
 	if opts := &s.pool.opts; first[0] == '{' && opts.ServeCaptions != nil {
 		opts.ServeCaptions(ctx, whole)
 	} else {
