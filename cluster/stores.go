@@ -79,7 +79,8 @@ func (n *Node) diagnose() (d diagnosis, err error) {
 	}
 	wg.Wait()
 	for _, err := range []error{d.logErr, d.dbErr} {
-		if err != nil && !errors.Is(err, logstore.ErrDamaged) && !errors.Is(err, fsm.ErrDamaged) && !damage.IsUnreadable(err) {
+		isDamage := errors.Is(err, logstore.ErrDamaged) || errors.Is(err, fsm.ErrDamaged) || err != nil && damage.IsUnreadable(err)
+		if err != nil && !isDamage {
 			return d, err
 		}
 	}

@@ -102,7 +102,8 @@ func (a *Agent) votes(id string) bool {
 func (a *Agent) choosePublicServer(ctx context.Context, address net.Addr) error {
 	all, err := a.Members(ctx)
 	others := slices.DeleteFunc(all, func(n members.Node) bool { return n.ID == a.id })
-	if err != nil || len(others) != 1 || others[0].Role != members.Media || nodes.HasPublicAddress(a.addresses()) {
+	isPair := len(others) == 1 && others[0].Role == members.Media
+	if err != nil || !isPair || nodes.HasPublicAddress(a.addresses()) {
 		return err
 	}
 	if nodes.IsOnLink(listen.HostOf(address)) {

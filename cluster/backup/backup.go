@@ -130,7 +130,8 @@ func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 	}
 	err := fs.WalkDir(src.Recordings, ".", func(path string, d fs.DirEntry, err error) error {
 		// Hidden directories hold earlier backups, deleted recordings and partial replicas.
-		if err == nil && d.IsDir() && (isRemoteDir[path] || path != "." && path[0] == '.') {
+		isHidden := path != "." && path[0] == '.'
+		if err == nil && d.IsDir() && (isRemoteDir[path] || isHidden) {
 			return fs.SkipDir
 		}
 		if err == nil && d.Type().IsRegular() && path[0] != '.' {

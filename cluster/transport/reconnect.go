@@ -129,7 +129,11 @@ func (p *peer) dialTargets(k linkKind) []string {
 	// The side that dialed the peer connection also dials the others, so a node behind NAT dials
 	// them all.
 	l := p.active[kindPeer]
-	if l == nil || !l.isDialer && !p.mayDialBack(k) || p.active[k] != nil || k == kindRaft && !raftAllowed || k.isLane() && !p.needsLanes(time.Now()) {
+	mayDial := l != nil && (l.isDialer || p.mayDialBack(k))
+	if !mayDial || p.active[k] != nil {
+		return nil
+	}
+	if k == kindRaft && !raftAllowed || k.isLane() && !p.needsLanes(time.Now()) {
 		return nil
 	}
 	return []string{l.conn.RemoteAddr().String()}

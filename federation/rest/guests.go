@@ -68,7 +68,8 @@ func (c *call) addressForGuests() netip.Addr {
 		local = a.AddrPort().Addr().Unmap().WithZone("")
 	}
 	remote := api.RemoteAddr(c.Request)
-	if !remote.IsPrivate() && !remote.IsLinkLocalUnicast() && !remote.IsLoopback() && !nodes.OnLink(c.Request, remote) {
+	isLocal := remote.IsPrivate() || remote.IsLinkLocalUnicast() || remote.IsLoopback()
+	if !isLocal && !nodes.OnLink(c.Request, remote) {
 		return netip.Addr{}
 	}
 	if floating, ok := c.floatingIP(); ok {

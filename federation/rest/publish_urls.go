@@ -60,7 +60,9 @@ func (c *call) encoderOrigin() api.Origin {
 	}
 	name := local.Hostname()
 	_, notIP := netip.ParseAddr(name)
-	if !httpd.IsHost(r.Host) || name == c.Origin.Hostname() || isLoopback(name) || notIP != nil && !listen.IsLocalName(name) || r.Header.Get("X-Forwarded-For") != "" {
+	isPublicName := name == c.Origin.Hostname() || notIP != nil && !listen.IsLocalName(name)
+	isProxied := r.Header.Get("X-Forwarded-For") != ""
+	if !httpd.IsHost(r.Host) || isPublicName || isLoopback(name) || isProxied {
 		return c.Origin
 	}
 	return local

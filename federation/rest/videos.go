@@ -144,7 +144,11 @@ func (c *call) checkCanPublish(id int64) error {
 // take over a video nor charge it to a third party's quota. Crew must belong to both channels.
 func (c *call) checkCanMove(id int64) error {
 	ch, err := c.channelForID(id)
-	if err == nil && (ch.Account.ID != c.Video.Channel.Account.ID || !auth.CanStream(*c.User, &ch) && !auth.CanModerate(*c.User)) {
+	if err != nil {
+		return err
+	}
+	mayUse := auth.CanStream(*c.User, &ch) || auth.CanModerate(*c.User)
+	if ch.Account.ID != c.Video.Channel.Account.ID || !mayUse {
 		err = api.Invalid("channelId", "belongs to another user")
 	}
 	return err

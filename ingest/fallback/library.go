@@ -152,7 +152,8 @@ func (l Library) playlist(ctx context.Context, stream *catalog.Video, s *Setting
 		return nil, nil
 	}
 	list, err := l.Playlists.Get(ctx, s.Playlist)
-	if errors.Is(err, playlists.ErrNotFound) || err == nil && list.Privacy != catalog.Public && list.Account != stream.Channel.Account.ID {
+	isForbidden := err == nil && list.Privacy != catalog.Public && list.Account != stream.Channel.Account.ID
+	if errors.Is(err, playlists.ErrNotFound) || isForbidden {
 		return nil, ErrNotFound
 	}
 	s.Playlist = list.UUID
@@ -172,7 +173,8 @@ func (l Library) entries(ctx context.Context, stream *catalog.Video, s *Setting,
 // video returns an eligible video that has a recording, or ErrNotFound.
 func (l Library) video(ctx context.Context, stream *catalog.Video, ref string) (catalog.Video, error) {
 	v, err := l.Catalog.Video(ctx, ref)
-	if errors.Is(err, catalog.ErrNotFound) || err == nil && (len(v.Recordings) == 0 || !eligible(stream, entryOf(&v))) {
+	isUnplayable := err == nil && (len(v.Recordings) == 0 || !eligible(stream, entryOf(&v)))
+	if errors.Is(err, catalog.ErrNotFound) || isUnplayable {
 		return catalog.Video{}, ErrNotFound
 	}
 	return v, err

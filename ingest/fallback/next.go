@@ -190,7 +190,8 @@ func (p *Player) interrupter(ctx context.Context, scheduled Program, it *item) f
 		}
 		// Music continues while a show's relay connects, and if the show has nothing else.
 		showStarts := first.Show != "" && first.sourceID() != "" && (p.relay == nil || p.relay.Err() != nil)
-		if first.Show != scheduled.Show && (showStarts || it.Choice.Kind == rotation.Show) || checkedAt.Sub(lastScheduledAt) >= maxOverrun {
+		showChanges := first.Show != scheduled.Show && (showStarts || it.Choice.Kind == rotation.Show)
+		if showChanges || checkedAt.Sub(lastScheduledAt) >= maxOverrun {
 			return true
 		}
 		if it.Choice.Kind == rotation.Requested {

@@ -19,7 +19,8 @@ func (s *Setting) setCredit(name, link string) error {
 	if s.CreditURL != "" {
 		var err error
 		page, err = url.Parse(s.CreditURL)
-		if err != nil || page.Host == "" || page.User != nil || page.Scheme != "http" && page.Scheme != "https" {
+		isWebPage := err == nil && page.Host != "" && (page.Scheme == "http" || page.Scheme == "https")
+		if !isWebPage || page.User != nil {
 			return api.Invalid("creditUrl", "must be an http:// or https:// URL without a password")
 		}
 	}

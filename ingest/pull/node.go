@@ -61,7 +61,8 @@ func (n *Node) restrict(ctx context.Context, v *catalog.Video) (err error) {
 // continues with another source or a fallback.
 func (n *Node) endBroadcast(ctx context.Context, id media.LiveID, session string) {
 	status, _ := n.Lives.Get(id)
-	if status.State.IsOpen() && status.Session == session && !n.Lives.HasSource(id) && !n.Lives.HasFallback(id) {
+	isRunning := status.State.IsOpen() && status.Session == session
+	if isRunning && !n.Lives.HasSource(id) && !n.Lives.HasFallback(id) {
 		_ = n.Lives.End(ctx, id) // the job's next attempt tries again
 	}
 }

@@ -113,7 +113,8 @@ func (r Request) Apply(old *Setting) (s Setting, err error) {
 	if r.Password != "" {
 		s.Password, s.LiteralPassword = strings.TrimSpace(r.Password), r.Password
 	}
-	if s.Username == "" && s.Password != "" && s.url().Scheme != "srt" || strings.ContainsFunc(s.Username, func(r rune) bool { return r < ' ' || r == '"' }) {
+	lacksUsername := s.Username == "" && s.Password != "" && s.url().Scheme != "srt"
+	if lacksUsername || strings.ContainsFunc(s.Username, func(r rune) bool { return r < ' ' || r == '"' }) {
 		return Setting{}, api.Invalid("username", "is required with a password, and must not contain quotes or control characters")
 	}
 	// openssl prints "sha256 Fingerprint=AB:CD:...".

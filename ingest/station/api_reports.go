@@ -37,7 +37,7 @@ func (s *Service) getListenerHours(c *api.Call, _, _ *api.None) (listeningReport
 			return listeningReport{}, err
 		}
 		name := time.Date(year, month-time.Month(i), 1, 0, 0, 0, 0, time.UTC).Format("2006-01")
-		months[i] = (listeningMonth{Month: name, Hours: math.Round(float64(minutes)/60*100) / 100, Peak: peak})
+		months[i] = listeningMonth{Month: name, Hours: math.Round(float64(minutes)/60*100) / 100, Peak: peak}
 		if minutes > 0 {
 			oldest = i
 		}

@@ -93,7 +93,11 @@ func (l *PlayLog) sourceEvent(id media.LiveID, title string, connected bool) {
 		play := stations.Play{Title: title, Source: sourceOf(&status), Name: status.SourceName}
 		followsTrack := !isLive(s.last.Source)
 		repeated := !connected && play.Source == s.last.Source && play.Name == s.last.Name && title == s.last.Title
-		if isLive(play.Source) && !repeated && l.add(id, s, play, at) && (l.saveTimer == nil || followsTrack) {
+		if !isLive(play.Source) || repeated {
+			return
+		}
+		added := l.add(id, s, play, at)
+		if added && (l.saveTimer == nil || followsTrack) {
 			l.save(ctx)
 		}
 	})

@@ -70,7 +70,7 @@ func (n *features) mountAPI() (*rest.API, error) {
 	}
 	n.federation.ConfigureAPI(&o)
 	hardware := machine.Machine{Helper: n.helper, Streams: n.runningStreams, OnClockSet: n.dates.NotifyClockSet}
-	o.Board = (monitoredBoard{Machine: hardware, monitor: n.monitor})
+	o.Board = monitoredBoard{Machine: hardware, monitor: n.monitor}
 	if n.helper != nil {
 		o.BoardControl = hardware
 	}

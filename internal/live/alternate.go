@@ -289,7 +289,8 @@ func (s *Stream) pruneChildren() {
 	for i, child := range s.children {
 		switch w := child.alternateWindow(); {
 		case !child.alt.dropped:
-			if w == nil && time.Since(child.alt.createdAt) > maxAlternateLag || w != nil && s.isTooFarBehind(w, child.alt.relayed) {
+			neverStarted := w == nil && time.Since(child.alt.createdAt) > maxAlternateLag
+			if neverStarted || w != nil && s.isTooFarBehind(w, child.alt.relayed) {
 				child.drop()
 			} else if w != nil && !groupsCover(w.Groups, w.Last()) && groupsCover(s.groups, w.Last()) {
 				// The parent has caught up, so the child can list its last group.

@@ -185,7 +185,8 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 		firstBlock.release()
 		return errReplaced
 	}
-	if firstBlock.gzipped != nil && r.Method == http.MethodGet && r.Header.Get("Range") == "" && hls.AcceptsGzip(r.Header.Get("Accept-Encoding")) {
+	wantsWholeFile := r.Method == http.MethodGet && r.Header.Get("Range") == ""
+	if firstBlock.gzipped != nil && wantsWholeFile && hls.AcceptsGzip(r.Header.Get("Accept-Encoding")) {
 		defer firstBlock.release()
 		p.serveGzipped(w, r, t, firstBlock)
 		return nil

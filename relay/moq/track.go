@@ -106,7 +106,9 @@ func (t *track) read(c *cursor, limit int) (b batch) {
 	// If the viewer's next frame has been evicted or the viewer lags by more than maxLag, skip to
 	// the latest group. If that group is already behind the cursor or incomplete in the buffer,
 	// skip to the end instead.
-	if c.next < t.firstNumber || c.next < t.end() && now.Sub(t.frames[c.next-t.firstNumber].addedAt) > max(maxLag, c.tolerance) && now.Sub(c.since) > maxLag {
+	isEvicted := c.next < t.firstNumber
+	isLate := !isEvicted && c.next < t.end() && now.Sub(t.frames[c.next-t.firstNumber].addedAt) > max(maxLag, c.tolerance)
+	if isEvicted || isLate && now.Sub(c.since) > maxLag {
 		next := t.latestGroupStart
 		if next < max(c.next, t.firstNumber) {
 			next = t.end()

@@ -63,7 +63,8 @@ func (f *followedStream) relayWithDelay(source string) (received bool, err error
 	}
 	// The delay ends when its reserve is used up, and the ingest node has changed or has no backlog.
 	unreachable := origin == source && !errors.Is(err, errNotFound)
-	if configured || received || f.playout != nil && (f.playout.status().Reserve > 0 || unreachable) {
+	keepsPlaying := f.playout != nil && (f.playout.status().Reserve > 0 || unreachable)
+	if configured || received || keepsPlaying {
 		return received, err
 	}
 	f.setPlayout(nil)

@@ -67,7 +67,10 @@ func (c *upstreamConn) Read(p []byte) (int, error) {
 	if c.timeout == 0 {
 		for timeouts := 1; ; timeouts++ {
 			n, err := c.readWithin(readTimeout, p)
-			if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) || timeouts == maxReadTimeouts || c.patient == nil || !c.patient() || c.superseded() {
+			if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) || timeouts == maxReadTimeouts {
+				return n, err
+			}
+			if c.patient == nil || !c.patient() || c.superseded() {
 				return n, err
 			}
 		}

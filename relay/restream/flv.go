@@ -135,7 +135,7 @@ func (m *muxer) writeHeaders(init *media.Init) error {
 		tracks = append(tracks, silentTrack)
 	}
 	if m.audio == nil {
-		m.audio = (&muxTrack{kind: rtmp.Audio})
+		m.audio = &muxTrack{kind: rtmp.Audio}
 		if len(tracks) > 1 {
 			m.video = &muxTrack{kind: rtmp.Video}
 		}

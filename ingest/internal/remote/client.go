@@ -86,7 +86,8 @@ func (c *client) dial(ctx context.Context, address string, secure bool) (net.Con
 func (c *client) authorize(r *http.Request) {
 	r.Header.Del("Authorization")
 	entered := c.opts.URL
-	if c.opts.Username != "" && strings.EqualFold(r.URL.Host, entered.Host) && (r.URL.Scheme == entered.Scheme || r.URL.Scheme == "https") {
+	isAsSecure := r.URL.Scheme == entered.Scheme || r.URL.Scheme == "https"
+	if c.opts.Username != "" && strings.EqualFold(r.URL.Host, entered.Host) && isAsSecure {
 		r.SetBasicAuth(c.opts.Username, c.opts.Password)
 	}
 }

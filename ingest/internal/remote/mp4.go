@@ -112,7 +112,10 @@ func boxes(data []byte, name string) iter.Seq2[int64, []byte] {
 			if size == 1 && len(rest) >= 16 {
 				size, header = binary.BigEndian.Uint64(rest[8:]), 16
 			}
-			if size < header || size > uint64(len(rest)) || string(rest[4:8]) == name && !yield(int64(len(data)-len(rest)), rest[header:size]) {
+			if size < header || size > uint64(len(rest)) {
+				return
+			}
+			if string(rest[4:8]) == name && !yield(int64(len(data)-len(rest)), rest[header:size]) {
 				return
 			}
 			rest = rest[size:]

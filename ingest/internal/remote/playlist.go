@@ -63,7 +63,7 @@ func parsePlaylist(text string) (p playlist, err error) {
 			}
 		case "#EXT-X-MAP":
 			a := attributes(value)
-			next.init = (resource{uri: a["URI"]})
+			next.init = resource{uri: a["URI"]}
 			if a["BYTERANGE"] != "" {
 				err = next.init.setRange(a["BYTERANGE"], 0)
 			}

@@ -63,7 +63,8 @@ func (g *keyframeGate) Announce(a ingest.Announcement) {
 }
 
 func (g *keyframeGate) Packet(p ingest.Packet) error {
-	g.open = g.open || time.Since(g.since) > keyframeTimeout || p.Kind == media.Video && (p.Codec != nil || hasH264Parameters(p.Data))
+	startsVideo := !g.open && p.Kind == media.Video && (p.Codec != nil || hasH264Parameters(p.Data))
+	g.open = g.open || time.Since(g.since) > keyframeTimeout || startsVideo
 	if !g.open {
 		if p.Codec != nil {
 			g.audioCodec = new(p)

@@ -108,7 +108,9 @@ func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server stri
 	// A rate that was measured on a full line says nothing once the stream fits again, and a test
 	// says nothing once it no longer fits.
 	fits := in.Line == vitals.Everything || in.Line == vitals.Idle
-	if rate := m.lineRate(); rate.bits > 0 && in.Line != vitals.Nothing && (rate.tested && fits || time.Since(rate.at) <= recoveryTime) {
+	rate := m.lineRate()
+	isCurrent := rate.tested && fits || time.Since(rate.at) <= recoveryTime
+	if rate.bits > 0 && in.Line != vitals.Nothing && isCurrent {
 		in.LineRate, in.Advised = rate.bits, min(in.Advised, recommend(rate.bits))
 	}
 	return in

@@ -123,7 +123,8 @@ func (l *problemLog) due() (all map[*entry]report, isNew bool) {
 				continue
 			}
 		}
-		if (e.stream == "" || len(e.Problems) > len(e.queued.Problems) || time.Since(e.queuedAt) >= saveInterval) && !e.equal(e.queued) {
+		isDue := e.stream == "" || len(e.Problems) > len(e.queued.Problems) || time.Since(e.queuedAt) >= saveInterval
+		if isDue && !e.equal(e.queued) {
 			e.queued, e.queuedAt, isNew = e.report, time.Now(), true
 		}
 		if !e.queued.equal(e.saved) {

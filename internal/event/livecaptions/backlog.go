@@ -76,8 +76,8 @@ type position struct {
 func (s *Service) positionOf(id media.LiveID, status *broadcast.Status) (position, bool) {
 	video, found := s.opts.Library.Video(string(id))
 	edge := s.liveEdge(id)
-	if !found || edge == nil || status.Info.Ended || status.State != broadcast.Running ||
-		!s.opts.Lives.IsLocal(id) || s.opts.Lives.IsPaused(id) {
+	isRunning := found && edge != nil && !status.Info.Ended && status.State == broadcast.Running
+	if !isRunning || !s.opts.Lives.IsLocal(id) || s.opts.Lives.IsPaused(id) {
 		return position{}, false
 	}
 	p := position{at: time.Now(), entry: entry{

@@ -235,7 +235,8 @@ func (fs *Feeds) read(ctx context.Context, id media.LiveID, query url.Values, hi
 	var sentAt time.Time
 	for next := int64(0); ; history = maxLines {
 		u, changed := fs.snapshot(f)
-		unsent := u.Lines[max(len(u.Lines)-history, sort.Search(len(u.Lines), func(i int) bool { return u.Lines[i].Number >= next })):]
+		firstUnsent := sort.Search(len(u.Lines), func(i int) bool { return u.Lines[i].Number >= next })
+		unsent := u.Lines[max(len(u.Lines)-history, firstUnsent):]
 		for u.Lines = nil; len(unsent) > 0 && len(u.Lines) < maxBatch; unsent = unsent[1:] {
 			next = unsent[0].Number + 1
 			if fs.isVisible(unsent[0]) {
@@ -246,7 +247,8 @@ func (fs *Feeds) read(ctx context.Context, id media.LiveID, query url.Values, hi
 		if err := fs.admit(ctx, id, query); err != nil {
 			return err
 		}
-		if len(u.Lines) > 0 || u.Running != sent.Running || u.First != sent.First || time.Since(sentAt) >= heartbeatInterval {
+		hasNews := len(u.Lines) > 0 || u.Running != sent.Running || u.First != sent.First
+		if hasNews || time.Since(sentAt) >= heartbeatInterval {
 			if err := send(u); err != nil {
 				return err
 			}

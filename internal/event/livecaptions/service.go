@@ -282,8 +282,8 @@ func (s *Service) isVisible(l *line) bool {
 	}
 	v, ok := s.opts.Library.Video(string(e.Stream))
 	buffered, recorded := s.opts.Library.FirstSegment(e.Stream)
-	if !ok || e.Privacy != catalog.Unlisted && v.Privacy.MorePublicThan(e.Privacy) ||
-		e.Cue.Segment < buffered || !s.opts.Library.AdmitEpoch(e.Stream, e.Cue.Epoch, session == "") {
+	wasWidened := ok && e.Privacy != catalog.Unlisted && v.Privacy.MorePublicThan(e.Privacy)
+	if !ok || wasWidened || e.Cue.Segment < buffered || !s.opts.Library.AdmitEpoch(e.Stream, e.Cue.Epoch, session == "") {
 		return false
 	}
 	kept := s.opts.Library.FirstKept(e.Stream)

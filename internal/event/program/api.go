@@ -131,7 +131,8 @@ func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
 	}
 	reply := talkList{Revision: p.Revision, Talks: api.EmptyIfNil(p.Talks), Now: p.Now, Next: p.Next, Replays: []talkReplay{}}
 	for _, v := range p.replays {
-		if v.Privacy == catalog.Public || v.Privacy == catalog.Internal && c.User != nil || c.CanManage(&c.Video) {
+		isListed := v.Privacy == catalog.Public || v.Privacy == catalog.Internal && c.User != nil
+		if isListed || c.CanManage(&c.Video) {
 			reply.Replays = append(reply.Replays, talkReplay{
 				UUID:     v.UUID,
 				Talk:     v.Talk,

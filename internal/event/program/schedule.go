@@ -61,7 +61,8 @@ func (im *importer) readSchedule(data []byte) error {
 		token, err := decoder.Token()
 		switch token := token.(type) {
 		case xml.StartElement:
-			if path == "" && token.Name.Local != "schedule" || strings.Count(path, "/") >= maxDepth || len(token.Name.Local) > maxText {
+			hasWrongRoot := path == "" && token.Name.Local != "schedule"
+			if hasWrongRoot || strings.Count(path, "/") >= maxDepth || len(token.Name.Local) > maxText {
 				return errFormat
 			}
 			path += "/" + token.Name.Local

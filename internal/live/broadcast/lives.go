@@ -263,7 +263,10 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 		}
 		// Going live needs no more memory, because the broadcast replaces the rehearsal.
 		// A language needs far less than a new stream is assumed to.
-		if l.HasMemory != nil && r.previous == nil && (!a.isOpen() && settings.LanguageOf == "" || a.wasShed.Load()) && !l.HasMemory(settings.ID) && l.responsibleNode(ctx, settings.ID) == "" {
+		isNewStream := !a.isOpen() && settings.LanguageOf == ""
+		needsMemory := r.previous == nil && (isNewStream || a.wasShed.Load())
+		lacksMemory := needsMemory && l.HasMemory != nil && !l.HasMemory(settings.ID)
+		if lacksMemory && l.responsibleNode(ctx, settings.ID) == "" {
 			a.vitals.Reject(vitals.Rejection{Code: vitals.RejectedMemory}, time.Now())
 			return nil, errNoMemory
 		}

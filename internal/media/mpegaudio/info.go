@@ -60,7 +60,9 @@ func (i Info) emptyFrame() (best Header, frame []byte) {
 	for fields := range 256 { // the version, the bit rate and the sample rate
 		head[1], head[2] = layer3WithoutCRC|byte(fields>>6)<<3, byte(fields<<2)
 		h, ok := ParseHeader(head[:])
-		if ok && h.SampleRate == i.SampleRate && h.Size >= minSize && (frame == nil || math.Abs(float64(h.Size)-mean) < math.Abs(float64(best.Size)-mean)) {
+		fits := ok && h.SampleRate == i.SampleRate && h.Size >= minSize
+		isCloser := frame == nil || math.Abs(float64(h.Size)-mean) < math.Abs(float64(best.Size)-mean)
+		if fits && isCloser {
 			best, frame = h, make([]byte, h.Size)
 			copy(frame, head[:])
 		}

@@ -29,7 +29,9 @@ var ErrHandshake = errors.New("TLS handshake failed")
 func URLs(addresses []string) (urls []string) {
 	for _, address := range addresses {
 		host, port, err := net.SplitHostPort(address)
-		if ip := net.ParseIP(host); err != nil || host == "" || host == "localhost" || ip.IsLoopback() || ip.IsUnspecified() {
+		ip := net.ParseIP(host)
+		isLocal := host == "" || host == "localhost" || ip.IsLoopback() || ip.IsUnspecified()
+		if err != nil || isLocal {
 			continue
 		}
 		add := func(scheme, port string) {

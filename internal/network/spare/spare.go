@@ -96,7 +96,9 @@ func (m *monitor) choose(ctx context.Context, table routes, addresses []string, 
 	}
 	_, activeWorks := m.workingSince[active.iface]
 	for i, l := range candidates {
-		if works[i] && (l == active || !connected && !activeWorks || time.Since(m.workingSince[l.iface]) >= returnAfter) {
+		isCutOff := !connected && !activeWorks
+		isStable := time.Since(m.workingSince[l.iface]) >= returnAfter
+		if works[i] && (l == active || isCutOff || isStable) {
 			return l
 		}
 	}

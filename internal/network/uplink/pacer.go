@@ -51,7 +51,8 @@ func (l *line) reserve(class Class, size int, now time.Time) (int, time.Duration
 		return size, 0
 	}
 	const trickle = 1 << 10
-	if now.Before(l.probe.endsAt) || class == Replay && l.rtt.least() >= localRTT && now.Sub(p.repairedAt) < repairPause {
+	yieldsToRepair := class == Replay && l.rtt.least() >= localRTT && now.Sub(p.repairedAt) < repairPause
+	if now.Before(l.probe.endsAt) || yieldsToRepair {
 		return min(size, trickle), time.Second * trickle / minPace
 	}
 	l.adjustPace(now)

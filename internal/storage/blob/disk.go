@@ -25,7 +25,7 @@ func (s *Store) Disk() Disk {
 	if isFresh {
 		return d
 	}
-	d = (Disk{Reserve: s.cfg.Reserve, Err: s.Err()})
+	d = Disk{Reserve: s.cfg.Reserve, Err: s.Err()}
 	if d.Err == nil {
 		d = s.space(s.recordingsDir)
 	}

@@ -42,7 +42,9 @@ func (m *Manager) Rescan() { m.sweep.rescan.Store(true) }
 // little, if there is nothing to do. It logs the failure of a single recording, and retries next time.
 func (m *Manager) Sweep(ctx context.Context) error {
 	s, usage := &m.sweep, m.opts.Store.Usage()
-	if !s.rescan.Swap(false) && usage == s.usage && len(s.pending) == 0 && time.Since(s.scannedAt) < scanInterval {
+	mustRescan := s.rescan.Swap(false)
+	isUnchanged := usage == s.usage && len(s.pending) == 0
+	if !mustRescan && isUnchanged && time.Since(s.scannedAt) < scanInterval {
 		return nil
 	}
 	sessions, err := m.opts.Store.Sessions()

@@ -128,7 +128,8 @@ func (m *MP4) layOut() (mediaSize int64, err error) {
 	for i := range m.pieces {
 		p := &m.pieces[i]
 		p.chooseParamSets()
-		if i > 0 && (!p.run.Discontinuity && m.pieces[i-1].run.Epoch == p.run.Epoch || p.continues(&m.pieces[i-1])) {
+		sameEpoch := i > 0 && !p.run.Discontinuity && m.pieces[i-1].run.Epoch == p.run.Epoch
+		if sameEpoch || i > 0 && p.continues(&m.pieces[i-1]) {
 			p.shift = m.pieces[i-1].shift // continues on the same clock
 		} else {
 			p.shift = m.duration - p.last.minDTS

@@ -15,7 +15,11 @@ import (
 func readID3(r io.ReaderAt) map[string]string {
 	const headerSize, maxFrames, maxText, unsynchronizedOrExtended = 10, 500, 4096, 0xc0
 	var h [headerSize]byte
-	if _, err := r.ReadAt(h[:], 0); err != nil || string(h[:3]) != "ID3" || h[3] < 3 || h[3] > 4 || h[5]&unsynchronizedOrExtended != 0 {
+	if _, err := r.ReadAt(h[:], 0); err != nil {
+		return nil
+	}
+	isKnownVersion := string(h[:3]) == "ID3" && (h[3] == 3 || h[3] == 4)
+	if !isKnownVersion || h[5]&unsynchronizedOrExtended != 0 {
 		return nil
 	}
 	version, body := h[3], io.NewSectionReader(r, headerSize, synchsafe(h[6:]))
@@ -31,7 +35,9 @@ func readID3(r io.ReaderAt) map[string]string {
 			}
 			size = synchsafe(h[4:8])
 		}
-		if (id == "TPE1" || id == "TIT2" || id == "TALB") && h[9] == 0 && size > 1 && size <= maxText && frames[id] == "" {
+		isWanted := id == "TPE1" || id == "TIT2" || id == "TALB"
+		isPlainText := h[9] == 0 && size > 1 && size <= maxText
+		if isWanted && isPlainText && frames[id] == "" {
 			data := make([]byte, size)
 			if _, err := body.ReadAt(data, offset+headerSize); err != nil {
 				break

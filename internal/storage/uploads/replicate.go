@@ -73,7 +73,9 @@ func (u *Uploads) nextUnreplicated() (next *file, meta Metadata) {
 	for _, candidate := range u.files {
 		// Consider complete files that still await conversion and are due for replication. Prefer
 		// the file that was checked longest ago, and then the oldest file.
-		if candidate.Whole && candidate.Video.Session != "" && candidate.Film == nil && candidate.Failed.IsZero() && u.Now().Sub(candidate.lastDataAt) >= replicateDelay && u.Now().Sub(candidate.replicaCheckedAt) >= replicaCheckInterval &&
+		awaitsConversion := candidate.Whole && candidate.Video.Session != "" && candidate.Film == nil && candidate.Failed.IsZero()
+		isDue := u.Now().Sub(candidate.lastDataAt) >= replicateDelay && u.Now().Sub(candidate.replicaCheckedAt) >= replicaCheckInterval
+		if awaitsConversion && isDue &&
 			(next == nil || cmp.Or(candidate.replicaCheckedAt.Compare(next.replicaCheckedAt), candidate.lastDataAt.Compare(next.lastDataAt)) < 0) {
 			next, meta = candidate, candidate.Metadata
 		}

@@ -143,7 +143,7 @@ func ParseReport(line []byte) (Report, error) {
 		return Report{}, errors.New("report has an invalid version")
 	case !IsAddress(r.Dialed):
 		return Report{}, errors.New("report has an invalid address")
-	case r.UploadLimit < MinUploadLimit || r.UploadLimit > MaxUploadLimit || !r.Usage.valid() || r.Port < 0 || r.Port > 65535:
+	case r.UploadLimit < MinUploadLimit, r.UploadLimit > MaxUploadLimit, !r.Usage.valid(), r.Port < 0, r.Port > 65535:
 		return Report{}, errors.New("report is out of range")
 	}
 	invalidPlace := func(p Place) bool { return !isStreamID(p.Stream) || p.Slots < 0 || p.Slots > MaxChildren }
