@@ -1,4 +1,7 @@
 // Package simulation tests the path from an encoder to a replay under random faults, on a fake clock.
 // Only the Raft log and the network are simulated. The catalog, claims, relay, segmenter, recorder,
 // replicas and retention are the real ones, and write real files.
+//
+// TestBoardAndServer instead runs whole nodes in network namespaces and in real time, because it
+// checks what the crew and a guest see through the API.
 package simulation
