@@ -1,6 +1,5 @@
 //go:build linux
 
-//shoal:test e2e
 package simulation_test
 
 import (
@@ -41,6 +40,8 @@ func TestMain(m *testing.M) { os.Exit(node.Main(m)) }
 //   - Every other frame ends up in exactly one replay.
 //
 // The seed fixes the steps and the pauses between them, but the processes run in real time.
+//
+//shoal:test e2e
 func TestBoardAndServer(t *testing.T) {
 	first := testenv.Seed(t, 17975)
 	for i := range testenv.Scale[uint64](1, 5) {
