@@ -21,6 +21,7 @@ import (
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/node"
 )
 
 // dayFrameRate is the frame rate of an offlineDay's clip, which has a keyframe in every segment.
@@ -49,7 +50,7 @@ type frameRange struct{ from, to int }
 //shoal:test studio
 func TestDayWithoutServer(t *testing.T) {
 	parallelHeavy(t, 2*time.Minute)
-	d := newOfflineDay(t)
+	d := newOfflineDay(t, newPairedVenue(t))
 	d.chromium = browser.StartInNamespace(t, d.boardHost.Namespace(), "no-proxy-server", browser.WithoutMDNS)
 	d.mistake = d.create("Mistake")
 	d.concert = d.create("Concert")
@@ -83,7 +84,7 @@ func TestDayWithoutServer(t *testing.T) {
 // The board then publishes that talk and the next, and trims a replay that the server trims too.
 func TestTalksAcrossOutage(t *testing.T) {
 	parallel(t, time.Minute)
-	d := newOfflineDay(t, "--broadcast.grace", "100ms")
+	d := newOfflineDay(t, newPairedVenue(t, "--broadcast.grace", "100ms"))
 	talks := "/api/v1/shoal/lives/" + d.mainHall + "/talks"
 	var program []map[string]any
 	for i, id := range []string{"early", "one", "two"} {
@@ -117,9 +118,42 @@ func TestTalksAcrossOutage(t *testing.T) {
 	d.checkServerHas(recorded)
 }
 
-// newOfflineDay pairs a board with its server, and creates the main hall.
-func newOfflineDay(t *testing.T, serverArgs ...string) *offlineDay {
-	d := &offlineDay{uplink: newPairedVenue(t, serverArgs...)}
+// TestOfflineTalksDuringUpgrade has an unrecorded talk on an upgraded board whose server runs 0.4.0 and
+// is unreachable. The talk after it must be kept.
+func TestOfflineTalksDuringUpgrade(t *testing.T) {
+	parallel(t, 40*time.Second)
+	u := newUplink(t, node.Options{Binary: fourthRelease.binary(t), Args: []string{"--http", ":8080"}})
+	u.server.Pair(waitContext(t), u.board)
+	d := newOfflineDay(t, u)
+	now := d.hall.saveTalks(d.mainHall) + "/now"
+	start := func(talk string) { d.hall.mustCall(http.MethodPut, now, map[string]any{"talk": talk}, nil) }
+	start("two")
+	d.hall = d.rebootBoard()
+	sent := d.publish(d.mainHall)
+	d.world.awaitNewSegment(d.mainHall)
+
+	d.net.Isolate(d.boardHost)
+	start("secret")
+	d.secret.from = int(sent.Load())
+	d.hall.awaitNewSegment(d.mainHall)
+	d.secret.to = int(sent.Load())
+	start("three")
+	d.hall.awaitRecorded(d.mainHall, 6)
+	d.lastFrame = int(sent.Load())
+	d.hall.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+d.mainHall+"/end", nil, nil)
+	d.net.Heal()
+
+	d.hall.waitFor("two replays", func() bool { return len(d.hall.ownReplays()) == 2 })
+	replays := d.readReplays(d.hall)
+	two, rest := replays["two"], replays["Recovered recording"]
+	if len(two) != 1 || two[0].to > d.secret.from || len(rest) != 1 || rest[0].from < d.secret.to || rest[0].to < d.lastFrame-dayFrameRate {
+		t.Errorf("the replays have the frames %v, want all but %v up to %d", replays, d.secret, d.lastFrame)
+	}
+}
+
+// newOfflineDay creates the main hall on a board that is paired with its server.
+func newOfflineDay(t *testing.T, u *uplink) *offlineDay {
+	d := &offlineDay{uplink: u}
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("board:\n%s\nserver:\n%s", d.board.Log(), d.server.Log())

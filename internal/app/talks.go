@@ -15,6 +15,7 @@ func (n *streams) attachTalks() {
 		Store: n.register.Talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
 	}))
 	n.serve(task("postponed talks", n.releaseHeldRecordings))
+	n.serve(task("talks during an upgrade", n.recordTalksDuringUpgrade))
 }
 
 func (n *streams) newTalkStarter() *talks.Starter {
