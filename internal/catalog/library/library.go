@@ -48,6 +48,9 @@ type Library struct {
 	Attached func(context.Context, media.LiveID) (catalog.Video, error)
 	// Delays, if set before first use, reports whether this node plays a stream with a safety delay.
 	Delays func(media.LiveID) bool
+	// Held, if set before first use, reports whether a stream's recording is suspended. Shoal itself
+	// calls SuspendRecording. The field is part of the released API of lookup.Gate.
+	Held func(media.LiveID) bool
 
 	catalog Catalog
 	tokens  Tokens

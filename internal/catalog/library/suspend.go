@@ -19,6 +19,9 @@ func (l *Library) SuspendRecording(id media.LiveID) (resume func()) {
 }
 
 func (l *Library) isSuspended(id media.LiveID) bool {
+	if l.Held != nil && l.Held(id) {
+		return true
+	}
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.suspended[id] > 0
