@@ -69,6 +69,10 @@ func (r *rollOver) Sessions() (ended, begun string) { return r.End.UUID, r.Next 
 
 // prepareLate continues a broadcast that the cluster has ended.
 func (r *rollOver) prepareLate(tx *state.Tx, shift time.Duration) error {
+	restricted, err := r.overlapsRestrictedReplay(tx)
+	if err != nil {
+		return err
+	}
 	if err := r.End.prepareLate(tx, shift); err != nil {
 		return err
 	}
@@ -91,7 +95,20 @@ func (r *rollOver) prepareLate(tx *state.Tx, shift time.Duration) error {
 	if err := r.beginNextSession(tx, &v, &s); err != nil {
 		return err
 	}
+	if restricted {
+		if err := WithholdReplayTx(tx, r.Next); err != nil {
+			return err
+		}
+	}
 	return r.End.setState(tx, &v, Published)
+}
+
+// overlapsRestrictedReplay reports whether the cluster's replay runs past the rollover, and a user has
+// changed who may watch it. The next session then has media that this user may have withdrawn.
+func (r *rollOver) overlapsRestrictedReplay(tx *state.Tx) (bool, error) {
+	return state.Value[bool](context.Background(), tx, "the replay of a session", `SELECT EXISTS (
+		SELECT 1 FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session = ? AND r.duration > ? AND v.access > 0)`,
+		r.End.UUID, r.End.Recording.Duration)
 }
 
 // DiscardSessionTx is a step of a Raft command. It records that the media of a session that the
