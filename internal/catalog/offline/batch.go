@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -72,6 +73,25 @@ func (b batch) oldestForm() state.Command {
 		old.Commands = append(old.Commands, e.queued)
 	}
 	return old
+}
+
+// After implements fsm.Extension. Applying the whole queue for each new entry would hold up every
+// read of the state, and with it the encoders, for seconds on a board.
+func (b *batch) After(earlier state.Command) (rest state.Command, ok bool) {
+	old, ok := earlier.(*batch)
+	if !ok || old.Queue != b.Queue || len(old.Commands) > len(b.Commands) {
+		return nil, false
+	}
+	n := len(old.Commands)
+	isSame := func(x, y entry) bool { return x.Seq == y.Seq && bytes.Equal(x.Command, y.Command) }
+	if !slices.EqualFunc(old.Commands, b.Commands[:n], isSame) {
+		return nil, false
+	}
+	if n == len(b.Commands) {
+		return nil, true
+	}
+	// Without Preview, the provisional IDs continue.
+	return &batch{Node: b.Node, Queue: b.Queue, Commands: b.Commands[n:], Running: b.Running}, true
 }
 
 func (b *batch) Apply(tx *state.Tx) (any, error) {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -223,6 +224,73 @@ func TestDayWithoutServer(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The server has recorded past the board's cut, so its replay has the start of the next talk.
+func TestRestrictionPastCut(t *testing.T) {
+	v := newEvent(t, true)
+	first := v.beginOn(v.majority)
+	_, second := v.rollOver(first, "First")
+	v.finish(second, "Second")
+	v.giveUp(first, 11*time.Minute)
+	replay, err := v.majority.VideoOfRecording(t.Context(), first)
+	v.must(err)
+	v.edit(v.majority, replay.UUID, catalog.VideoChange{Privacy: new(catalog.Private)})
+	v.reconnectWith("private 10", second)
+}
+
+// counted is a command that counts how often it is applied. With Clash set, it violates a constraint.
+type counted struct {
+	Clash bool `json:"clash"`
+}
+
+var countedApplies atomic.Int32
+
+func (counted) Kind() string { return "stations.plays.add/1" } // a kind that can be queued
+
+func (c counted) Apply(tx *state.Tx) (any, error) {
+	countedApplies.Add(1)
+	if c.Clash {
+		return tx.Exec(`INSERT INTO claim VALUES ('clash', 1, '')`)
+	}
+	return nil, nil
+}
+
+func newCountedEvent(t *testing.T) *venue {
+	db := fsmtest.New(t, func(reg *state.Registry) {
+		registerEvent(reg)
+		reg.Add(counted{})
+	})
+	v := newEventOn(t, db, true)
+	v.queue.Registry.Add(counted{})
+	return v
+}
+
+func TestEntriesArePreviewedOnce(t *testing.T) {
+	v := newCountedEvent(t)
+	before := countedApplies.Load()
+	_, err := v.queue.Propose(t.Context(), counted{})
+	v.must(err)
+	first := v.beginOn(v.Catalog)
+	v.queue.setRunning([]string{first})
+	_, second := v.rollOver(first, "First")
+	v.finish(second, "Second")
+	v.wantMedia("without quorum", v.Catalog, "public 10, public 10", first, second)
+	if n := countedApplies.Load() - before; n != 1 {
+		t.Errorf("the first entry was applied %d times", n)
+	}
+}
+
+func TestOneBadEntryLosesNoOther(t *testing.T) {
+	v := newCountedEvent(t)
+	session := v.beginOn(v.Catalog)
+	_, err := v.queue.Propose(t.Context(), counted{Clash: true})
+	v.must(err)
+	v.delete(v.Catalog, v.finish(session, "Mistake"))
+	_, err = v.db.Propose(t.Context(), counted{Clash: true})
+	v.must(err)
+	v.reconnect()
+	v.wantMedia("committed", v.majority, "deleted", session)
 }
 
 func TestNarrowerAudienceWins(t *testing.T) {

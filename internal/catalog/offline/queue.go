@@ -261,10 +261,24 @@ func (q *Queue) commit(ctx context.Context, evenIfEmpty bool) error {
 	for i := range b.Commands {
 		b.Commands[i].correctDates(now)
 	}
+	return q.send(ctx, b)
+}
+
+// send proposes a batch, and removes its entries from the queue. If the database rejects the batch as
+// a whole, send proposes each half, so that only the entry at fault is lost.
+func (q *Queue) send(ctx context.Context, b batch) error {
 	outcomes, err := state.Do[[]outcome](ctx, q.Node, b.oldestForm())
-	if state.IsRefusal(err) {
-		q.store.log.Error("dropping the changes made without quorum", "changes", len(b.Commands), "error", err)
-	} else if err != nil {
+	switch half := len(b.Commands) / 2; {
+	case state.IsRefusal(err) && half > 0:
+		first, second := b, b
+		first.Commands, second.Commands = b.Commands[:half], b.Commands[half:]
+		if err := q.send(ctx, first); err != nil {
+			return err
+		}
+		return q.send(ctx, second)
+	case state.IsRefusal(err):
+		q.store.log.Error("dropping a change made without quorum", "error", err)
+	case err != nil:
 		return fmt.Errorf("commit changes made without quorum: %w", err)
 	}
 	for _, o := range outcomes {
