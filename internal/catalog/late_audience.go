@@ -25,14 +25,16 @@ type Audience struct {
 }
 
 // ReadAudience returns the audience of a session's media or, if session is empty, of a local video.
-// A session's replay is found even if another node has given it a different UUID than video.
+// A session's replay is found even if another node has given it a different UUID than video, or
+// has replaced its recording to move a cut.
 func ReadAudience(ctx context.Context, q state.Querier, video, session string) (Audience, error) {
 	var err error
 	if session != "" {
 		video, err = state.Value[string](ctx, q, "the replay of a session", `SELECT coalesce(
 			(SELECT v.uuid FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session = ?1),
 			(SELECT nullif(replay, '') FROM session WHERE uuid = ?1),
-			(SELECT uuid FROM video WHERE uuid = ?2 AND NOT is_live), '')`, session, video)
+			(SELECT uuid FROM video v WHERE uuid = ?2 AND NOT is_live
+				AND NOT EXISTS (SELECT 1 FROM recording r JOIN session s ON s.uuid = r.session WHERE r.video_id = v.id)), '')`, session, video)
 	}
 	switch {
 	case err != nil:

@@ -118,13 +118,20 @@ func DiscardSessionTx(tx *state.Tx, session string) error {
 	return err
 }
 
-// EndWithoutMediaTx is a step of a Raft command. It ends a permanent stream's session, if that is
-// open. The node that has its media creates the replay, and continues in a new session.
-func EndWithoutMediaTx(tx *state.Tx, session string) error {
-	permanent, err := state.Value[bool](context.Background(), tx, "the stream of a session",
+// UntrackSessionTx is a step of a Raft command. It records that the catalog has missed a session's
+// rollover, so that the later recordings are recovered on their own.
+func UntrackSessionTx(tx *state.Tx, session string) error {
+	_, err := tx.Exec(`INSERT INTO untracked_session (session) VALUES (?) ON CONFLICT DO NOTHING`, session)
+	return err
+}
+
+// EndWithoutMediaTx is a step of a Raft command. It ends a session if its stream is permanent, and
+// reports whether it is. The node that has the media creates the replay, and continues in a new session.
+func EndWithoutMediaTx(tx *state.Tx, session string) (permanent bool, err error) {
+	permanent, err = state.Value[bool](context.Background(), tx, "the stream of a session",
 		`SELECT EXISTS (SELECT 1 FROM session s JOIN live l ON l.video_id = s.video_id WHERE s.uuid = ? AND l.permanent)`, session)
 	if err == nil && permanent {
 		_, err = endSession{UUID: session, At: tx.Now().UnixMilli()}.Apply(tx)
 	}
-	return err
+	return permanent, err
 }

@@ -138,7 +138,7 @@ func (b *batch) applyCommands(tx *state.Tx) (outcomes []outcome, err error) {
 	if err != nil {
 		return nil, err
 	}
-	m := merge{tx: tx, node: b.Node, begun: map[string]bool{}, contested: map[string]bool{}}
+	m := merge{tx: tx, node: b.Node, begun: map[string]*begunSession{}, contested: map[string]bool{}}
 	for _, e := range b.Commands {
 		if e.Seq <= applied {
 			continue
@@ -156,7 +156,7 @@ func (b *batch) applyCommands(tx *state.Tx) (outcomes []outcome, err error) {
 	if len(outcomes) == 0 {
 		return nil, nil
 	}
-	if err := m.endWithheld(b.Running); err != nil {
+	if err := m.protectRunning(b.Running); err != nil {
 		return nil, err
 	}
 	_, err = tx.Exec(`INSERT OR REPLACE INTO offline_queue VALUES (?, ?)`, b.Queue, applied)

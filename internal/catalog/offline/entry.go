@@ -47,6 +47,14 @@ type basis struct {
 	Audience *catalog.Audience `json:"audience,omitempty"` // of a replay; see guard for streams
 	Trim     string            `json:"trim,omitempty"`     // from readTrim
 
+	// Trimmed is the trim after the command, which the cluster has if only its reply was lost.
+	Trimmed string `json:"trimmed,omitempty"`
+
+	// Stream is the audience of the stream in which the command begins a session.
+	Stream *catalog.Audience `json:"stream,omitempty"`
+	// MayBeReplay is set if the cluster knows the stream as a running one-time stream, which it turns
+	// into a replay when it gives up on this node.
+	MayBeReplay bool `json:"mayBeReplay,omitempty"`
 	// Epoch is the epoch of the stream's claim.
 	Epoch int64 `json:"epoch,omitempty"`
 	// InTime is set if the command has a deadline after the end of a broadcast, and has met it.

@@ -334,6 +334,47 @@ func TestPrivateBroadcastStaysPrivate(t *testing.T) {
 	}
 }
 
+// Withholding the replay does not keep viewers from rewinding.
+func TestPrivateBroadcastCannotBeRewound(t *testing.T) {
+	for _, permanent := range []bool{false, true} {
+		v := newEvent(t, permanent)
+		v.must(v.setPrivacy(v.majority, catalog.Private))
+		_, err := v.majority.UpdateLive(t.Context(), v.stream.UUID, catalog.LiveChange{ReplayPrivacy: new(catalog.Private)})
+		v.must(err)
+		running := v.beginOn(v.Catalog)
+		v.queue.setRunning([]string{running})
+		v.must(v.setPrivacy(v.majority, catalog.Public))
+		v.reconnect()
+		stream, err := v.majority.Video(t.Context(), v.stream.UUID)
+		v.must(err)
+		if v.describeMedia(v.majority, running) == "open" && stream.Privacy != catalog.Private {
+			t.Errorf("permanent %v: the private session is running in a public stream", permanent)
+		}
+	}
+}
+
+// The server has turned a one-time stream into the replay of its first part, and a user changes that.
+func TestFirstPartOfOneTimeStream(t *testing.T) {
+	for name, c := range map[string]struct {
+		server func(*venue)
+		want   string
+	}{
+		"restricted": {func(v *venue) { v.must(v.setPrivacy(v.majority, catalog.Private)) }, "private 10, unknown, unknown"},
+		"deleted":    {func(v *venue) { v.delete(v.majority, v.stream.UUID) }, "deleted, unknown, unknown"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := newEvent(t, false)
+			first := v.beginOn(v.majority)
+			_, second := v.rollOver(first, "First")
+			_, mistake := v.rollOver(second, "Second")
+			v.delete(v.Catalog, v.finish(mistake, ""))
+			v.giveUp(first, time.Minute)
+			c.server(v)
+			v.reconnectWith(c.want, first, second, mistake) // unknown media is recovered as private
+		})
+	}
+}
+
 // A replay that the server has never seen can be published on the board, unless the server disagrees.
 func TestPublishingWithoutServer(t *testing.T) {
 	for want, restricted := range map[string]bool{"public 10": false, "private 10": true} {

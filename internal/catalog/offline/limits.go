@@ -92,8 +92,15 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 			return false, err
 		}
 		e.Basis.Limits = append(e.Basis.Limits, a)
+		stream, err := catalog.ReadAudience(context.Background(), q, e.Video, "")
+		e.Basis.Stream = &stream
+		return false, err
 	}
-	return withdrawn || r.subject == trim, nil
+	if r.subject == trim {
+		e.Basis.Trimmed, err = readTrim(q, e.Basis.Session)
+		return true, err
+	}
+	return withdrawn, nil
 }
 
 // checkAudienceUnchanged refuses a command that has changed the audience of a committed stream. It

@@ -26,10 +26,15 @@ type Restrictor interface {
 type merge struct {
 	tx   *state.Tx
 	node string
-	// begun holds the sessions that the entries have begun. The value is true if the cluster's
-	// settings would have given the replay a wider audience than the node's.
-	begun     map[string]bool
+
+	begun     map[string]*begunSession
 	contested map[string]bool // videos that have had a conflict
+}
+
+// begunSession is a session that an entry has begun.
+type begunSession struct {
+	widened bool              // the cluster's settings give it a wider audience than the node's did
+	stream  *catalog.Audience // the stream's audience on the node, if the cluster has widened that
 }
 
 // apply returns the result of an entry's command. The state may have changed even after a refusal.
@@ -52,8 +57,8 @@ func (m *merge) apply(e entry) (value any, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if _, ok := m.begun[limit.Session]; ok && changed {
-			m.begun[limit.Session] = true
+		if s := m.begun[limit.Session]; s != nil && changed {
+			s.widened = true
 		}
 		conflict = conflict || changed
 	}
@@ -146,7 +151,7 @@ func (m *merge) checkBasis(e *entry) error {
 		if err != nil {
 			return err
 		}
-		if trim != b.Trim {
+		if trim != b.Trim && trim != b.Trimmed {
 			return errConflict
 		}
 	}
@@ -176,16 +181,31 @@ func (m *merge) applySessionStep(e entry, step catalog.SessionStep) (value any, 
 	switch {
 	case begun == "":
 	case err == nil:
-		m.begun[begun] = false
+		err = m.noteBegun(e, begun)
 	case state.IsRefusal(err):
 		err = cmp.Or(m.protectUnknown(e, ended, begun), err)
 	}
 	return value, err
 }
 
+// noteBegun records that an entry has begun a session.
+func (m *merge) noteBegun(e entry, session string) error {
+	s := new(begunSession)
+	m.begun[session] = s
+	chosen := e.Basis.Stream
+	if chosen == nil {
+		return nil
+	}
+	current, err := catalog.ReadAudience(context.Background(), m.tx, e.Video, "")
+	if current.Privacy.MorePublicThan(chosen.Privacy) {
+		s.widened, s.stream = true, chosen
+	}
+	return err
+}
+
 // checkOwner returns errTakenOver if another node has claimed a session's stream and kept it open.
 func (m *merge) checkOwner(e entry, session string) error {
-	if _, own := m.begun[session]; own || session == "" {
+	if session == "" || m.begun[session] != nil {
 		return nil
 	}
 	node, epoch, err := readClaim(m.tx, e.Video)
@@ -208,10 +228,12 @@ func (m *merge) protectUnknown(e entry, previous, session string) error {
 	switch {
 	case err != nil:
 		return err
-	case id == 0 && !e.Basis.New:
+	case id == 0 && !e.Basis.New && !e.Basis.MayBeReplay:
 		return catalog.DiscardSessionTx(m.tx, session)
 	case previous == "":
 		return nil
+	case id == 0: // perhaps only the replay of the first part was deleted
+		return catalog.UntrackSessionTx(m.tx, previous)
 	}
 	err = catalog.WithdrawReplayTx(m.tx, previous)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -220,14 +242,20 @@ func (m *merge) protectUnknown(e entry, previous, session string) error {
 	return err
 }
 
-// endWithheld ends the running sessions that the cluster's settings would have made more public. Their
-// broadcasts continue in new sessions, so that viewers cannot rewind into the old ones.
-func (m *merge) endWithheld(running []string) error {
+// protectRunning keeps viewers from rewinding into the running sessions to which the cluster's settings
+// give a wider audience. A permanent stream continues in a new session. A one-time stream would end
+// with its session, so it keeps the node's audience.
+func (m *merge) protectRunning(running []string) error {
 	for _, session := range running {
-		if !m.begun[session] {
+		s := m.begun[session]
+		if s == nil || !s.widened {
 			continue
 		}
-		if err := catalog.EndWithoutMediaTx(m.tx, session); err != nil {
+		ended, err := catalog.EndWithoutMediaTx(m.tx, session)
+		if err == nil && !ended && s.stream != nil {
+			_, err = s.stream.Enforce(m.tx)
+		}
+		if err != nil {
 			return err
 		}
 	}

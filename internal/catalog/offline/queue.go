@@ -166,6 +166,12 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (v
 	if err != nil {
 		return nil, err
 	}
+	if r.subject == session {
+		e.Basis.MayBeReplay, err = state.Get(ctx, q.Node, func(db state.Querier) (bool, error) { return isRunningOneTime(db, e.Video) })
+		if err != nil {
+			return nil, err
+		}
+	}
 	next := q.store.pending.Load().Batch
 	if n := len(next.Commands); n > 0 {
 		e.Seq = next.Commands[n-1].Seq + 1
