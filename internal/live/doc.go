@@ -5,7 +5,7 @@
 // chunks. The Stream assembles them into parts and segments, and after each change publishes a new
 // immutable Window, which any number of readers may hold. The writer never waits for a reader.
 //
-// The package starts no goroutines and does not parse chunks. The chunks' numbers determine where
+// The package has no long-running goroutines, and parses no chunks. Their numbers determine where
 // segments and the main rendition's parts end. For playlists, see internal/live/m3u8 and relay/hls.
 //
 // # Terms
