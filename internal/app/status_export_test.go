@@ -2,10 +2,9 @@ package app
 
 import "context"
 
-// RunMonitors runs the stream monitor and retention, which RunWithoutSockets leaves out.
+// RunMonitors runs the stream monitor, which RunWithoutSockets leaves out.
 func (n *Node) RunMonitors(ctx context.Context) error {
 	g := group{log: n.log}
-	g.add(untilCanceled("retention", n.retention.Run))
 	for _, server := range n.servers {
 		if server.name == "stream monitor" {
 			g.add(server)

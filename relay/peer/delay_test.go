@@ -39,10 +39,14 @@ type delayedStream struct {
 }
 
 func newDelayedStream(t *testing.T, sourceBytes, followerBytes int64) *delayedStream {
+	return newDelayedStreamWith(t, unrecordedDelay{sourceBytes}, unrecordedDelay{followerBytes})
+}
+
+func newDelayedStreamWith(t *testing.T, source, follower Delays) *delayedStream {
 	w := newTestCluster(t)
 	t.Cleanup(w.close)
 	d := &delayedStream{testCluster: w, a: w.node("a", ""), b: w.node("b", "")}
-	d.a.Delays, d.b.Delays = unrecordedDelay{sourceBytes}, unrecordedDelay{followerBytes}
+	d.a.Delays, d.b.Delays = source, follower
 	w.own("a")
 	d.feed = d.a.begin(t, media.Epoch{N: 1})
 	d.a.StartDelay(id)

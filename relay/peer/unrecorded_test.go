@@ -180,8 +180,8 @@ func (recordedDelay) Describe(context.Context, media.LiveID) (live.Notes, bool) 
 // TestDelayKeepsUnrecordedMedia has an outage that is longer than the backlog holds recorded media.
 func TestDelayKeepsUnrecordedMedia(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDelayedStream(t, 1<<30, 1<<30)
-		d.a.Delays = recordedDelay{unrecordedDelay{maxBytes: 1 << 30}}
+		delay := unrecordedDelay{maxBytes: 1 << 30}
+		d := newDelayedStreamWith(t, recordedDelay{delay}, delay)
 		d.run(5*time.Second, true)
 		d.feed.unrecorded = true
 		d.outage(21*time.Second, true)
