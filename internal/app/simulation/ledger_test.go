@@ -56,6 +56,13 @@ func (l *ledger) update(f func()) {
 	f()
 }
 
+// sentFrames returns a copy of the frames so far.
+func (l *ledger) sentFrames() []frame {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.frames)
+}
+
 // newFrame returns the payload of the next frame.
 func (l *ledger) newFrame(stream *catalog.Video) []byte {
 	l.mu.Lock()

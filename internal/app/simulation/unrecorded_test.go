@@ -33,7 +33,7 @@ func TestUnrecordedTalkReachesNoDisk(t *testing.T) {
 					t.Errorf("the delay is %v, want %v", got, delay)
 				}
 				shadowEdge := time.Now().Add(-delay - 5*time.Second)
-				for i, f := range r.ledger.frames {
+				for i, f := range r.ledger.sentFrames() {
 					sinceTalk := f.sentAt.Sub(r.presses[2].at)
 					if copies := disks.nodes[uint32(i)]; sinceTalk > 4*time.Second && f.sentAt.Before(shadowEdge) && len(copies) < 2 {
 						t.Fatalf("a frame from %v into the next talk is only on %v", sinceTalk, copies)
@@ -110,7 +110,9 @@ func (d *diskWatcher) scan(n *node, path string) {
 	data, err := os.ReadFile(path)
 	d.must(err)
 	for _, number := range frameNumbers(data) {
-		sentAt, isUnrecorded := d.ledger.frames[number].sentAt, false
+		var sentAt time.Time
+		d.ledger.update(func() { sentAt = d.ledger.frames[number].sentAt })
+		isUnrecorded := false
 		for _, p := range d.presses {
 			if p.at.Before(sentAt) {
 				isUnrecorded = p.talk.DoNotRecord
