@@ -172,7 +172,7 @@ func (s *testNode) crash() {
 	})
 }
 
-// playerPage mirrors internal/web/ui/player/hls.ts: one attempt, low latency, and shorter timeouts
+// playerPage mirrors internal/web/ui/player/hls/hls.ts: one attempt, low latency, and shorter timeouts
 // when there are other nodes. It records when media first arrives from each node.
 const playerPage = `<!doctype html><title>player</title><video muted playsinline></video><script src="/hls.js"></script><script>
 const once = (first, whole) => ({ default: { maxTimeToFirstByteMs: first, maxLoadTimeMs: whole, timeoutRetry: null, errorRetry: null } });

@@ -49,7 +49,7 @@ export interface Live {
   /** The stream crosses a venue's uplink without a safety delay. */
   fromVenue?: boolean;
 
-  /** One of latencyMode in player/margin.ts. */
+  /** One of latencyMode in player/pacing/margin.ts. */
   latencyMode?: 1 | 2 | 3;
   /** Absent if the server cannot send the stream over WebRTC now. */
   whepUrl?: string;

@@ -1,6 +1,6 @@
 // Plays an audio channel over a WebSocket, at any distance from the live edge.
 import { PushSource } from "../moq/source.ts";
-import { CatchUp } from "../player/catchup.ts";
+import { CatchUp } from "../player/pacing/catchup.ts";
 import { Activity, type Connect, silenceTimeout } from "./connection.ts";
 
 /** The least distance to the live edge, in s. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { setImmediate as settle } from "node:timers/promises";
-import { Servers } from "../player/servers.ts";
+import { Servers } from "../player/recovery/servers.ts";
 import { Mesh } from "./loader.ts";
 import { hash } from "./wire.ts";
 

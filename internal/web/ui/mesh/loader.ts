@@ -10,8 +10,8 @@ import type {
   LoaderStats,
   PlaylistLoaderContext,
 } from "hls.js";
-import type { Peers } from "../player/hls.ts";
-import type { Servers } from "../player/servers.ts";
+import type { Peers } from "../player/hls/hls.ts";
+import type { Servers } from "../player/recovery/servers.ts";
 import { Pace } from "./pace.ts";
 import { fileName } from "./playlist.ts";
 import { playoutDelay } from "./scheduler.ts";

@@ -1,5 +1,5 @@
 // The player's transport for shared replays. It downloads p2p-media-loader only when selected.
-import type { Transport } from "../player/transport.ts";
+import type { Transport } from "../player/transports/transport.ts";
 
 export const sharedReplay: Transport = {
   name: "swarm",
@@ -8,7 +8,7 @@ export const sharedReplay: Transport = {
     player.sharing.wanted(live) &&
     ("MediaSource" in window || "ManagedMediaSource" in window),
   async load({ live: { swarm } }) {
-    const [{ HlsSource }, { ReplaySwarm }] = await Promise.all([import("../player/hls.ts"), import("./replay.ts")]);
+    const [{ HlsSource }, { ReplaySwarm }] = await Promise.all([import("../player/hls/hls.ts"), import("./replay.ts")]);
     if (!swarm || !HlsSource.supported) return undefined;
     return ({ player, url, mode }, listener) => {
       const peers = new ReplaySwarm(swarm, player, listener);

@@ -1,5 +1,5 @@
 // TrackBuffer feeds CMAF chunks to a SourceBuffer and removes those that were played.
-import { concat } from "../player/mp4box.ts";
+import { concat } from "../player/media/mp4box.ts";
 import type { Track } from "./catalog.ts";
 import type { Frame } from "./subscriber.ts";
 import type { Bytes } from "./wire.ts";

@@ -1,7 +1,7 @@
 // Renditions receives one of a stream's video tracks at a time. It changes tracks at a keyframe, or at
 // once if the current one has fallen behind, has ended or is withheld. Times are in s.
-import { Ladder } from "../player/ladder.ts";
-import type { Qualities, QualityWish } from "../player/source.ts";
+import { Ladder } from "../player/pacing/ladder.ts";
+import type { Qualities, QualityWish } from "../player/transports/source.ts";
 import type { Section, Track } from "./catalog.ts";
 import { Lag } from "./lag.ts";
 import type { Frame, Receiver, Subscriber } from "./subscriber.ts";

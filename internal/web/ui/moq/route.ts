@@ -1,5 +1,5 @@
 // Route connects a Feed to the server, and moves it between WebSocket and WebTransport without a break.
-import { loadFinding, saveFinding } from "../player/link.ts";
+import { loadFinding, saveFinding } from "../player/transports/link.ts";
 import { chooseWay, type Link, type Way } from "./choice.ts";
 import { connect, type Endpoint, sleep } from "./connect.ts";
 import { Feed } from "./feed.ts";

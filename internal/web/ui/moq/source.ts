@@ -1,8 +1,9 @@
 // PushSource plays the live edge from a moq-lite session through Media Source Extensions, which,
 // unlike WebCodecs, also work on plain-HTTP origins. It cannot seek: rewinding opens another source.
-import { Lateness } from "../player/lateness.ts";
-import { addSourceBuffer } from "../player/mp3.ts";
-import type { Position, QualityWish, Source, SourceListener } from "../player/source.ts";
+
+import { addSourceBuffer } from "../player/media/mp3.ts";
+import { Lateness } from "../player/pacing/lateness.ts";
+import type { Position, QualityWish, Source, SourceListener } from "../player/transports/source.ts";
 import { TrackBuffer } from "./buffer.ts";
 import { parseCatalog, type Section, type Track } from "./catalog.ts";
 import type { Way } from "./choice.ts";

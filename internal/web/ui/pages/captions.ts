@@ -8,10 +8,10 @@ import { hush, type Key, language, remember, remembered, say } from "../i18n.ts"
 import { Feed, feedPath } from "../livecaptions/feed.ts";
 import type { Line } from "../livecaptions/rows.ts";
 import { Transcript } from "../livecaptions/transcript.ts";
-import { Pass, Shut } from "../player/pass.ts";
-import type { Phase } from "../player/phase.ts";
-import { Servers } from "../player/servers.ts";
-import { statusOf } from "../player/status.ts";
+import { Servers } from "../player/recovery/servers.ts";
+import { Pass, Shut } from "../player/session/pass.ts";
+import type { Phase } from "../player/session/phase.ts";
+import { statusOf } from "../player/view/status.ts";
 import "../words/livecaptions.ts";
 import { nameTab, part, startPage } from "./common.ts";
 

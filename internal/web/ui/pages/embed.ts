@@ -9,7 +9,7 @@ import { Gate } from "../gate.ts";
 import { asked } from "../order.ts";
 import { Player } from "../player/player.ts";
 import { type Key, say } from "../i18n.ts";
-import { Stage } from "../player/stage.ts";
+import { Stage } from "../player/view/stage.ts";
 import { offerRadio } from "../radio/load.ts";
 import "../words/playlists.ts";
 import "../words/watch.ts";

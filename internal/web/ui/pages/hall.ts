@@ -8,8 +8,8 @@ import { type Key, language } from "../i18n.ts";
 import { icon } from "../icons.ts";
 import { type Channel, channelName, getChannels, nameLanguage } from "../languages/channels.ts";
 import { Receiver } from "../languages/receiver.ts";
-import { Pass } from "../player/pass.ts";
-import { Servers } from "../player/servers.ts";
+import { Servers } from "../player/recovery/servers.ts";
+import { Pass } from "../player/session/pass.ts";
 import { text } from "../studio/text.ts";
 import { nameTab, part, startPage } from "./common.ts";
 

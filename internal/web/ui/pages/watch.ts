@@ -10,7 +10,7 @@ import { Gate } from "../gate.ts";
 import { count, day, hush, label, say, t, time } from "../i18n.ts";
 import { icon } from "../icons.ts";
 import { Player } from "../player/player.ts";
-import { Stage } from "../player/stage.ts";
+import { Stage } from "../player/view/stage.ts";
 import { isRadio } from "../radio/detect.ts";
 import { offerRadio } from "../radio/load.ts";
 import { Rates } from "../rates.ts";

@@ -1,7 +1,8 @@
 // Playback events for code outside the player, such as plugins. Events are plain data without URLs
 // or tokens, so they can be posted to another frame.
-import type { Phase } from "./phase.ts";
+
 import type { Player } from "./player.ts";
+import type { Phase } from "./session/phase.ts";
 
 export interface PlaybackState {
   phase: Phase;

@@ -2,25 +2,25 @@
 // interruptions, back in time, after its end as its replay. It shows nothing itself; who shows it listens.
 import type { Live } from "../api/lives.ts";
 import { Sharing } from "../mesh/sharing.ts";
-import { AirPlay } from "./airplay.ts";
-import { CatchUp } from "./catchup.ts";
-import { loadFinding, saveFinding } from "./link.ts";
-import { latencyMode, Margin } from "./margin.ts";
-import { Meter } from "./meter.ts";
-import { NativeSource } from "./native.ts";
-import { Pass } from "./pass.ts";
-import type { Phase } from "./phase.ts";
-import { Repair } from "./repair.ts";
+import { AirPlay } from "./transports/airplay.ts";
+import { CatchUp } from "./pacing/catchup.ts";
+import { loadFinding, saveFinding } from "./transports/link.ts";
+import { latencyMode, Margin } from "./pacing/margin.ts";
+import { Meter } from "./pacing/meter.ts";
+import { NativeSource } from "./transports/native.ts";
+import { Pass } from "./session/pass.ts";
+import type { Phase } from "./session/phase.ts";
+import { Repair } from "./recovery/repair.ts";
 import { Rewind } from "./rewind.ts";
-import { resumeLive, resumeUrl, Seat } from "./seat.ts";
-import { Selector } from "./selector.ts";
-import { Servers } from "./servers.ts";
+import { resumeLive, resumeUrl, Seat } from "./session/seat.ts";
+import { Selector } from "./recovery/selector.ts";
+import { Servers } from "./recovery/servers.ts";
 import { Sound } from "./sound.ts";
-import type { Mode, Position, QualityWish, Source, SourceListener } from "./source.ts";
-import type { PlayerContext, Request } from "./transport.ts";
-import { appleWebKit, prefetchFallback, usesCdn } from "./transports.ts";
-import { Updates } from "./updates.ts";
-import { Uplink } from "./uplink.ts";
+import type { Mode, Position, QualityWish, Source, SourceListener } from "./transports/source.ts";
+import type { PlayerContext, Request } from "./transports/transport.ts";
+import { appleWebKit, prefetchFallback, usesCdn } from "./transports/transports.ts";
+import { Updates } from "./session/updates.ts";
+import { Uplink } from "./recovery/uplink.ts";
 
 /** ms between two corrections of the speed. */
 const tick = 200;

@@ -1,7 +1,7 @@
 // Rewind is how a viewer goes back in time: in a replay anywhere, in a live as far as its recording reaches. It decides
 // which source a place is played from; Player opens it.
 import type { Live } from "../api/lives.ts";
-import type { Position } from "./source.ts";
+import type { Position } from "./transports/source.ts";
 import { length, wayTo } from "./timeline.ts";
 
 /** Where the playhead stands on the bar, in seconds from its beginning. */

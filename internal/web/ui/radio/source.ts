@@ -1,6 +1,6 @@
 // Plays /listen in the media element itself.
-import { NativeSource } from "../player/native.ts";
-import type { Open } from "../player/transport.ts";
+import { NativeSource } from "../player/transports/native.ts";
+import type { Open } from "../player/transports/transport.ts";
 import { listenUrl } from "./listen.ts";
 
 export const openListen: Open = ({ player: { video, servers }, live, mode }, listener) => {

@@ -5,7 +5,7 @@ import { Chart } from "../chart.ts";
 import { el, find, refill } from "../dom.ts";
 import { findingItem, wordsOf } from "../findings.ts";
 import { bitRate, fps, type Key, language, number, say } from "../i18n.ts";
-import { latencyMode } from "../player/margin.ts";
+import { latencyMode } from "../player/pacing/margin.ts";
 import { announce } from "./announce.ts";
 import { text } from "./text.ts";
 

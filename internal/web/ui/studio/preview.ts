@@ -2,7 +2,7 @@
 import type { Studio } from "../api/studio.ts";
 import { el } from "../dom.ts";
 import type { Player } from "../player/player.ts";
-import { Stage } from "../player/stage.ts";
+import { Stage } from "../player/view/stage.ts";
 import { LevelMeter } from "./level.ts";
 import { previewPlayer } from "./preview-player.ts";
 import { isOpen } from "./status.ts";

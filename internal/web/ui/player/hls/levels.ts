@@ -2,8 +2,8 @@
 // decides for low-latency streams and hls.js for everything else.
 import type Hls from "hls.js/light";
 import { ErrorDetails, Events } from "hls.js/light";
-import { Ladder } from "./ladder.ts";
-import type { Qualities, QualityWish } from "./source.ts";
+import { Ladder } from "../pacing/ladder.ts";
+import type { Qualities, QualityWish } from "../transports/source.ts";
 
 /** A stall is the connection's fault only if the buffer is this short and the playlist has more media. In s. */
 const emptyBuffer = 0.25;

@@ -1,8 +1,8 @@
 // Servers decides which node of a cluster the player uses for media and API requests. It starts
 // on the node that the cluster assigns, and moves when that node stops responding.
-import { Failure } from "../api/call.ts";
-import { getLive, type Live } from "../api/lives.ts";
-import { chooseServer, getServers, type ServerList } from "../api/servers.ts";
+import { Failure } from "../../api/call.ts";
+import { getLive, type Live } from "../../api/lives.ts";
+import { chooseServer, getServers, type ServerList } from "../../api/servers.ts";
 
 // All times are in ms.
 /** Silence for this long is a reason to call check. */

@@ -1,7 +1,7 @@
 // Selector picks the transport for a request, and avoids those that have recently failed.
-import { reloadViewerPage, takeSocket } from "../early.ts";
-import type { Open, Request } from "./transport.ts";
-import { candidates } from "./transports.ts";
+import { reloadViewerPage, takeSocket } from "../../early.ts";
+import type { Open, Request } from "../transports/transport.ts";
+import { candidates } from "../transports/transports.ts";
 
 /** A transport that failed is not tried again for this long. In s. */
 const retryTransportAfter = 60;

@@ -1,9 +1,9 @@
 // The contract between the player and its transports, which transports.ts lists.
-import type { Live } from "../api/lives.ts";
-import type { Sharing } from "../mesh/sharing.ts";
-import type { Margin } from "./margin.ts";
-import type { Phase } from "./phase.ts";
-import type { Servers } from "./servers.ts";
+import type { Live } from "../../api/lives.ts";
+import type { Sharing } from "../../mesh/sharing.ts";
+import type { Margin } from "../pacing/margin.ts";
+import type { Servers } from "../recovery/servers.ts";
+import type { Phase } from "../session/phase.ts";
 import type { Mode, QualityWish, Source, SourceListener } from "./source.ts";
 
 /** The part of the player that a transport may use. */

@@ -1,8 +1,8 @@
 // Pass asks the node for a live, with what lets the viewer in: the log-in does it by itself, a password is exchanged for a
 // token, with which the node gives addresses that open. The password stays in this page's memory; the token outlives a reload of the tab.
-import { Failure } from "../api/call.ts";
-import { unlock, type Live } from "../api/lives.ts";
-import type { Servers } from "./servers.ts";
+import { Failure } from "../../api/call.ts";
+import { unlock, type Live } from "../../api/lives.ts";
+import type { Servers } from "../recovery/servers.ts";
 
 /** Why a viewer is not let in. */
 export type Barrier = "locked" | "login" | "forbidden";

@@ -1,6 +1,7 @@
 // WhepSource plays the live edge over WebRTC. It cannot seek: rewinding opens another source.
+
+import type { Margin } from "../pacing/margin.ts";
 import { startAllowance } from "./link.ts";
-import type { Margin } from "./margin.ts";
 import { type Counters, interval, Reception } from "./reception.ts";
 import type { Position, Source, SourceListener } from "./source.ts";
 

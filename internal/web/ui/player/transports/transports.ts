@@ -1,11 +1,11 @@
 // The ways to play a video, best first. The player uses the first one that supports a request, and
 // moves to the next if it fails. Except for push, each transport's code is a separate download.
-import type { Live } from "../api/lives.ts";
-import type { Sharing } from "../mesh/sharing.ts";
-import { sharedReplay } from "../mesh/transport.ts";
-import { PushSource } from "../moq/source.ts";
+import type { Live } from "../../api/lives.ts";
+import type { Sharing } from "../../mesh/sharing.ts";
+import { sharedReplay } from "../../mesh/transport.ts";
+import { PushSource } from "../../moq/source.ts";
+import { latencyMode } from "../pacing/margin.ts";
 import { startAllowance } from "./link.ts";
-import { latencyMode } from "./margin.ts";
 import { NativeSource } from "./native.ts";
 import type { Request, Transport } from "./transport.ts";
 
@@ -84,7 +84,10 @@ const transports: Transport[] = [
     name: "cdn",
     supports: ({ player, live }) => usesCdn(live, player.sharing),
     async load() {
-      const [{ HlsSource }, { cdnLoader, classicUrl }] = await Promise.all([import("./hls.ts"), import("./cdn.ts")]);
+      const [{ HlsSource }, { cdnLoader, classicUrl }] = await Promise.all([
+        import("../hls/hls.ts"),
+        import("../hls/cdn.ts"),
+      ]);
       if (!HlsSource.supported) return undefined;
       return ({ player, live, url, mode }, listener) =>
         new HlsSource(
@@ -105,7 +108,7 @@ const transports: Transport[] = [
     supports: ({ player, live, mode }) =>
       mode.kind === "live" && !player.tiled && player.sharing.wanted(live) && hasMediaSource(),
     async load() {
-      const [{ HlsSource }, { Mesh }] = await Promise.all([import("./hls.ts"), import("../mesh/loader.ts")]);
+      const [{ HlsSource }, { Mesh }] = await Promise.all([import("../hls/hls.ts"), import("../../mesh/loader.ts")]);
       if (!HlsSource.supported) return undefined;
       return ({ player, player: { video, sharing }, live, url, mode }, listener) =>
         new HlsSource(
@@ -134,13 +137,13 @@ const transports: Transport[] = [
   {
     name: "listen",
     supports: needsListen,
-    load: async () => (await import("../radio/source.ts")).openListen,
+    load: async () => (await import("../../radio/source.ts")).openListen,
   },
   {
     name: "hls",
     supports: ({ live, url }) => url !== live.fileUrl && hasMediaSource(),
     async load({ live }) {
-      const { HlsSource } = await import("./hls.ts");
+      const { HlsSource } = await import("../hls/hls.ts");
       if (!HlsSource.supported) return undefined;
       if (live.host) await HlsSource.loadWhole();
       return ({ player, url, mode }, listener) => {
@@ -175,5 +178,5 @@ export function candidates({ player }: Request): Transport[] {
  * buffer fill first.
  */
 export function prefetchFallback(): void {
-  if (hasMediaSource()) setTimeout(() => import("./hls.ts").catch(() => undefined), startAllowance());
+  if (hasMediaSource()) setTimeout(() => import("../hls/hls.ts").catch(() => undefined), startAllowance());
 }

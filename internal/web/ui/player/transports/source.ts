@@ -1,5 +1,5 @@
 // A Source brings the media of one playlist into a video element. Player owns one at a time.
-import type { Trouble } from "./recovery.ts";
+import type { Trouble } from "../recovery/recovery.ts";
 
 /** Where the playhead stands with regard to the live edge, in seconds. */
 export interface Position {

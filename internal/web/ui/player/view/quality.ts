@@ -1,7 +1,7 @@
 // QualityMenu lets the viewer choose a video height, and shows the one that is playing.
-import { el } from "../dom.ts";
-import { label, t } from "../i18n.ts";
-import type { Player } from "./player.ts";
+import { el } from "../../dom.ts";
+import { label, t } from "../../i18n.ts";
+import type { Player } from "../player.ts";
 
 export class QualityMenu {
   private readonly choice = el("select", { id: "quality" });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Live } from "../api/lives.ts";
-import { latencyMode } from "./margin.ts";
+import type { Live } from "../../api/lives.ts";
+import { latencyMode } from "../pacing/margin.ts";
 import { type Limited, Uplink } from "./uplink.ts";
 
 test("playback steps down at once, and up only after the gap", () => {

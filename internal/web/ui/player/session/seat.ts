@@ -1,6 +1,6 @@
 // Seat remembers where the viewer has been watching. A full server refuses newcomers, but lets its
 // own viewers open the stream again, as they do to change quality or to rewind.
-import type { Live } from "../api/lives.ts";
+import type { Live } from "../../api/lives.ts";
 
 /** How long after the last playback a viewer still counts as watching. In s. */
 const keptFor = 300;

@@ -1,7 +1,7 @@
 // Adapts hls.js to the codecs that not every browser has.
 import type Hls from "hls.js/light";
 import { ErrorDetails, Events, type TrackSet } from "hls.js/light";
-import { addSourceBuffer } from "./mp3.ts";
+import { addSourceBuffer } from "../media/mp3.ts";
 
 /** Plays MP3 in fragmented MP4, which hls.js parses as a bare "mp4a" and then takes for AAC. */
 export function supportMp3(hls: Hls): void {

@@ -1,7 +1,7 @@
 // A loader for hls.js that sends each request to the player's current node. All nodes serve the
 // same files, so a move only repeats the pending requests, and playback is not restarted.
 import type { HlsConfig, Loader, LoaderCallbacks, LoaderConfiguration, LoaderContext, LoaderStats } from "hls.js";
-import { type Servers, silenceTimeout } from "./servers.ts";
+import { type Servers, silenceTimeout } from "../recovery/servers.ts";
 
 /** Bounds the repeats of one request, in case each node refuses it. */
 const maxMoves = 3;

@@ -1,5 +1,5 @@
 // Where a page may take media from. Pure.
-import type { Live } from "../api/lives.ts";
+import type { Live } from "../../api/lives.ts";
 
 /**
  * Says whether a page can play a video as it is now. Its Content-Security-Policy names the hosts that were known when it was

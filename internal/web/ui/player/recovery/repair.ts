@@ -1,11 +1,11 @@
 // Repair gets playback going again after an error, a failed transport, an outage or a move to another node.
 // Times are in s.
-import type { Phase } from "./phase.ts";
+import type { Phase } from "../session/phase.ts";
+import type { Mode, Source } from "../transports/source.ts";
+import type { Request } from "../transports/transport.ts";
 import { Recovery, type Remedy, type Trouble } from "./recovery.ts";
 import type { Selector } from "./selector.ts";
 import { probeTimeout, type Servers, silenceTimeout } from "./servers.ts";
-import type { Mode, Source } from "./source.ts";
-import type { Request } from "./transport.ts";
 
 /** Standing still for this long without an error is an error too. */
 const stuckAfter = 8;

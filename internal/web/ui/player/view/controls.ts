@@ -1,11 +1,11 @@
 // Controls is the bar under the picture, and the keys.
-import { el } from "../dom.ts";
-import { icon, setIcon, type IconName } from "../icons.ts";
-import { label, number, say, span, type Key } from "../i18n.ts";
+import { el } from "../../dom.ts";
+import { icon, setIcon, type IconName } from "../../icons.ts";
+import { label, number, say, span, type Key } from "../../i18n.ts";
 import type { Panel } from "./panel.ts";
-import { speeds, type Player } from "./player.ts";
+import { speeds, type Player } from "../player.ts";
 import { QualityMenu } from "./quality.ts";
-import type { Place } from "./rewind.ts";
+import type { Place } from "../rewind.ts";
 import { SeekBar } from "./seekbar.ts";
 import { Subtitles } from "./subtitles.ts";
 

@@ -1,12 +1,12 @@
 // Stage is all that a viewer sees of a Player: picture, words over it, controls, and the panel of figures.
-import { el, refill, svg } from "../dom.ts";
-import { icon } from "../icons.ts";
-import { picture } from "../card.ts";
-import { hush, label, say, time } from "../i18n.ts";
-import { sharingSwitch } from "../mesh/switch.ts";
+import { el, refill, svg } from "../../dom.ts";
+import { icon } from "../../icons.ts";
+import { picture } from "../../card.ts";
+import { hush, label, say, time } from "../../i18n.ts";
+import { sharingSwitch } from "../../mesh/switch.ts";
 import { Controls } from "./controls.ts";
 import { Panel } from "./panel.ts";
-import type { Player } from "./player.ts";
+import type { Player } from "../player.ts";
 import { statusOf } from "./status.ts";
 
 /** The controls hide after the pointer has rested for so many ms over moving pictures. */
@@ -58,7 +58,7 @@ export class Stage {
     const stop = player.onChange(() => {
       if (!player.live?.plugins) return;
       stop();
-      import("../plugins/host.ts").then((host) => host.runPlugins(player, this.overlay), console.error);
+      import("../../plugins/host.ts").then((host) => host.runPlugins(player, this.overlay), console.error);
     });
     for (const type of ["loadeddata", "seeked", "canplay"]) player.video.addEventListener(type, () => this.show());
     this.show();

@@ -3,18 +3,18 @@ import Hls, { ErrorDetails, ErrorTypes, Events, FetchLoader, type HlsConfig, typ
 import { BackBuffer } from "./backbuffer.ts";
 import { playUntilChange } from "./boundary.ts";
 import { Bridge } from "./bridge.ts";
-import { keepBufferedCurrent } from "./buffered.ts";
+import { keepBufferedCurrent } from "../media/buffered.ts";
 import { onUnsupportedCodec, supportMp3 } from "./codecs.ts";
 import { ensureEnding } from "./ending.ts";
 import { failoverLoader } from "./failover.ts";
-import { Lateness } from "./lateness.ts";
+import { Lateness } from "../pacing/lateness.ts";
 import { Levels } from "./levels.ts";
 import { awaitHoldBack, paddingLoader } from "./padding.ts";
 import { keepPartsLoaded } from "./parts.ts";
-import type { Trouble } from "./recovery.ts";
-import type { Servers } from "./servers.ts";
-import type { Mode, Position, QualityWish, Source, SourceListener } from "./source.ts";
-import { needsNewPlayer, parseCodecs, type Tracks } from "./tracks.ts";
+import type { Trouble } from "../recovery/recovery.ts";
+import type { Servers } from "../recovery/servers.ts";
+import type { Mode, Position, QualityWish, Source, SourceListener } from "../transports/source.ts";
+import { needsNewPlayer, parseCodecs, type Tracks } from "../media/tracks.ts";
 
 /** The duration of a part, and the buffer that a browser needs beyond it, in s. */
 const partDuration = 0.2;

@@ -1,11 +1,11 @@
 // Subtitles shows the captions of a replay or a live stream, and the choice of their language.
-import { getCaptions, type Caption } from "../api/uploads.ts";
-import { languageName } from "../captions.ts";
-import { el } from "../dom.ts";
-import { icon } from "../icons.ts";
-import { label, remember, remembered, t } from "../i18n.ts";
-import type { Overlay } from "../livecaptions/overlay.ts";
-import type { Player } from "./player.ts";
+import { getCaptions, type Caption } from "../../api/uploads.ts";
+import { languageName } from "../../captions.ts";
+import { el } from "../../dom.ts";
+import { icon } from "../../icons.ts";
+import { label, remember, remembered, t } from "../../i18n.ts";
+import type { Overlay } from "../../livecaptions/overlay.ts";
+import type { Player } from "../player.ts";
 
 /** Where it is remembered which language was chosen last; "" for none. */
 const storageKey = "shoal.captions";
@@ -74,7 +74,7 @@ export class Subtitles {
     this.choice.value = code;
     for (const node of this.player.video.querySelectorAll("track")) node.track.mode = node.srclang === code ? "showing" : "disabled";
     const liveCode = this.player.live?.captions ? code : "";
-    if (liveCode) this.overlay ??= import("../livecaptions/overlay.ts").then((m) => new m.Overlay(this.player), () => (this.overlay = undefined));
+    if (liveCode) this.overlay ??= import("../../livecaptions/overlay.ts").then((m) => new m.Overlay(this.player), () => (this.overlay = undefined));
     void this.overlay?.then((overlay) => overlay?.show(liveCode));
     this.root.classList.toggle("on", code !== "");
     if (this.all.length === 0) return;

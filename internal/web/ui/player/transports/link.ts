@@ -1,5 +1,5 @@
 // What the player knows about the link to the server before playback starts. It never leaves the browser.
-import { remember, remembered } from "../i18n.ts";
+import { remember, remembered } from "../../i18n.ts";
 
 /** margin is Margin.learned, and congested is 1 if WebTransport could not keep up. */
 type Finding = "margin" | "congested";

@@ -1,8 +1,8 @@
 // Panel shows delay and buffer as figures and as a line, for those who ask. It costs nothing while it is closed.
-import { el, svg } from "../dom.ts";
-import { icon } from "../icons.ts";
-import { fps, label, number, say, type Args, type Key } from "../i18n.ts";
-import type { Player } from "./player.ts";
+import { el, svg } from "../../dom.ts";
+import { icon } from "../../icons.ts";
+import { fps, label, number, say, type Args, type Key } from "../../i18n.ts";
+import type { Player } from "../player.ts";
 
 const every = 500; // ms between two readings
 const kept = 120; // readings: a minute

@@ -1,13 +1,13 @@
 // Updates polls a video's status, and moves the player along as a stream starts, pauses and ends.
-import { failed } from "../api/call.ts";
-import type { Live } from "../api/lives.ts";
-import type { Sharing } from "../mesh/sharing.ts";
+import { failed } from "../../api/call.ts";
+import type { Live } from "../../api/lives.ts";
+import type { Sharing } from "../../mesh/sharing.ts";
+import type { Repair, Repaired } from "../recovery/repair.ts";
+import type { Rewind } from "../rewind.ts";
 import { reachable } from "./origins.ts";
 import { type Pass, Shut } from "./pass.ts";
 import type { Phase } from "./phase.ts";
 import { Poller, type PollState } from "./poller.ts";
-import type { Repair, Repaired } from "./repair.ts";
-import type { Rewind } from "./rewind.ts";
 
 const now = () => performance.now() / 1000;
 

@@ -1,10 +1,10 @@
 // Uplink keeps a viewer listening while the line from the venue to the server is too slow for some or all video.
 // Times are in s.
-import type { Live } from "../api/lives.ts";
-import type { Key } from "../i18n.ts";
-import { latencyMode } from "./margin.ts";
-import type { Phase } from "./phase.ts";
-import type { Mode, Source } from "./source.ts";
+import type { Live } from "../../api/lives.ts";
+import type { Key } from "../../i18n.ts";
+import { latencyMode } from "../pacing/margin.ts";
+import type { Phase } from "../session/phase.ts";
+import type { Mode, Source } from "../transports/source.ts";
 
 /** Media is late by up to this much before the venue gives up a quality (see internal/network/uplink). */
 const holdBack = 6;

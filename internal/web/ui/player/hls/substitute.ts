@@ -1,7 +1,7 @@
 // Builds HLS media from audio and a repeated keyframe. It does no I/O. Times are in s.
-import { frameDuration, repeatFrame } from "../moq/still.ts";
+import { frameDuration, repeatFrame } from "../../moq/still.ts";
+import { afterDates, boxes, concat, find, nameOf, view } from "../media/mp4box.ts";
 import { lacksKeyframe, videoTrack } from "./backbuffer.ts";
-import { afterDates, boxes, concat, find, nameOf, view } from "./mp4box.ts";
 
 /** Splits media into its chunks, each of which is a moof and an mdat box. */
 function chunksOf(media: Uint8Array): { data: Uint8Array; track: number; decodeTime: number }[] {

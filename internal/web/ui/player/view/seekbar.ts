@@ -1,10 +1,10 @@
 // SeekBar is the line over the controls: how far a replay has come, or how far back a live is watched.
-import { el } from "../dom.ts";
-import { figures } from "../duration.ts";
-import { clock, hush, label, say, span, t } from "../i18n.ts";
-import type { Player } from "./player.ts";
-import type { Place } from "./rewind.ts";
-import { atEdge } from "./timeline.ts";
+import { el } from "../../dom.ts";
+import { figures } from "../../duration.ts";
+import { clock, hush, label, say, span, t } from "../../i18n.ts";
+import type { Player } from "../player.ts";
+import type { Place } from "../rewind.ts";
+import { atEdge } from "../timeline.ts";
 
 export class SeekBar {
   readonly root: HTMLElement;

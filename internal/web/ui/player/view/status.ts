@@ -1,7 +1,7 @@
 // The words for a phase. Pure.
-import type { Key } from "../i18n.ts";
-import "../words/player.ts";
-import type { Phase } from "./phase.ts";
+import type { Key } from "../../i18n.ts";
+import "../../words/player.ts";
+import type { Phase } from "../session/phase.ts";
 
 export interface Status {
   title: Key;

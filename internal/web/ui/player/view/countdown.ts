@@ -1,10 +1,10 @@
 // The time until a scheduled stream starts, and the link to its calendar file.
-import { path, query } from "../api/call.ts";
-import { el } from "../dom.ts";
-import { figures } from "../duration.ts";
-import { hush, say, span } from "../i18n.ts";
-import "../words/countdown.ts";
-import type { Player } from "./player.ts";
+import { path, query } from "../../api/call.ts";
+import { el } from "../../dom.ts";
+import { figures } from "../../duration.ts";
+import { hush, say, span } from "../../i18n.ts";
+import "../../words/countdown.ts";
+import type { Player } from "../player.ts";
 
 const day = 86_400; // s
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { Live } from "../api/lives.ts";
+import type { Live } from "../../api/lives.ts";
 import { Servers } from "./servers.ts";
 
 type Behaviour = { node: string; full?: boolean; delay?: number; old?: boolean; refuses?: boolean } | "silent" | "down";
