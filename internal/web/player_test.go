@@ -218,9 +218,14 @@ func TestAirPlay(t *testing.T) {
 		return playing + ` && !` + video + `.disableRemotePlayback && document.querySelectorAll('video source').length === 2 &&
 			document.querySelector('source[src^="blob:"] ~ source[src$="/` + playlist + `"]')`
 	}
-	p.Wait(waitTimeout, offered("master.m3u8"))
+	p.Wait(waitTimeout, offered("classic.m3u8"))
 	p.Press("a")
-	p.Wait(waitTimeout, offered("audio.m3u8"))
+	p.Wait(waitTimeout, offered("classic-audio.m3u8"))
+
+	// The test's proxy speaks only HTTP/1.1.
+	p.AddInitScript(`Object.defineProperty(PerformanceResourceTiming.prototype, 'nextHopProtocol', {value: 'h2'})`)
+	p.Reload()
+	p.Wait(waitTimeout, offered("master.m3u8"))
 }
 
 // TestEmbeddedPlayer checks that the embedded player waits for a click, as PeerTube's does.

@@ -1,6 +1,8 @@
 // Plays an audio channel over a WebSocket, at any distance from the live edge.
 import { PushSource } from "../moq/source.ts";
 import { CatchUp } from "../player/pacing/catchup.ts";
+import { connectionFault } from "../player/recovery/health.ts";
+import type { SourceListener } from "../player/transports/source.ts";
 import { Activity, type Connect, silenceTimeout } from "./connection.ts";
 
 /** The least distance to the live edge, in s. */
@@ -13,7 +15,6 @@ const ignore = () => undefined;
 export const connectPush: Connect = (url, { audio, delay, closed }) => {
   const options = {
     endpoint: { url: url.href },
-    pinned: false,
     timeout: 5000,
     holdBack,
     margin: () => Math.max(0, delay() - holdBack),
@@ -21,10 +22,11 @@ export const connectPush: Connect = (url, { audio, delay, closed }) => {
     audioOnly: true,
     wish: () => ({ height: 0, weak: false }),
   };
-  const listener = {
+  const listener: SourceListener = {
     trouble: closed,
     changed: closed,
     failed: closed,
+    health: (health) => connectionFault(health) && closed(),
     unsupported: closed,
     flowing: ignore,
     late: ignore,

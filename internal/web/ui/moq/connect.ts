@@ -2,9 +2,9 @@
 import Session from "@moq/qmux";
 import type { Live } from "../api/lives.ts";
 import { sessionQuery, socketProtocol, takeSocket } from "../early.ts";
-import type { Way } from "./choice.ts";
 import { protocol } from "./subscriber.ts";
 
+export type Way = "webtransport" | "websocket";
 export type Endpoint = NonNullable<Live["moq"]>;
 
 /** The query parameters that docs/design/push.md describes. */

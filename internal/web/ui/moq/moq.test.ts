@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { connectionFault } from "../player/recovery/health.ts";
 import { parseCatalog } from "./catalog.ts";
-import { chooseWay, type Link } from "./choice.ts";
 import { Feed } from "./feed.ts";
 import type { Receiver, Start } from "./subscriber.ts";
 import { interval, Watchdog } from "./watchdog.ts";
@@ -35,7 +35,7 @@ test("the watchdog tells a disconnected encoder from a bad connection", () => {
     let failure: string | undefined;
     for (let t = 0; t < seconds; t += interval) {
       if (media !== undefined) watchdog.received(media);
-      failure ??= watchdog.check(waiting(t));
+      failure ??= connectionFault({ ...watchdog.check(waiting(t)), late: 0, advised: false });
     }
     return failure;
   };
@@ -53,25 +53,6 @@ test("Opus is spelled as the browser wants it", () => {
   for (const type of ['audio/mp4; codecs="opus"', 'audio/mp4; codecs="Opus"']) {
     const [audio] = parseCatalog(new TextEncoder().encode(JSON.stringify(catalog)), (t) => t === type);
     assert.equal(audio?.main.type, type);
-  }
-});
-
-test("WebTransport is used only on a short, steady link", () => {
-  const good: Link = {
-    way: "websocket",
-    untried: true,
-    congested: false,
-    observed: 3,
-    roundTrip: 0.01,
-    late: 0,
-    silence: 0,
-  };
-  const moved: Link = { ...good, way: "webtransport", untried: false };
-  const troubles = [{ congested: true }, { late: 0.5 }, { silence: 1.25 }];
-  assert.deepEqual([chooseWay(good), chooseWay(moved)], ["webtransport", "webtransport"]);
-  for (const change of troubles) assert.equal(chooseWay({ ...moved, ...change }), "websocket");
-  for (const change of [...troubles, { roundTrip: 0.08 }, { roundTrip: 0 }, { observed: 1 }, { untried: false }]) {
-    assert.equal(chooseWay({ ...good, ...change }), "websocket", JSON.stringify(change));
   }
 });
 

@@ -1,7 +1,5 @@
-// Route connects a Feed to the server, and moves it between WebSocket and WebTransport without a break.
-import { loadFinding, saveFinding } from "../player/transports/link.ts";
-import { chooseWay, type Link, type Way } from "./choice.ts";
-import { connect, type Endpoint, sleep } from "./connect.ts";
+// Route connects a Feed to the server, and can move it from WebTransport to WebSocket without a break.
+import { connect, type Endpoint, sleep, type Way } from "./connect.ts";
 import { Feed } from "./feed.ts";
 import { Subscriber } from "./subscriber.ts";
 
@@ -25,85 +23,75 @@ export interface RouteListener {
 
 export class Route {
   readonly feed = new Feed();
-  /** The owner keeps the measurements current, and then calls check. */
-  readonly link: Link;
+  way: Way;
+  /** The shortest so far, in s; 0 until it is known. */
+  roundTrip = 0;
+  /** The server has advised a move to WebSocket. */
+  advised = false;
   /** Whether the buffer allows for the long batches of a crowded server. */
   batched = true;
   private current: Connection | undefined;
   private moving = false;
 
   /**
-   * @param pinned starts on WebTransport, and never moves
+   * @param endpoint is reached over WebTransport if it has a URL for that
    * @param signal closes all sessions
    */
   constructor(
     private readonly endpoint: Endpoint,
-    private readonly pinned: boolean,
     private readonly signal: AbortSignal,
     private readonly listener: RouteListener,
   ) {
-    const [untried, congested] = [!!endpoint.webTransportUrl, !!loadFinding("congested")];
-    this.link = { way: "websocket", untried, congested, observed: 0, roundTrip: 0, late: 0, silence: 0 };
+    this.way = endpoint.webTransportUrl ? "webtransport" : "websocket";
   }
 
-  /** WebSocket comes first, because it works on any link and the page may have opened it already. */
   async open(): Promise<void> {
-    const ways: Way[] = this.pinned ? ["webtransport", "websocket"] : ["websocket", "webtransport"];
-    for (const way of ways) {
-      const stop = new AbortController();
-      const connecting = this.connect(way, stop).catch(() => undefined);
-      const connection = await (way === "websocket" ? connecting : Promise.race([connecting, sleep(udpTimeout)]));
-      if (connection) {
-        this.feed.add(connection.subscriber);
-        return this.use(connection, way);
-      }
-      stop.abort();
-    }
-    throw new Error("cannot connect");
+    const connecting = this.connect(this.way, new AbortController());
+    const connection = await (this.way === "websocket" ? connecting : Promise.race([connecting, sleep(udpTimeout)]));
+    if (!connection) throw new Error("cannot connect");
+    this.feed.add(connection.subscriber);
+    this.use(connection);
   }
 
   /** Resolves when the server has replied, or the session has ended. */
   async ping(): Promise<void> {
     const time = await this.current?.subscriber.ping().catch(() => undefined);
-    if (time) this.link.roundTrip = Math.min(this.link.roundTrip || time, time);
+    if (time) this.roundTrip = Math.min(this.roundTrip || time, time);
   }
 
-  check(): void {
-    const way = chooseWay(this.link);
-    if (way !== this.link.way && !this.pinned && !this.moving) void this.move(way);
-  }
-
-  private async move(way: Way): Promise<void> {
-    const [previous, stop] = [this.current, new AbortController()];
+  /** Does nothing during another attempt. If it fails, the current session continues. */
+  async moveToWebSocket(): Promise<void> {
+    if (this.moving) return;
     this.moving = true;
-    this.link.untried = false;
+    const previous = this.current;
+    const stop = new AbortController();
     // A refused attempt also waits for the timeout, which spaces out the next one.
     const connection = await new Promise<Connection | undefined>((resolve) => {
       setTimeout(resolve, moveTimeout);
-      this.connect(way, stop).then(
+      this.connect("websocket", stop).then(
         (next) => this.feed.add(next.subscriber, () => resolve(next)),
         () => undefined,
       );
     });
     if (connection) {
-      console.info("player: moved to", way, JSON.stringify(this.link));
-      this.use(connection, way);
+      console.info("player: moved to websocket", this.advised ? "on the server's advice" : "");
+      this.way = "websocket";
+      this.use(connection);
       await sleep(overlap);
       previous?.stop.abort();
     } else stop.abort();
     this.moving = false;
   }
 
-  private use(connection: Connection, way: Way): void {
+  private use(connection: Connection): void {
     this.current = connection;
-    Object.assign(this.link, { way, late: 0, silence: 0 });
     void connection.ended.then(() => this.current === connection && this.listener.closed());
   }
 
   private async connect(way: Way, stop: AbortController): Promise<Connection> {
     this.signal.throwIfAborted();
     this.signal.addEventListener("abort", () => stop.abort(), { signal: stop.signal });
-    const options = { jitter: this.batched, resume: !!this.current, advice: way === "webtransport" && !this.pinned };
+    const options = { jitter: this.batched, resume: !!this.current, advice: way === "webtransport" };
     const session = await connect(way, this.endpoint, options, stop.signal);
     const subscriber = new Subscriber(session, this.listener.received);
     stop.signal.addEventListener("abort", () => this.feed.remove(subscriber));
@@ -113,8 +101,6 @@ export class Route {
   }
 
   private onAdvice(): void {
-    saveFinding("congested", 1);
-    this.link.congested = true;
-    this.check();
+    this.advised = true;
   }
 }

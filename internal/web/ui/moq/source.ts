@@ -6,8 +6,7 @@ import { Lateness } from "../player/pacing/lateness.ts";
 import type { Position, QualityWish, Source, SourceListener } from "../player/transports/source.ts";
 import { TrackBuffer } from "./buffer.ts";
 import { parseCatalog, type Section, type Track } from "./catalog.ts";
-import type { Way } from "./choice.ts";
-import { type Endpoint, sleep } from "./connect.ts";
+import { type Endpoint, sleep, type Way } from "./connect.ts";
 import { Renditions, type Sink } from "./renditions.ts";
 import { Route } from "./route.ts";
 import { Still } from "./still.ts";
@@ -15,9 +14,8 @@ import { catalogTrack, type Frame } from "./subscriber.ts";
 import { interval, Watchdog } from "./watchdog.ts";
 
 export interface Options {
+  /** Playback starts on WebTransport if this has a URL for it. */
   endpoint: Endpoint;
-  /** Uses WebTransport whatever the link. */
-  pinned: boolean;
   /** The server must reply within this many ms, and media must be buffered within as many again. */
   timeout: number;
   /** The least distance to the live edge at which this browser plays smoothly, in s. */
@@ -67,6 +65,10 @@ export class PushSource implements Source {
   /** The end of the buffer; 0 until media is buffered. */
   private end = 0;
   private lateness = new Lateness();
+  /** Set once the first backlog has arrived. */
+  private settled = false;
+  /** The most that media has been late since then, in s. */
+  private late = 0;
 
   constructor(
     private readonly video: HTMLVideoElement,
@@ -74,7 +76,7 @@ export class PushSource implements Source {
     private readonly listener: SourceListener,
   ) {
     const { signal } = this.closed;
-    this.route = new Route(options.endpoint, options.pinned, this.suspended.signal, {
+    this.route = new Route(options.endpoint, this.suspended.signal, {
       received: (media) => this.watchdog.received(media),
       closed: () => (this.end === 0 ? this.fail : this.restart)("closed by the server"),
     });
@@ -100,12 +102,12 @@ export class PushSource implements Source {
   }
 
   get way(): Way {
-    return this.route.link.way;
+    return this.route.way;
   }
 
   position(): Position | undefined {
     if (this.end === 0) return undefined;
-    const [now, margin, { roundTrip }] = [performance.now() / 1000, this.options.margin(), this.route.link];
+    const [now, margin, { roundTrip }] = [performance.now() / 1000, this.options.margin(), this.route];
     // The edge advances smoothly between chunks, but stops when the encoder does.
     const edge = Math.min(now + this.lateness.lead, this.end + chunkInterval + this.batching + margin / 2);
     return {
@@ -134,6 +136,10 @@ export class PushSource implements Source {
     this.listener.changed();
   }
 
+  moveToWebSocket(): void {
+    void this.route.moveToWebSocket();
+  }
+
   close(): void {
     this.closed.abort();
     this.suspend();
@@ -145,7 +151,7 @@ export class PushSource implements Source {
 
   /** Leaves time to retransmit a lost packet, which on TCP also holds up the other track. */
   private get holdBack(): number {
-    return this.options.holdBack + this.batching + this.route.link.roundTrip + (this.way === "websocket" ? 0.05 : 0);
+    return this.options.holdBack + this.batching + this.route.roundTrip + (this.way === "websocket" ? 0.05 : 0);
   }
 
   /** The buffer for a venue's uplink, which also serves as the margin. */
@@ -154,7 +160,7 @@ export class PushSource implements Source {
   }
 
   private get target(): number {
-    return this.holdBack + Math.max(this.reserve, this.options.margin() - this.route.link.roundTrip);
+    return this.holdBack + Math.max(this.reserve, this.options.margin() - this.route.roundTrip);
   }
 
   private readonly fail = (reason: unknown): void => {
@@ -287,7 +293,7 @@ export class PushSource implements Source {
     if (start > this.end || end < this.end) this.lateness = new Lateness();
     this.end = end;
     const late = this.lateness.arrived(end, performance.now() / 1000) - chunkInterval - this.batching;
-    if (this.route.link.observed > 0) this.route.link.late = Math.max(this.route.link.late, late);
+    if (this.settled) this.late = Math.max(this.late, late);
     this.listener.late(late);
     // Start, or cross the gap that a skip or an encoder reconnect has left.
     const starved = video.readyState < video.HAVE_FUTURE_DATA;
@@ -302,7 +308,7 @@ export class PushSource implements Source {
   private async probeLink(): Promise<void> {
     const { video, qualities } = this;
     if (!qualities || qualities.heights.length < 2 || video.seeking || video.played.length === 0) return;
-    const [before, wait] = [qualities.received, this.route.link.roundTrip + queueing];
+    const [before, wait] = [qualities.received, this.route.roundTrip + queueing];
     const reply = this.route.ping().then(() => true);
     // The second timer lets a page that was busy read its reply first.
     const timeout = sleep(wait * 800).then(() => sleep(wait * 200));
@@ -324,18 +330,16 @@ export class PushSource implements Source {
     if (count > 0) this.listener.loaded(this.bytes, interval);
     this.qualities?.check();
     // Waiting for the buffer to run out would let the old quality's backlog grow. A venue's video is often late.
-    const congested = !this.reserve && this.qualities?.congested(this.route.link.roundTrip);
+    const congested = !this.reserve && this.qualities?.congested(this.route.roundTrip);
     if (congested && this.way === "websocket") void this.probeLink();
-    const failure = this.watchdog.check(!paused && currentTime === this.playhead);
+    const reading = this.watchdog.check(!paused && currentTime === this.playhead);
     this.bytes = 0;
     this.playhead = currentTime;
     this.pausedFor = paused ? this.pausedFor + interval : 0;
-    const { link } = this.route;
-    link.silence = this.watchdog.silent;
-    if (!paused && !this.lateness.filling(performance.now() / 1000)) link.observed += interval;
-    this.route.check();
-    if (failure) this.fail(failure);
-    else if (this.pausedFor > pauseTimeout) this.suspend();
+    this.settled ||= !paused && !this.lateness.filling(performance.now() / 1000);
+    this.listener.health({ ...reading, late: this.late, advised: this.route.advised });
+    if (this.suspended.signal.aborted) return;
+    if (this.pausedFor > pauseTimeout) this.suspend();
     else this.schedule(count + 1);
   }
 }

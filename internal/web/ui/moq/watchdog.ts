@@ -1,16 +1,15 @@
-// Watchdog decides when to leave a push connection for another transport. It does no I/O.
+// Watchdog measures a push connection for the recovery policy. It does no I/O.
+import type { Health } from "../player/transports/source.ts";
 
 /** Seconds between readings. Timeouts count readings, so a suspended page does not trigger them. */
 export const interval = 0.25;
 
-const silenceTimeout = 1.75;
-/** Playback may stall for this long while media arrives. Smooth playback slowly restores the allowance. */
-const maxStalled = 2;
+/** Each second of smooth playback makes up for a stall of this many seconds. */
 const forgiveness = 0.1;
 
 export class Watchdog {
   /** Seconds since anything arrived. */
-  silent = 0;
+  private silent = 0;
   private stalled = 0;
   private hasMedia = false;
 
@@ -25,13 +24,12 @@ export class Watchdog {
     this.stalled = 0;
   }
 
-  /** Takes a reading, and returns why another transport should be used, if it should. */
-  check(waiting: boolean): string | undefined {
+  /** Takes a reading. */
+  check(waiting: boolean): Pick<Health, "waiting" | "silent" | "stalled"> {
     this.silent += interval;
     if (!waiting) this.stalled = Math.max(0, this.stalled - interval * forgiveness);
     else if (this.hasMedia) this.stalled += interval;
     this.hasMedia = false;
-    if (waiting && this.silent > silenceTimeout) return "connection lost";
-    return this.stalled > maxStalled ? "playback stalls" : undefined;
+    return { waiting, silent: this.silent, stalled: this.stalled };
   }
 }

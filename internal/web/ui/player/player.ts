@@ -4,21 +4,24 @@ import type { Live } from "../api/lives.ts";
 import { Sharing } from "../mesh/sharing.ts";
 import { AirPlay } from "./transports/airplay.ts";
 import { CatchUp } from "./pacing/catchup.ts";
-import { loadFinding, saveFinding } from "./transports/link.ts";
+import { describeLink, loadFinding, saveFinding } from "./transports/link.ts";
 import { latencyMode, Margin } from "./pacing/margin.ts";
 import { Meter } from "./pacing/meter.ts";
 import { NativeSource } from "./transports/native.ts";
 import { Pass } from "./session/pass.ts";
 import type { Phase } from "./session/phase.ts";
-import { Repair } from "./recovery/repair.ts";
+import type { Action, Event } from "./recovery/events.ts";
+import { decide } from "./recovery/policy.ts";
+import { avoids, type Facts, initialState } from "./recovery/state.ts";
 import { Rewind } from "./rewind.ts";
 import { resumeLive, resumeUrl, Seat } from "./session/seat.ts";
-import { Selector } from "./recovery/selector.ts";
+import { nativeUrl } from "./transports/classic.ts";
+import { reloadPage, startFirst } from "./transports/load.ts";
 import { Servers } from "./recovery/servers.ts";
 import { Sound } from "./sound.ts";
 import type { Mode, Position, QualityWish, Source, SourceListener } from "./transports/source.ts";
-import type { PlayerContext, Request } from "./transports/transport.ts";
-import { appleWebKit, prefetchFallback, usesCdn } from "./transports/transports.ts";
+import type { PlayerContext, ProxyStatus, Request, TransportName } from "./transports/transport.ts";
+import { appleWebKit, hasWebTransport, hlsLoaded, prefetchFallback, requested, usesCdn } from "./transports/transports.ts";
 import { Updates } from "./session/updates.ts";
 import { Uplink } from "./recovery/uplink.ts";
 
@@ -39,9 +42,6 @@ const warmUp = 3;
 
 /** Renditions can start after the main one, so the list is requested again this soon after the start. In ms. */
 const renditionsAsked = 5000;
-
-/** Two stalls within this time show that a connection is too slow. In s. */
-const weakWithin = 20;
 
 /** A shorter stall is hardly seen. In s. */
 const visibleFreeze = 0.25;
@@ -71,16 +71,19 @@ export class Player implements PlayerContext {
   readonly rewind: Rewind;
   readonly sound: Sound;
   uplink: Uplink = new Uplink(this);
+  readonly proxy: ProxyStatus = {
+    usable: () => !avoids(this.recovery, "proxy", now()),
+    failed: () => this.report({ type: "proxyFailed" }),
+  };
 
-  // These are public only for Repair and Updates.
-  readonly repair: Repair;
+  /** The recovery policy's state. Only report replaces it. */
+  recovery = initialState;
   readonly updates: Updates;
-  readonly selector = new Selector();
   source: Source | undefined;
   /** Set while a transport's code is loading. */
   opening: Request | undefined;
   mode: Mode = { kind: "live" };
-  played = false;
+  private played = false;
   stalledSince: number | undefined;
   phaseAt = 0;
 
@@ -88,8 +91,6 @@ export class Player implements PlayerContext {
   private readonly airPlay: AirPlay;
   private readonly seat = new Seat();
   private readonly listeners = new Set<() => void>();
-  transport = "";
-  private lastStallAt = -Infinity;
   private openedWith = "";
   private suspended = false;
   private savedMargin = -1;
@@ -106,7 +107,7 @@ export class Player implements PlayerContext {
   ) {
     this.wanted = autoplay;
     this.pass = new Pass(id, this.servers);
-    this.repair = new Repair(this);
+    this.servers.onMove(() => this.report({ type: "moved" }));
     this.updates = new Updates(this);
     this.rewind = new Rewind(this);
     this.sound = new Sound(video, () => this.changed());
@@ -124,11 +125,7 @@ export class Player implements PlayerContext {
     document.addEventListener("visibilitychange", () => {
       if (document.visibilityState === "visible" && this.phase !== "playing") this.updates.schedule(0);
     });
-    const stop = this.onChange(() => {
-      if (this.phase === "connecting") return;
-      stop();
-      prefetchFallback();
-    });
+    prefetchFallback(this);
     queueMicrotask(() => void this.updates.poll()); // the page may still configure the player
   }
 
@@ -223,7 +220,8 @@ export class Player implements PlayerContext {
 
   wish(): QualityWish {
     const { uplink } = this;
-    return { height: this.quality, weak: this.selector.weak, holdBack: uplink.holdBack, venue: uplink.fromVenue ? uplink : undefined };
+    const weak = avoids(this.recovery, "bandwidth", now());
+    return { height: this.quality, weak, holdBack: uplink.holdBack, venue: uplink.fromVenue ? uplink : undefined };
   }
 
   needsRenditions(): boolean {
@@ -236,22 +234,9 @@ export class Player implements PlayerContext {
     return this.mode.kind === "live" && !this.source?.pushed && (this.live?.heights?.join() ?? "") !== this.openedWith;
   }
 
-  /** Moves a stalling viewer to a source that has the stream's other renditions, if this one lacks them. */
-  adapt(): void {
-    const { live, source } = this;
-    if (this.mode.kind !== "live" || !live?.heights || !source || source.way === "native" || this.quality) return;
-    const listed = source.qualities?.heights;
-    if (live.withheldHeights) return; // the playlist omits those on purpose
-    if (listed && source.pushed) return; // its list is always complete
-    // Reopening is limited because the playlist may also lack what this browser cannot decode.
-    if (listed && (live.heights.every((h) => listed.includes(h)) || this.wish().weak)) return;
-    this.selector.markWeak();
-    this.reopen();
-  }
-
   /** Selects the transport again, after a change to something that the choice depends on. */
-  reopen(): void {
-    if (this.source || this.opening) this.open(this.here());
+  reopen(fallback = false): void {
+    if (this.source || this.opening) this.open(this.here(), fallback);
   }
 
   goLive(): void {
@@ -308,24 +293,97 @@ export class Player implements PlayerContext {
     this.updates.schedule(0);
   }
 
+  // ---- recovery
+
+  /** Passes an event to the recovery policy, and carries out its decision. */
+  report(event: Event): void {
+    const { state, actions } = decide(this.recovery, event, this.facts());
+    this.recovery = state;
+    for (const action of actions) this.perform(action);
+  }
+
+  private facts(): Facts {
+    return {
+      now: now(),
+      random: Math.random(),
+      live: this.live,
+      phase: this.phase,
+      mode: this.mode.kind,
+      source: this.source,
+      played: this.played,
+      moving: this.moving(),
+      stalledSince: this.stalledSince,
+      quality: this.quality,
+      audioOnly: this.audioOnly,
+      requested,
+      hlsLoaded,
+      uplink: this.uplink,
+      servers: this.servers,
+    };
+  }
+
+  private perform(action: Action): void {
+    const { source } = this;
+    switch (action.type) {
+      case "start":
+        return void this.select(action.transports, action.fallback);
+      case "cancelStart":
+        this.opening = undefined;
+        return;
+      case "reopen":
+        return this.reopen(action.fallback);
+      case "suspend":
+        source?.suspend();
+        if (source?.realtime) source.realtime.flowing = false;
+        return this.onWaiting();
+      case "resume": {
+        const reloads = source?.way === "native" && !!this.video.error; // which leaves the element paused
+        source?.resume();
+        if (reloads && this.wanted) void this.play();
+        return;
+      }
+      case "mend":
+        source?.mend();
+        if (this.wanted) void this.play();
+        return;
+      case "moveToWebSocket":
+        return source?.moveToWebSocket?.();
+      case "rememberCongestion":
+        return saveFinding("congested", 1);
+      case "setAudioOnly":
+        this.audioOnly = action.on;
+        return;
+      case "poll":
+        return this.updates.schedule(action.delay * 1000);
+      case "restartPolling":
+        return this.updates.restart();
+      case "probeNodes":
+        return void this.servers.check();
+      case "findRoom":
+        return void this.findRoom();
+      case "reloadPage":
+        return reloadPage(action.origin);
+      case "show":
+        return this.enter(action.phase);
+      case "log":
+        return console.info("player:", action.message);
+      default:
+        action satisfies never;
+    }
+  }
+
   // ---- the source
 
   open(mode: Mode, fallback = false): void {
-    const live = this.live && this.uplink.prepare(this.live);
-    const url = this.addressOf(mode);
-    if (!live || !url) return;
+    const { live } = this;
+    if (!live || !this.addressOf(mode)) return;
     this.close();
     this.mode = mode;
     this.margin.mode = live.latencyMode ?? latencyMode.automatic;
     this.openedWith = live.heights?.join() ?? "";
     if (mode.kind !== "dvr") this.rewind.release();
-    if (live.full && !usesCdn(live, this.sharing) && !this.seat.heldAt(this.servers.origin, now())) {
-      void this.findRoom();
-      return;
-    }
-    if (this.phase !== "buffering") this.enter("connecting");
-    const request = { player: this, live, url: this.servers.url(url), mode, fallback };
-    void this.select(live.full ? { ...request, live: resumeLive(live), url: resumeUrl(request.url) } : request);
+    const full = !!live.full && !usesCdn(live, this.sharing) && !this.seat.heldAt(this.servers.origin, now());
+    this.report({ type: "opening", link: describeLink(hasWebTransport), full, fallback });
   }
 
   /** A move to another node makes the player ask again, and so does the timer. */
@@ -334,27 +392,35 @@ export class Player implements PlayerContext {
     if (!(await this.servers.leaveFull()) && this.live === live) this.enter("full");
   }
 
-  /** Starts the first transport that supports a request, unless the player moves on meanwhile. */
-  private async select(request: Request): Promise<void> {
+  /** Starts the first transport that supports the video, unless the player moves on meanwhile. */
+  private async select(transports: TransportName[], fallback: boolean): Promise<void> {
+    const { live, mode } = this;
+    const address = this.addressOf(mode);
+    if (!live || !address) return;
+    if (this.phase !== "buffering") this.enter("connecting");
+    const url = this.servers.url(address);
+    const target = live.full ? { live: resumeLive(live), url: resumeUrl(url) } : { live, url };
+    const request = { player: this, ...target, mode, fallback };
     this.opening = request;
-    const failure = await this.selector.select(request, () => this.opening === request, (open, family) => {
+    const failure = await startFirst(transports, request, () => this.opening === request, (open, transport) => {
       let source: Source | undefined;
       source = open(request, this.listenerOf(() => source === this.source && !this.airPlay.active));
-      this.airPlay.offer(request.url);
-      this.start(source, family);
+      this.airPlay.offer(nativeUrl(request));
+      this.start(source, transport);
     });
     if (!failure || this.opening !== request) return;
     this.opening = undefined;
-    this.enter(failure);
+    this.report({ type: "exhausted", reason: failure });
   }
 
   private listenerOf(current: () => boolean): SourceListener {
     return {
-      trouble: (trouble, detail) => current() && this.repair.trouble(trouble, detail),
+      trouble: (trouble, reason) => current() && this.report({ type: "error", trouble, reason }),
       changed: (start) => current() && (start === undefined ? this.reopen() : this.open({ kind: "replay", start })),
       qualities: () => current() && this.changed(),
       outdated: () => current() && this.updates.schedule(0),
-      failed: (reason) => current() && this.repair.fallBack(this.transport, reason),
+      failed: (reason) => current() && this.report({ type: "transportFailed", reason }),
+      health: (health) => current() && this.report({ type: "health", health }),
       unsupported: () => current() && this.finish("unsupported"),
       flowing: (on) => current() && this.played && (on ? this.onPlaying() : this.onWaiting()),
       late: (seconds) => current() && this.played && !this.video.paused && !this.rewind.held && this.margin.late(seconds),
@@ -365,17 +431,16 @@ export class Player implements PlayerContext {
         this.margin.stalled(seconds);
       },
       loaded: (bytes, seconds) => {
-        if (bytes > 0) this.repair.mediaArrived();
+        if (bytes > 0) this.report({ type: "mediaArrived" });
         this.meter.add(bytes, seconds);
       },
     };
   }
 
-  private start(source: Source, transport: string): void {
+  private start(source: Source, transport: TransportName): void {
     this.source = source;
-    this.transport = transport;
     this.opening = undefined;
-    this.repair.troubleSince = this.repair.mediaAt = now();
+    this.report({ type: "opened", transport });
     if (this.replaying) this.video.playbackRate = this.speed;
     if (this.wanted) void this.play();
     this.changed();
@@ -404,7 +469,7 @@ export class Player implements PlayerContext {
   }
 
   /** How to begin anew where the playhead stands. */
-  here(): Mode {
+  private here(): Mode {
     switch (this.mode.kind) {
       case "replay":
         return { kind: "replay", start: this.played ? this.video.currentTime : this.mode.start };
@@ -420,7 +485,7 @@ export class Player implements PlayerContext {
     this.source?.close();
     this.source = undefined;
     this.opening = undefined;
-    this.repair.pending = undefined;
+    this.report({ type: "closed" });
     this.played = false;
     this.suspended = false;
     if (this.stalledSince !== undefined && now() - this.stalledSince > visibleFreeze) this.freezes++;
@@ -450,11 +515,11 @@ export class Player implements PlayerContext {
     if (this.source?.realtime) return; // the connection was closed, but the stream may continue
     if (this.replaying) this.changed(); // it can be played again
     else if (!this.source || this.source.complete) this.finish();
-    else this.repair.trouble("other", "ended"); // the status tells whether the stream has
+    else this.report({ type: "error", trouble: "other", reason: "ended" }); // the status tells whether the stream has
   }
 
   private onPlaying(): void {
-    if (!this.played && this.mode.kind === "live" && !this.live?.host && !this.repair.pending) this.updates.schedule(renditionsAsked);
+    if (!this.played && this.mode.kind === "live" && !this.live?.host && !this.recovery.pending) this.updates.schedule(renditionsAsked);
     this.played = true;
     this.rewind.arrived();
     this.resolveStall();
@@ -464,12 +529,12 @@ export class Player implements PlayerContext {
   private onProgress(): void {
     if (this.source?.realtime?.flowing === false) return;
     if (this.video.paused || this.video.seeking || this.video.readyState < HTMLMediaElement.HAVE_FUTURE_DATA) return;
-    this.repair.progressed();
+    this.report({ type: "progressed" });
     this.seat.played(this.servers.origin, now());
     if (this.phase !== "playing" && this.source) this.onPlaying();
   }
 
-  onWaiting(): void {
+  private onWaiting(): void {
     const seeking = this.video.seeking && now() - this.seekAt < longSeek;
     if (!this.played || this.video.paused || seeking || this.stalledSince !== undefined) return;
     this.stalledSince = now();
@@ -485,12 +550,10 @@ export class Player implements PlayerContext {
     if (this.stalledSince === undefined) return;
     this.stalls++;
     if (now() - this.stalledSince > visibleFreeze) this.freezes++;
-    const warmingUp = this.source?.pushed && this.stalledSince - this.repair.troubleSince < warmUp;
+    const warmingUp = this.source?.pushed && this.stalledSince - this.recovery.attemptAt < warmUp;
     if (!warmingUp && this.mode.kind === "live") this.margin.stalled(now() - this.stalledSince, this.source?.position()?.slack);
     this.stalledSince = undefined;
-    if (warmingUp) return;
-    if (now() - this.lastStallAt < weakWithin) queueMicrotask(() => this.adapt());
-    this.lastStallAt = now();
+    if (!warmingUp) queueMicrotask(() => this.report({ type: "stallEnded" }));
   }
 
   private onPlay(): void {
@@ -522,7 +585,7 @@ export class Player implements PlayerContext {
     const p = this.position();
     if (video.paused || this.suspended) return;
     if (video.seeking && this.mode.kind === "live") this.onWaiting();
-    this.repair.watch();
+    this.report({ type: "tick" });
     this.uplink.watch(now());
     if (!p || !this.played || video.seeking || this.stalledSince !== undefined) return;
     if (this.mode.kind === "live") this.learn();

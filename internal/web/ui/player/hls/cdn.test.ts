@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cdnUrl, classicUrl } from "./cdn.ts";
+import { classicUrl } from "../transports/classic.ts";
+import { cdnUrl } from "./cdn.ts";
 
 const cdn = "https://cdn.example.org/cdn/";
 const at = "https://node.example.org/static/streaming-playlists/hls/id/";

@@ -1,6 +1,7 @@
 // A loader for hls.js that requests media from a caching proxy. If the proxy fails or is slow, the
 // request is repeated at the node, so playback continues from its buffer.
 import type { HlsConfig, Loader, LoaderCallbacks, LoaderConfiguration, LoaderContext, LoaderStats } from "hls.js";
+import type { ProxyStatus } from "../transports/transport.ts";
 
 const hlsPrefix = "/static/streaming-playlists/hls/";
 
@@ -8,13 +9,6 @@ const hlsPrefix = "/static/streaming-playlists/hls/";
 const firstByteTimeout = 2500;
 /** The same before any media has arrived: the node holds the playlist of a new stream until a segment is complete. */
 const startTimeout = 6000;
-/** How long a proxy that has failed is left alone, in ms. */
-const retryAfter = 60_000;
-
-/** Returns the playlist with whole segments for a low-latency one. Few proxies can share blocking requests in time. */
-export function classicUrl(url: string): string {
-  return url.replace("/master.m3u8", "/classic.m3u8").replace("/audio.m3u8", "/classic-audio.m3u8");
-}
 
 /** Returns the URL of a file at the proxy, or undefined if the proxy must not see the request. */
 export function cdnUrl(url: string, cdn: string): string | undefined {
@@ -27,8 +21,7 @@ export function cdnUrl(url: string, cdn: string): string | undefined {
   return cdn + pathname.slice(hlsPrefix.length) + (query && `?${query}`);
 }
 
-export function cdnLoader(Http: HlsConfig["loader"], cdn: string): HlsConfig["loader"] {
-  let failedAt = -Infinity;
+export function cdnLoader(Http: HlsConfig["loader"], cdn: string, proxy: ProxyStatus): HlsConfig["loader"] {
   let started = false;
   return class implements Loader<LoaderContext> {
     context: LoaderContext | null = null;
@@ -44,14 +37,13 @@ export function cdnLoader(Http: HlsConfig["loader"], cdn: string): HlsConfig["lo
       const { stats } = this;
       this.context = context;
       this.http.stats = stats; // failoverLoader may have replaced it
-      const url = performance.now() - failedAt > retryAfter && cdnUrl(context.url, cdn);
+      const url = proxy.usable() && cdnUrl(context.url, cdn);
       if (!url) {
         this.http.load(context, policy, callbacks);
         return;
       }
       const useNode = () => {
-        console.info("player: the CDN failed; loading from the server");
-        failedAt = performance.now();
+        proxy.failed();
         this.http.destroy();
         stats.loading.start = 0;
         this.http = new Http(this.config);

@@ -11,16 +11,15 @@ import { Lateness } from "../pacing/lateness.ts";
 import { Levels } from "./levels.ts";
 import { awaitHoldBack, paddingLoader } from "./padding.ts";
 import { keepPartsLoaded } from "./parts.ts";
-import type { Trouble } from "../recovery/recovery.ts";
 import type { Servers } from "../recovery/servers.ts";
-import type { Mode, Position, QualityWish, Source, SourceListener } from "../transports/source.ts";
+import type { Mode, Position, QualityWish, Source, SourceListener, Trouble } from "../transports/source.ts";
 import { needsNewPlayer, parseCodecs, type Tracks } from "../media/tracks.ts";
 
 /** The duration of a part, and the buffer that a browser needs beyond it, in s. */
 const partDuration = 0.2;
 const reserve = 0.2;
 
-/** One try: what to do when it fails is decided by Recovery, which also knows what the node says of the live. */
+/** One try: what to do when it fails is decided by the recovery policy, which also knows what the node says of the live. */
 function once(firstByte: number, whole: number): LoadPolicy {
   return { default: { maxTimeToFirstByteMs: firstByte, maxLoadTimeMs: whole, timeoutRetry: null, errorRetry: null } };
 }

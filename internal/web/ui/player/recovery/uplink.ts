@@ -1,10 +1,10 @@
-// Uplink keeps a viewer listening while the line from the venue to the server is too slow for some or all video.
+// Uplink tracks which video a venue withholds because its line to the server is too slow.
 // Times are in s.
 import type { Live } from "../../api/lives.ts";
 import type { Key } from "../../i18n.ts";
 import { latencyMode } from "../pacing/margin.ts";
 import type { Phase } from "../session/phase.ts";
-import type { Mode, Source } from "../transports/source.ts";
+import type { Mode } from "../transports/source.ts";
 
 /** Media is late by up to this much before the venue gives up a quality (see internal/network/uplink). */
 const holdBack = 6;
@@ -25,12 +25,8 @@ export interface Limited {
   readonly live: Live | undefined;
   readonly mode: Mode;
   readonly phase: Phase;
-  readonly source?: Pick<Source, "pushed" | "bridged" | "qualities"> | undefined;
-  readonly played: boolean;
   readonly updates: { schedule(delay?: number): void };
-  readonly selector: { forgetSince(time: number): void };
-  audioOnly: boolean;
-  reopen(): void;
+  readonly audioOnly: boolean;
 }
 
 export class Uplink {
@@ -40,8 +36,8 @@ export class Uplink {
   private improvedAt: number | undefined;
   /** Stays set, because the server does not know where the venue is while its line is down. */
   fromVenue = false;
-  private wasSlow = false;
-  private choseAudio = false;
+  /** Set once any video has been withheld. */
+  wasSlow = false;
   private frames = 0;
   private checkedAt = 0;
   private checks: number[] = [];
@@ -66,46 +62,20 @@ export class Uplink {
     return live.audioUrl ? "player.uplink.audio" : "player.uplink.paused";
   }
 
-  /** Call it before opening a source. It removes WebRTC, which has too little buffer for a line that has been slow. */
-  prepare(live: Live): Live {
-    this.chooseAudio();
-    const { whepUrl: _whepUrl, ...buffered } = live;
-    return this.wasSlow ? buffered : live;
-  }
-
-  /** Moves playback to what the server receives. Call it after each new status. */
-  update(now: number): void {
+  /** Call it after each new status. Returns whether withheld has changed. */
+  update(now: number): boolean {
     const { player } = this;
     this.fromVenue ||= !!player.live?.fromVenue && !!player.live.videoCodec;
-    if (player.live?.state === "interrupted") return; // the source stays open until the stream resumes
+    if (player.live?.state === "interrupted") return false; // the source stays open until the stream resumes
     const watching = player.mode.kind === "live" && player.live?.state === "live";
     const withheld = (watching && player.live?.withheldHeights) || [];
     const unchanged = withheld.join() === this.withheld.join();
     const improved = watching && !unchanged && withheld.every((height) => this.withheld.includes(height));
     this.improvedAt = improved ? (this.improvedAt ?? now) : undefined;
-    if (unchanged || now - (this.improvedAt ?? -Infinity) < resumeAfter) return;
+    if (unchanged || now - (this.improvedAt ?? -Infinity) < resumeAfter) return false;
     this.withheld = withheld;
     this.hasVideo = withheld.length <= (player.live?.heights?.length ?? 0);
     this.wasSlow = true;
-    player.selector.forgetSince(0); // the viewer's own connection was not to blame
-    if (!this.sourceAdapts() && this.chooseAudio() && watching) player.reopen();
-  }
-
-  /** Whether the source follows the change within its buffer. A playlist lacks what was withheld when it was loaded. */
-  private sourceAdapts(): boolean {
-    const { source, live, played, audioOnly } = this.player;
-    if (!source || !live || !played || audioOnly) return false;
-    const known = [...this.withheld, ...(source.qualities?.heights ?? [])];
-    return (
-      !!source.pushed || (!!source.bridged && [live.height, ...(live.heights ?? [])].every((h) => known.includes(h)))
-    );
-  }
-
-  /** Selects audio only while there is no video. Returns false if that is the viewer's own choice. */
-  private chooseAudio(): boolean {
-    const { player } = this;
-    if (player.audioOnly && !this.choseAudio) return false;
-    player.audioOnly = this.choseAudio = !this.hasVideo && !!player.live?.audioUrl;
     return true;
   }
 

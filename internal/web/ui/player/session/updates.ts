@@ -2,8 +2,12 @@
 import { failed } from "../../api/call.ts";
 import type { Live } from "../../api/lives.ts";
 import type { Sharing } from "../../mesh/sharing.ts";
-import type { Repair, Repaired } from "../recovery/repair.ts";
+import type { Event } from "../recovery/events.ts";
+import type { Servers } from "../recovery/servers.ts";
+import type { State } from "../recovery/state.ts";
 import type { Rewind } from "../rewind.ts";
+import type { Mode, Source } from "../transports/source.ts";
+import type { Request } from "../transports/transport.ts";
 import { reachable } from "./origins.ts";
 import { type Pass, Shut } from "./pass.ts";
 import type { Phase } from "./phase.ts";
@@ -12,7 +16,14 @@ import { Poller, type PollState } from "./poller.ts";
 const now = () => performance.now() / 1000;
 
 /** The part of the player that Updates uses. */
-export interface Updated extends Repaired {
+export interface Updated {
+  readonly video: HTMLVideoElement;
+  readonly servers: Servers;
+  readonly source: Source | undefined;
+  readonly opening: Request | undefined;
+  readonly mode: Mode;
+  readonly phase: Phase;
+  readonly stalledSince: number | undefined;
   live: Live | undefined;
   wanted: boolean;
   /** Where a replay begins, in s. */
@@ -21,9 +32,11 @@ export interface Updated extends Repaired {
   readonly pass: Pass;
   readonly sharing: Sharing;
   readonly rewind: Rewind;
-  readonly repair: Repair;
-  readonly uplink: { holdBack: number; update(now: number): void };
-  adapt(): void;
+  readonly recovery: Readonly<State>;
+  readonly uplink: { update(now: number): boolean };
+  report(event: Event): void;
+  moving(): boolean;
+  open(mode: Mode): void;
   close(): void;
   enter(phase: Phase): void;
   finish(phase?: Phase): void;
@@ -59,13 +72,13 @@ export class Updates extends Poller<Live> {
   }
 
   private state(): PollState {
-    const { servers, stalledSince, phase, phaseAt, mode, repair } = this.player;
+    const { servers, stalledSince, phase, phaseAt, mode, recovery } = this.player;
     const stalledAt = servers.failedOver ? stalledSince : undefined;
     return {
       phase,
-      recovering: !!repair.pending,
+      recovering: !!recovery.pending,
       rewound: mode.kind === "dvr",
-      sinceNodeFailed: now() - Math.max(stalledAt ?? -Infinity, repair.unansweredAt),
+      sinceNodeFailed: now() - Math.max(stalledAt ?? -Infinity, recovery.unansweredAt),
       sinceEnded: now() - this.endedAt,
       inPhase: now() - phaseAt,
     };
@@ -79,9 +92,10 @@ export class Updates extends Poller<Live> {
       return;
     }
     player.live = live;
-    player.uplink.update(now());
+    const uplinkChanged = player.uplink.update(now());
+    if (uplinkChanged) player.report({ type: "uplinkChanged" });
     // A viewer who has rewound watches to the end, even after the stream is over.
-    const rewound = player.mode.kind === "dvr" && !!player.source && !player.repair.pending && !player.video.ended;
+    const rewound = player.mode.kind === "dvr" && !!player.source && !player.recovery.pending && !player.video.ended;
     switch (live.state) {
       case "live":
         this.onLive(live);
@@ -104,30 +118,25 @@ export class Updates extends Poller<Live> {
 
   private onLive(live: Live): void {
     const { player } = this;
-    if (player.phase === "buffering" && player.repair.pending !== "rebuild") player.adapt();
-    const { source, opening, mode, phase, repair } = player;
+    const { source, opening, mode } = player;
     if (!(source || opening) || mode.kind === "replay" || (source?.way === "mesh" && !live.mesh)) {
       player.wanted ||= this.resumes;
       this.resumes = false;
       player.open({ kind: "live" });
       return;
     }
-    if (phase === "interrupted" || phase === "unreachable") {
-      repair.troubleSince = now();
-      player.enter("buffering");
-    }
-    repair.apply();
+    player.report({ type: "confirmed" });
   }
 
   private onReplay(live: Live): void {
     const { player } = this;
-    const { source, mode, phase, repair } = player;
+    const { source, mode, phase } = player;
     if (live.mediaMissing && phase !== "playing") {
       if (source && mode.kind === "replay") player.from = player.video.currentTime || mode.start;
       player.finish("missing");
     } else if (mode.kind === "replay") {
-      if (repair.pending) repair.apply();
-      else if (!source) player.open(mode);
+      if (source) player.report({ type: "confirmed" });
+      else if (!player.opening) player.open(mode);
     } else if (mode.kind === "dvr" && source) {
       // Continue at the same distance from the end.
       player.open({ kind: "replay", start: Math.max(0, (live.duration ?? 0) - (player.rewind.behind() ?? 0)) });
@@ -147,9 +156,6 @@ export class Updates extends Poller<Live> {
     const { player } = this;
     if (failed(failure, 404)) player.finish("gone");
     else if (failure instanceof Shut) player.finish(failure.barrier);
-    else if (!player.moving()) {
-      player.repair.unansweredAt = now();
-      player.enter("unreachable");
-    }
+    else player.report({ type: "unanswered" });
   }
 }

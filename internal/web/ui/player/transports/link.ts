@@ -1,7 +1,7 @@
 // What the player knows about the link to the server before playback starts. It never leaves the browser.
 import { remember, remembered } from "../../i18n.ts";
 
-/** margin is Margin.learned, and congested is 1 if WebTransport could not keep up. */
+/** margin is Margin.learned, and congested is 1 if WebTransport was blocked or could not keep up. */
 type Finding = "margin" | "congested";
 
 /** In ms. By the next day, the device is probably somewhere else. */
@@ -19,8 +19,39 @@ export function loadFinding(name: Finding): number | undefined {
   return value >= 0 && Math.abs(Date.now() - at) < lifetime ? value : undefined;
 }
 
+const pageTiming = () => performance.getEntriesByType("navigation")[0] as PerformanceNavigationTiming | undefined;
+
+/** How long the server took to answer the page's request, in ms. The round trip is at most as long. */
+function responseTime(): number | undefined {
+  const page = pageTiming();
+  return page && page.responseStart - page.requestStart;
+}
+
 /** The extra time that a distant or busy server gets to start a stream, in ms: about 12 round trips. */
 export function startAllowance(): number {
-  const [page] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
-  return page ? Math.min(12 * (page.responseStart - page.requestStart), 4000) : 0;
+  return Math.min(12 * (responseTime() ?? 0), 4000);
+}
+
+/** Whether the page came over HTTP/2 or later, which Apple's own player needs for LL-HLS. */
+export function overHttp2(): boolean {
+  return /^h[23]/.test(pageTiming()?.nextHopProtocol ?? "");
+}
+
+/** What a transport is chosen by. Times are in s, and Infinity if they are unknown. */
+export interface Link {
+  /** The browser has a working WebTransport. */
+  webTransport: boolean;
+  congested: boolean;
+  roundTrip: number;
+  /** The margin that earlier playback has needed. */
+  margin: number;
+}
+
+export function describeLink(webTransport: boolean): Link {
+  return {
+    webTransport,
+    congested: !!loadFinding("congested"),
+    roundTrip: (responseTime() ?? Infinity) / 1000,
+    margin: loadFinding("margin") ?? Infinity,
+  };
 }

@@ -1,5 +1,21 @@
 // A Source brings the media of one playlist into a video element. Player owns one at a time.
-import type { Trouble } from "../recovery/recovery.ts";
+
+/** Whether an error occurred while loading media, or while decoding it. */
+export type Trouble = "network" | "media" | "other";
+
+/** Measurements of a push connection. Times are in s. */
+export interface Health {
+  /** Playback stands still, although it is not paused. */
+  waiting: boolean;
+  /** How long nothing has arrived, not even the reply to a ping. */
+  silent: number;
+  /** How long playback has recently stalled while media was arriving. */
+  stalled: number;
+  /** The most that media has been late. */
+  late: number;
+  /** The server has advised a move to WebSocket. */
+  advised: boolean;
+}
 
 /** Where the playhead stands with regard to the live edge, in seconds. */
 export interface Position {
@@ -21,6 +37,8 @@ export interface SourceListener {
   changed(start?: number): void;
   /** This transport does not work here, and the next one should be tried. */
   failed(reason: string): void;
+  /** A push source reports this several times a second. */
+  health(health: Health): void;
   /** The browser cannot decode the stream, whatever the transport. */
   unsupported(): void;
   /** Media has stopped or started arriving at a realtime source. */
@@ -85,6 +103,8 @@ export interface Source {
   resume(): void;
   /** Starts a new MediaSource with the same playlist. */
   mend(): void;
+  /** Continues a WebTransport session over WebSocket, in the same buffer. */
+  moveToWebSocket?(): void;
   /** Takes everything out of the video element. */
   close(): void;
 }

@@ -6,6 +6,13 @@ import type { Servers } from "../recovery/servers.ts";
 import type { Phase } from "../session/phase.ts";
 import type { Mode, QualityWish, Source, SourceListener } from "./source.ts";
 
+/** Connects the CDN loader to the recovery policy. */
+export interface ProxyStatus {
+  usable(): boolean;
+  /** Makes usable return false for a while. */
+  failed(): void;
+}
+
 /** The part of the player that a transport may use. */
 export interface PlayerContext {
   readonly phase: Phase;
@@ -13,6 +20,7 @@ export interface PlayerContext {
   readonly servers: Servers;
   readonly margin: Margin;
   readonly sharing: Sharing;
+  readonly proxy: ProxyStatus;
   /** The latest status, which can be newer than the request's. */
   readonly live: Live | undefined;
   readonly audioOnly: boolean;
@@ -35,10 +43,14 @@ export interface Request {
 
 export type Open = (request: Request, listener: SourceListener) => Source;
 
+export type TransportName =
+  "cdn" | "swarm" | "mesh" | "webtransport" | "whep" | "websocket" | "listen" | "hls" | "native";
+
+/** Why no transport was opened. "script" means that a download has failed. */
+export type LoadFailure = "unsupported" | "unreachable" | "script";
+
 export interface Transport {
-  name: string;
-  /** When one transport that prefers UDP fails, the others are not tried. */
-  udp?: boolean;
+  name: TransportName;
   /** Set if it can use the WebSocket that the page has opened early. */
   push?: boolean;
   supports(request: Request): boolean;

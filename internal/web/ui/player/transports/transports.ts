@@ -1,15 +1,15 @@
-// The ways to play a video, best first. The player uses the first one that supports a request, and
-// moves to the next if it fails. Except for push, each transport's code is a separate download.
+// The ways to play a video. The recovery policy chooses among them. Except for push and native
+// playback, each transport's code is a separate download.
 import type { Live } from "../../api/lives.ts";
 import type { Sharing } from "../../mesh/sharing.ts";
 import { sharedReplay } from "../../mesh/transport.ts";
 import { PushSource } from "../../moq/source.ts";
-import { latencyMode } from "../pacing/margin.ts";
+import { classicUrl, nativeUrl } from "./classic.ts";
 import { startAllowance } from "./link.ts";
 import { NativeSource } from "./native.ts";
-import type { Request, Transport } from "./transport.ts";
+import type { PlayerContext, Request, Transport } from "./transport.ts";
 
-const requested = new URLSearchParams(location.search).get("transport");
+export const requested = new URLSearchParams(location.search).get("transport");
 
 const hasMediaSource = () => "MediaSource" in window || "ManagedMediaSource" in window;
 
@@ -18,19 +18,20 @@ export const appleWebKit = navigator.vendor === "Apple Computer, Inc.";
 const firefoxVersion = Number(/Firefox\/(\d+)/.exec(navigator.userAgent)?.[1]);
 
 /** Safari and older Firefox stop accepting streams (WebKit bug 319818, Mozilla bug 2046262). */
-const hasWebTransport = "WebTransport" in window && !appleWebKit && !(firefoxVersion < 153);
+export const hasWebTransport = "WebTransport" in window && !appleWebKit && !(firefoxVersion < 153);
 
 /** WebRTC carries only the main rendition. */
 const isMainVideo = ({ player, live, mode }: Request) =>
   mode.kind === "live" && (!!live.videoCodec || !live.audioCodec) && !player.audioOnly && !player.needsRenditions();
 
-/** Apple's HLS takes neither MP3 nor Opus in MP4 segments. */
-const needsListen = ({ live, mode }: Request) =>
-  mode.kind === "live" &&
-  !live.host &&
-  !live.videoCodec &&
-  /MP3|Opus/.test(live.audioCodec) &&
-  (appleWebKit || !hasMediaSource());
+/** Whether to play a radio stream from /listen. */
+function needsListen({ player, live, mode }: Request): boolean {
+  if (mode.kind !== "live" || live.host || live.videoCodec) return false;
+  // Apple's HLS takes neither MP3 nor Opus in MP4 segments.
+  if (/MP3|Opus/.test(live.audioCodec)) return appleWebKit || !hasMediaSource();
+  // iOS suspends a hidden page that falls silent, and /listen has enough buffer for a short outage.
+  return /AAC/.test(live.audioCodec) && appleWebKit && !player.tiled;
+}
 
 /** The least distance to the live edge, in s. */
 function pushHoldBack({ player, live }: Request): number {
@@ -39,10 +40,10 @@ function pushHoldBack({ player, live }: Request): number {
   return appleWebKit || firefoxVersion ? 0.45 : 0.22; // Chromium's audio underruns at 0.2 while catching up
 }
 
-function push(name: string, udp: boolean): Transport {
+function push(name: "webtransport" | "websocket"): Transport {
+  const udp = name === "webtransport";
   return {
     name,
-    udp,
     push: true,
     supports: (request) =>
       request.mode.kind === "live" &&
@@ -53,13 +54,11 @@ function push(name: string, udp: boolean): Transport {
       const { player, live, fallback } = request;
       const [{ servers }, { moq }] = [player, live];
       if (!moq) return undefined;
-      const pinned = udp && requested === name;
       const url = servers.url(moq.url);
       // After a node has failed, media may have to wait for the encoder to reconnect.
-      const patient = servers.failedOver && !pinned;
+      const patient = servers.failedOver && !udp;
       const options = {
         endpoint: udp ? { ...moq, url } : { url },
-        pinned,
         // 700 and 1800 leave HLS time to start within 3 s. Browsers open several sockets one by one.
         timeout: (player.tiled ? 7000 : fallback ? 700 : patient ? 5000 : 1800) + startAllowance(),
         holdBack: pushHoldBack(request),
@@ -79,26 +78,23 @@ export function usesCdn(live: Live, sharing: Sharing): boolean {
   return !!live.cdn && !mixedContent && hasMediaSource() && (!!live.full || !sharing.wanted(live));
 }
 
-const transports: Transport[] = [
+export const transports: Transport[] = [
   {
     name: "cdn",
     supports: ({ player, live }) => usesCdn(live, player.sharing),
     async load() {
-      const [{ HlsSource }, { cdnLoader, classicUrl }] = await Promise.all([
-        import("../hls/hls.ts"),
-        import("../hls/cdn.ts"),
-      ]);
+      const [{ HlsSource }, { cdnLoader }] = await Promise.all([loadHls(), import("../hls/cdn.ts")]);
       if (!HlsSource.supported) return undefined;
       return ({ player, live, url, mode }, listener) =>
         new HlsSource(
           player.video,
-          mode.kind === "live" ? classicUrl(url) : url,
+          mode.kind === "live" ? classicUrl(url) : url, // few proxies can share blocking requests in time
           mode,
           listener,
           player.wish(),
           player.servers,
           undefined,
-          (Http) => cdnLoader(Http, live.cdn ?? ""),
+          (Http) => cdnLoader(Http, live.cdn ?? "", player.proxy),
         );
     },
   },
@@ -108,7 +104,7 @@ const transports: Transport[] = [
     supports: ({ player, live, mode }) =>
       mode.kind === "live" && !player.tiled && player.sharing.wanted(live) && hasMediaSource(),
     async load() {
-      const [{ HlsSource }, { Mesh }] = await Promise.all([import("../hls/hls.ts"), import("../../mesh/loader.ts")]);
+      const [{ HlsSource }, { Mesh }] = await Promise.all([loadHls(), import("../../mesh/loader.ts")]);
       if (!HlsSource.supported) return undefined;
       return ({ player, player: { video, sharing }, live, url, mode }, listener) =>
         new HlsSource(
@@ -122,10 +118,9 @@ const transports: Transport[] = [
         );
     },
   },
-  push("webtransport", true),
+  push("webtransport"),
   {
     name: "whep",
-    udp: true,
     supports: (request) => isMainVideo(request) && !!request.live.whepUrl && "RTCPeerConnection" in window,
     async load() {
       const { WhepSource } = await import("./whep.ts");
@@ -133,7 +128,7 @@ const transports: Transport[] = [
         new WhepSource(player.video, player.servers.url(live.whepUrl ?? ""), player.margin, listener);
     },
   },
-  push("websocket", false),
+  push("websocket"),
   {
     name: "listen",
     supports: needsListen,
@@ -143,7 +138,7 @@ const transports: Transport[] = [
     name: "hls",
     supports: ({ live, url }) => url !== live.fileUrl && hasMediaSource(),
     async load({ live }) {
-      const { HlsSource } = await import("../hls/hls.ts");
+      const { HlsSource } = await loadHls();
       if (!HlsSource.supported) return undefined;
       if (live.host) await HlsSource.loadWhole();
       return ({ player, url, mode }, listener) => {
@@ -157,26 +152,33 @@ const transports: Transport[] = [
     name: "native",
     supports: ({ player, live, url }) => url === live.fileUrl || NativeSource.supported(player.video),
     async load() {
-      return ({ player, url, mode }, listener) => new NativeSource(player.video, url, mode, listener);
+      return (request, listener) => new NativeSource(request.player.video, nativeUrl(request), request.mode, listener);
     },
   },
 ];
 
-/** The transports to try. `?transport=NAME` in the page's URL skips those before NAME. */
-export function candidates({ player }: Request): Transport[] {
-  const first = transports.findIndex((t) => t.name === requested);
-  const { mode } = player.margin;
-  if (first >= 0 || mode === latencyMode.lowest) return transports.slice(Math.max(0, first));
-  // WebRTC has the lowest delay, but starts with an empty buffer and cannot hold a long one.
-  const { weak, holdBack } = player.wish();
-  const whep = mode === latencyMode.smoothest || weak || holdBack ? [] : transports.filter((t) => t.name === "whep");
-  return transports.flatMap((t) => (t.name === "whep" ? [] : t.name === "websocket" ? [t, ...whep] : t));
+export let hlsLoaded = false;
+
+async function loadHls() {
+  const module = await import("../hls/hls.ts");
+  hlsLoaded = true;
+  return module;
 }
 
+/** In ms. */
+const minPrefetchDelay = 20_000;
+const prefetchSpread = 40_000;
+
 /**
- * Downloads hls.js in the background: when the fallback is needed, the server may be unreachable. The delay lets the
- * buffer fill first.
+ * Downloads hls.js before it is needed, since the link may be slow or the page's node gone by then.
+ * The random delay keeps these downloads apart from a crowd's arrival.
  */
-export function prefetchFallback(): void {
-  if (hasMediaSource()) setTimeout(() => import("../hls/hls.ts").catch(() => undefined), startAllowance());
+export function prefetchFallback(player: PlayerContext): void {
+  if (!hasMediaSource()) return;
+  const prefetch = () => {
+    const struggling = ["connecting", "buffering", "unreachable", "full"].includes(player.phase);
+    if (struggling || !navigator.onLine) prefetchFallback(player);
+    else loadHls().catch(() => undefined);
+  };
+  setTimeout(prefetch, minPrefetchDelay + prefetchSpread * Math.random());
 }
