@@ -122,6 +122,10 @@ func testViews(t *testing.T, s *fixture) {
 	}) {
 		t.Errorf("streams = %v; want 3 viewers of %s", lives, v.UUID)
 	}
+	for _, session := range []string{"one", "one", "unknown"} {
+		s.do("", "POST", path+"/views", map[string]any{"currentTime": 13, "sessionId": session, "viewEvent": "leave"}).want(204)
+	}
+	s.do("", "GET", path, nil).want(200).wantFields("viewers", 2)
 	s.do("", "POST", path+"/views", map[string]any{}).wantInvalid("currentTime")
 	s.do("", "POST", path+"/views", map[string]any{"currentTime": -1}).wantInvalid("currentTime")
 	s.do("", "POST", path+"/views", map[string]any{"currentTime": 1, "sessionId": strings.Repeat("x", 129)}).wantInvalid("sessionId")

@@ -247,6 +247,8 @@ func (a *API) postView(c *call, _ *None, b *shape.View) (None, error) {
 	heartbeat.Freezing = valueOr(b.Freezing, false)
 	heartbeat.Counted, heartbeat.Session = valueOr(b.Counted, false), valueOr(b.SessionID, "")
 	switch {
+	case valueOr(b.ViewEvent, "") == "leave":
+		a.audience.Leave(heartbeat)
 	case c.Video.Remote == nil:
 		a.audience.Watch(heartbeat, c.Now)
 	case a.Views != nil:

@@ -146,13 +146,19 @@ func (p *playback) describe(init *media.Init, dir string) {
 func (r *Relay) serveView(w http.ResponseWriter, req *http.Request) error {
 	var view struct {
 		SessionID string `json:"sessionId"`
+		ViewEvent string `json:"viewEvent"`
 	}
 	if err := readJSON(req, &view); err != nil {
 		return err
 	}
 	if id := req.PathValue("id"); r.Admit(media.LiveID(id), "") == relay.Open {
 		from, _ := netip.ParseAddrPort(req.RemoteAddr)
-		r.audience.Watch(audience.Heartbeat{Video: id, Session: view.SessionID, From: r.audience.Address(from.Addr()), Counted: true}, time.Now())
+		heartbeat := audience.Heartbeat{Video: id, Session: view.SessionID, From: r.audience.Address(from.Addr()), Counted: true}
+		if view.ViewEvent == "leave" {
+			r.audience.Leave(heartbeat)
+		} else {
+			r.audience.Watch(heartbeat, time.Now())
+		}
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil

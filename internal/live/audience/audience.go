@@ -103,6 +103,16 @@ func (a *Audience) Watch(heartbeat Heartbeat, at time.Time) (isNewViewer bool) {
 	return false
 }
 
+// Leave stops counting a heartbeat's viewer at once, so that a guest who moves to another video is
+// not counted in both.
+func (a *Audience) Leave(heartbeat Heartbeat) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if v := a.viewers.find(a.key(heartbeat)); v != nil {
+		a.viewers.remove(v)
+	}
+}
+
 // Count returns a video's current number of viewers.
 func (a *Audience) Count(video string, at time.Time) int {
 	a.mu.Lock()

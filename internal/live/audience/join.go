@@ -63,9 +63,5 @@ func (a *Audience) leave(heartbeat *Heartbeat) {
 		close(stop)
 		<-stopped
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if v := a.viewers.find(a.key(*heartbeat)); v != nil {
-		a.viewers.remove(v)
-	}
+	a.Leave(*heartbeat)
 }

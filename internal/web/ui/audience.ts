@@ -1,6 +1,6 @@
 // Tells the node that this page is watched, so that it can count viewers. The page's name is random, made anew for each
 // page, and says nothing of who watches.
-import { tellView } from "./api/lives.ts";
+import { tellView, type View } from "./api/lives.ts";
 import type { Player } from "./player/player.ts";
 
 const every = 10_000; // ms
@@ -8,6 +8,23 @@ const every = 10_000; // ms
 /** getRandomValues, not randomUUID: that one exists in secure contexts only. */
 export function randomName(): string {
   return Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) => b.toString(16).padStart(2, "0")).join("");
+}
+
+let lastReport: Parameters<typeof tellView> | undefined;
+
+/** Counts a viewer until the reports stop or the page is left. */
+export function reportView(uuid: string, view: View, token?: string, origin = ""): void {
+  lastReport = [uuid, view, token, origin];
+  addEventListener("pagehide", leave);
+  tellView(...lastReport).catch(() => undefined); // the next one will do
+}
+
+/** Without this, a guest who changes rooms would count in both until the last report expires. */
+function leave(): void {
+  if (!lastReport) return;
+  const [uuid, view, token, origin] = lastReport;
+  lastReport = undefined;
+  tellView(uuid, { ...view, viewEvent: "leave" }, token, origin).catch(() => undefined);
 }
 
 export function countIn(player: Player): void {
@@ -33,7 +50,7 @@ export function countIn(player: Player): void {
     reportedFreezes = player.freezes;
     const view = { sessionId: name, currentTime: Math.floor(video.currentTime), transport: player.way, counted, freezing };
     const token = player.pass.token ?? (servers.prefix ? servers.token : undefined);
-    void tellView(live.uuid, view, token, servers.prefix).catch(() => undefined); // the next one will do
+    reportView(live.uuid, view, token, servers.prefix);
   };
   player.onChange(tell);
   // Checked more often than it is sent: the server forgets a viewer after 11 s.

@@ -55,6 +55,8 @@ export interface Live {
   whepUrl?: string;
   /** Absent if the server cannot push the stream now. url is for WebSocket. */
   moq?: { url: string; webTransportUrl?: string; certificateHash?: string };
+  /** Set if the server pushes changes to this status. They are partial for a viewer who is logged in. */
+  push?: { moq: NonNullable<Live["moq"]>; partial?: boolean };
   /** The node that replied, if the cluster has others. */
   node?: string;
   dvrUrl?: string;
@@ -187,6 +189,7 @@ export interface View {
   counted: true | undefined;
   /** Playback has frozen since the previous report. */
   freezing: true | undefined;
+  viewEvent?: "leave";
 }
 
 /**
@@ -195,5 +198,5 @@ export interface View {
  */
 export function tellView(uuid: string, view: View, token?: string, origin = ""): Promise<void> {
   const address = origin + path`/api/v1/videos/${uuid}/views` + query({ videoFileToken: token });
-  return call("POST", address, { json: view, bare: !!origin });
+  return call("POST", address, { json: view, bare: !!origin, keepalive: !!view.viewEvent });
 }
