@@ -21,6 +21,8 @@ type call struct {
 	report       moderation.Report
 	registration moderation.Request
 
+	shared bool // the reply is for all guests; see SharedStatus
+
 	muted catalog.Muted // the caller's mutes, for listing streams
 
 	avatars map[avatars.Slot]avatars.Image // see loadAvatars

@@ -117,20 +117,31 @@ func (a *API) getPlayback(c *call, q *shownQuery, _ *None) (shape.Live, error) {
 		c.selectPreview()
 	}
 	c.refreshIfStale()
-	reply, err := c.renderLive(&c.Video)
+	reply, err := c.renderPlayback(q.Preview)
 	reply.Mesh, reply.Swarm = c.meshOffer(), c.swarmOffer()
+	if a.cdn != nil && !q.Preview && c.Video.Remote == nil && !auth.NeedsToken(&c.Video) {
+		reply.CDN = a.cdn.URLFor(c.Request)
+	}
+	if err == nil && !q.Preview {
+		reply.Push, err = c.pushOffer()
+	}
+	return reply, err
+}
+
+// renderPlayback adds to renderLive what lists leave out, except for the offers that depend on the
+// caller's address.
+func (c *call) renderPlayback(preview bool) (shape.Live, error) {
+	a := c.api
+	reply, err := c.renderLive(&c.Video)
 	reply.Plugins = c.api.Plugins != nil && c.api.Plugins.HasModules(c.Context())
 	if c.Video.Remote == nil {
 		reply.Node = a.shortNodeID()
-	}
-	if a.cdn != nil && !q.Preview && c.Video.Remote == nil && !auth.NeedsToken(&c.Video) {
-		reply.CDN = a.cdn.URLFor(c.Request)
 	}
 	reply.Captions = c.liveCaptions()
 	c.addDownloads(&reply, &c.Video)
 	reply.Credit, reply.Languages = c.credit(reply.State), c.hasLanguages()
 	reply.Full = a.Full != nil && c.Video.Remote == nil && a.Full(&c.Video)
-	if err == nil && !q.Preview {
+	if err == nil && !preview {
 		reply.Rooms, err = c.rooms()
 	}
 	if err == nil && !c.Video.IsLive && c.Video.Remote == nil {

@@ -149,7 +149,7 @@ func (c *call) addReplayDetails(reply *shape.Live, v *catalog.Video, query strin
 // tokenQuery returns the query string to append to a video's media URLs, or "" if it needs no
 // token.
 func (c *call) tokenQuery(v *catalog.Video) (string, error) {
-	if !auth.NeedsToken(v) {
+	if c.shared || !auth.NeedsToken(v) {
 		return "", nil
 	}
 	token, _, err := c.MediaToken(v)

@@ -17,7 +17,7 @@ func (c *call) addTransports(l *shape.Live, query string) {
 			l.WHEPURL = path + query
 		}
 	}
-	if c.api.MoQ != nil {
+	if c.api.MoQ != nil && !c.shared {
 		l.MoQ = c.api.MoQ(c.Request, media.LiveID(l.UUID), query)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"shoal/internal/catalog/attendance"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/tracks"
+	"shoal/internal/event/program"
 	"shoal/internal/event/rooms"
 	"shoal/internal/live/breaks"
 	"shoal/internal/live/capacity"
@@ -29,9 +30,10 @@ import (
 // services that later steps need.
 type features struct {
 	*outputs
-	capture *capture.Service
-	station *station.Service
-	monitor *streammon.Monitor
+	capture  *capture.Service
+	station  *station.Service
+	monitor  *streammon.Monitor
+	programs *program.Routes
 }
 
 // newFeatures registers the jobs and routes of the features that have no server of their own.
@@ -66,7 +68,7 @@ func newFeatures(o *outputs) *features {
 	n.attachAttendance()
 	n.attachDelay()
 	n.attachLanguages()
-	n.attachTalks()
+	n.programs = n.attachTalks()
 	sender := &webhooks.Sender{Store: n.webhooks, Cluster: n.cluster, Nodes: n.webhookNodes, PublicURL: n.cfg.PublicURL, Log: n.log}
 	n.serve(untilCanceled("webhooks", sender.Run))
 	return n

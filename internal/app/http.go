@@ -20,6 +20,7 @@ import (
 
 // httpSockets holds the listeners of the HTTP server.
 type httpSockets struct {
+	limit  int // of open connections, for each listener
 	plain  *listen.TCP
 	secure *listen.TCP          // nil if HTTPS is off
 	h3     *httpd.HTTP3Acceptor // nil if HTTP/3 is off
@@ -35,6 +36,7 @@ func (n *core) listenHTTP(ctx context.Context) (s httpSockets, err error) {
 		listenerCount = 2
 	}
 	limit, idleLimit := httpd.ConnectionLimits(n.cfg.Listen.MaxConnections, listenerCount, n.cfg.Limits.MemoryBytes(), n.log)
+	s.limit = limit
 	if s.plain, err = n.listenTCP(ctx, "http", n.cfg.HTTP, limit); err != nil {
 		return s, err
 	}

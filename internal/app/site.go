@@ -88,6 +88,7 @@ func newSite(n *features) (*site, error) {
 	n.mux.Handle("/", n.redirectToHTTPS(n.federation.Mount(&n.mux, api, root)))
 	n.serve(untilCanceled("federation", n.runFederation))
 	s := &site{features: n, api: api}
+	s.attachPushState()
 	return s, s.attachSearch()
 }
 

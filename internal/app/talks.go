@@ -10,12 +10,14 @@ import (
 )
 
 // attachTalks serves the programs of conference rooms.
-func (n *streams) attachTalks() {
-	n.mount(program.NewRoutes(program.Options{
+func (n *streams) attachTalks() *program.Routes {
+	routes := program.NewRoutes(program.Options{
 		Store: n.register.Talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
-	}))
+	})
+	n.mount(routes)
 	n.serve(task("postponed talks", n.releaseHeldRecordings))
 	n.serve(task("talks during an upgrade", n.recordTalksDuringUpgrade))
+	return routes
 }
 
 func (n *streams) newTalkStarter() *talks.Starter {

@@ -34,7 +34,7 @@ type broadcast struct {
 	stream       *live.Stream
 	timeline     *timeline
 	pacer        pacer
-	ctx          context.Context // parent of the sessions' contexts
+	ctx          context.Context // ends the sessions
 	cancel       context.CancelCauseFunc
 	sessionCount int         // sessions that use it; guarded by server.mu
 	ended        atomic.Bool // set when the stream ends; new viewers then need a new broadcast
@@ -113,9 +113,7 @@ func (b *broadcast) subscribe(rendition media.RenditionID, backlog time.Duration
 	})
 }
 
-func (b *broadcast) isPublic() bool {
-	return b.server.opts.Source.Authorize(relay.Request{Stream: b.stream.ID()}) == nil
-}
+func (b *broadcast) isPublic() bool { return b.server.isPublic(b.stream.ID()) }
 
 // admits reports whether a chunk that was added earlier may still be sent to a new viewer.
 func (b *broadcast) admits(c *media.Chunk) bool {

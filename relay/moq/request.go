@@ -12,8 +12,8 @@ import (
 	"shoal/relay/moq/qmux"
 )
 
-// maxSubscriptions limits a session's active subscriptions. It leaves room for the catalog, and for
-// the old and new tracks while a viewer switches both audio and video.
+// maxSubscriptions limits a session's active subscriptions. It leaves room for the catalog, the state,
+// and the old and new tracks while a viewer switches both audio and video.
 const maxSubscriptions = 6
 
 var errRefused = errors.New("unknown track or too many subscriptions")
@@ -64,6 +64,9 @@ func (s *session) serve(ctx context.Context, stream Stream) error {
 		return fmt.Errorf("read request: %w", err)
 	}
 	s.requestTimer.Stop()
+	if req.kind == streamSubscribe && req.path == broadcastName && req.track == stateTrack && s.server.readState != nil {
+		return s.subscribeState(ctx, stream, req.id)
+	}
 	if err := s.admit(); err != nil {
 		s.fail(err)
 		return err
@@ -89,7 +92,15 @@ func (s *session) serve(ctx context.Context, stream Stream) error {
 		s.afterRequest(stream, func() {})
 		return nil
 	}
-	return s.subscribe(ctx, stream, req.id, key, s.startPoint(req.start, key))
+	start := s.startPoint(req.start, key)
+	t := s.broadcast.openTrack(key, start.backlog)
+	return s.subscribe(ctx, &subscription{
+		request: stream,
+		id:      req.id,
+		track:   t,
+		cursor:  t.start(start, s.broadcast.admits),
+		release: func() { s.broadcast.closeTrack(t) },
+	})
 }
 
 // reply sends the only message of a stream.
@@ -123,7 +134,7 @@ func (s *session) announce(stream Stream, prefix string) error {
 	if prefix == "" || prefix == broadcastName {
 		suffixes = append(suffixes, broadcastName[len(prefix):])
 	}
-	if _, err := stream.Write(announcement(s.conn.Protocol(), s.broadcast.server.originID, suffixes...)); err != nil {
+	if _, err := stream.Write(announcement(s.conn.Protocol(), s.server.originID, suffixes...)); err != nil {
 		return err
 	}
 	s.afterRequest(stream, func() { _ = stream.Close() })
@@ -131,20 +142,19 @@ func (s *session) announce(stream Stream, prefix string) error {
 }
 
 // subscribe answers a SUBSCRIBE request and starts sending the track.
-func (s *session) subscribe(ctx context.Context, stream Stream, id uint64, key trackKey, start startPoint) error {
-	sub := &subscription{session: s, request: stream, id: id, sequence: s.groupCount.Load(), track: s.broadcast.openTrack(key, start.backlog)}
+func (s *session) subscribe(ctx context.Context, sub *subscription) error {
+	sub.session, sub.sequence = s, s.groupCount.Load()
 	sub.ctx, sub.cancel = context.WithCancel(ctx)
-	sub.cursor = sub.track.start(start, s.broadcast.admits)
-	_, err := stream.Write(subscribeReply(s.conn.Protocol(), sub.sequence))
+	_, err := sub.request.Write(subscribeReply(s.conn.Protocol(), sub.sequence))
 	if err == nil {
 		err = s.add(sub)
 	}
 	if err != nil {
 		sub.cancel()
-		s.broadcast.closeTrack(sub.track)
+		sub.release()
 		return err
 	}
-	s.afterRequest(stream, func() {
+	s.afterRequest(sub.request, func() {
 		sub.abort()
 		s.notify()
 	})
@@ -173,6 +183,6 @@ func (s *session) unsubscribe(sub *subscription) {
 	s.subscriptions = slices.DeleteFunc(slices.Clone(s.subscriptions), func(other *subscription) bool { return other == sub })
 	s.mu.Unlock()
 	sub.abort()
-	s.broadcast.closeTrack(sub.track)
+	sub.release()
 	_ = sub.request.Close()
 }

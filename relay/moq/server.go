@@ -7,6 +7,9 @@
 // All viewers of a stream share one broadcast (moq-lite's term for a set of tracks), which reads
 // the stream, checks access and keeps the recent frames of each track. A session holds only a
 // position in each track, and sends whatever is new when the broadcast wakes it.
+//
+// One more track carries the stream's State. A session may subscribe to it before the stream is
+// live, and join the broadcast later.
 package moq
 
 import (
@@ -17,6 +20,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -26,6 +30,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
+	"shoal/internal/sys/obs"
 	"shoal/relay"
 )
 
@@ -80,8 +85,13 @@ type Server struct {
 	cancel   context.CancelCauseFunc
 	running  sync.WaitGroup
 
+	readState  func(context.Context, media.LiveID) (State, error) // nil without UseState
+	maxWaiting int
+
 	mu           sync.Mutex
-	sessionCount int
+	sessionCount int // excludes waiting sessions
+	waitingCount int
+	feeds        map[media.LiveID]*stateFeed
 	broadcasts   map[*live.Stream]*broadcast
 }
 
@@ -97,6 +107,9 @@ func New(o Options) *Server {
 		WebSocket:    newMetrics(o.Metrics, WebSocket),
 	}}
 	s.broadcasts = map[*live.Stream]*broadcast{}
+	s.feeds = map[media.LiveID]*stateFeed{}
+	obs.Must(o.Metrics).GaugeFunc("shoal_moq_waiting_sessions", "Open moq-lite sessions that have not yet requested media.",
+		func() float64 { return float64(s.waitingSessions()) })
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s
 }
@@ -146,13 +159,16 @@ func (s *Server) accept(r *http.Request, transport string, upgrade func() (Conn,
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
 	viewer := relay.Request{Stream: id, Query: r.URL.RawQuery, From: from.Addr()}
 	query := r.URL.Query()
-	stream, admit, err := s.find(r.Context(), viewer, transport, query.Has("early"))
-	if err != nil {
-		return err
-	}
 	// Shoal's player is already counted by the heartbeats that it sends to the REST API.
 	if !query.Has("heartbeat") {
 		viewer.Transport = transport
+	}
+	if query.Has("wait") && transport == WebSocket && s.readState != nil {
+		return s.acceptWaiting(r, viewer, upgrade)
+	}
+	stream, admit, err := s.find(r.Context(), viewer, transport, query.Has("early"))
+	if err != nil {
+		return err
 	}
 	release, ok := s.reserve(viewer, transport)
 	if !ok {
@@ -163,19 +179,30 @@ func (s *Server) accept(r *http.Request, transport string, upgrade func() (Conn,
 		release()
 		return err
 	}
-	sess := &session{conn: conn, viewer: viewer, metrics: s.metrics[transport], interval: shortInterval, wake: make(chan struct{}, 1)}
-	sess.admit, sess.choosesStart = admit, query.Has("start")
+	sess := s.newSession(conn, viewer, transport, query)
+	sess.admit, sess.release = admit, release
+	go s.run(sess, stream)
+	return nil
+}
+
+func (s *Server) newSession(conn Conn, viewer relay.Request, transport string, query url.Values) *session {
+	sess := &session{
+		server:       s,
+		conn:         conn,
+		viewer:       viewer,
+		metrics:      s.metrics[transport],
+		interval:     shortInterval,
+		wake:         make(chan struct{}, 1),
+		choosesStart: query.Has("start"),
+	}
 	if _, ok := conn.(linkReporter); ok && query.Has("advice") {
 		sess.link = &linkMonitor{sampledAt: time.Now()}
 	}
 	// Use longInterval only for players that size their buffer from the catalog's jitter field.
 	// Third-party players do. Shoal's player, identified by the heartbeat parameter, declares its
 	// support with the jitter parameter.
-	if s.isCrowded() && (!query.Has("heartbeat") || query.Has("jitter")) {
-		sess.interval = longInterval
-	}
-	go s.run(sess, stream, release)
-	return nil
+	sess.readsJitter = !query.Has("heartbeat") || query.Has("jitter")
+	return sess
 }
 
 // find returns a viewer's stream, and a function that must succeed before a request is served. A
@@ -198,27 +225,30 @@ func (s *Server) find(ctx context.Context, viewer relay.Request, transport strin
 
 // reserve takes a connection slot and, for WebTransport, a share of the CPU.
 func (s *Server) reserve(viewer relay.Request, transport string) (release func(), ok bool) {
-	if !s.acquire() {
+	if !s.acquire(&s.sessionCount, s.opts.MaxConnections) {
 		return nil, false
 	}
+	releaseSlot := func() { s.release(&s.sessionCount) }
 	if transport != WebTransport {
-		return s.release, true
+		return releaseSlot, true
 	}
 	releaseCPU, ok := s.opts.Source.Capacity.AdmitCPUIntensive(viewer)
 	if !ok {
-		s.release()
+		releaseSlot()
 		return nil, false
 	}
-	return func() { releaseCPU(); s.release() }, true
+	return func() { releaseCPU(); releaseSlot() }, true
 }
 
-func (s *Server) run(sess *session, stream *live.Stream, release func()) {
-	sess.metrics.sessions.Inc()
-	defer sess.metrics.sessions.Dec()
-	defer release()
-	sess.broadcast = s.openBroadcast(stream)
-	defer s.closeBroadcast(sess.broadcast)
-	s.opts.Log.Debug("moq-lite session ended", "live", sess.viewer.Stream, "reason", sess.run())
+// run serves a session. The stream is nil if the session waits for it.
+func (s *Server) run(sess *session, stream *live.Stream) {
+	reason := sess.run(stream)
+	s.opts.Log.Debug("moq-lite session ended", "live", sess.viewer.Stream, "reason", reason)
+	sess.release()
+}
+
+func (s *Server) isPublic(id media.LiveID) bool {
+	return s.opts.Source.Authorize(relay.Request{Stream: id}) == nil
 }
 
 // openBroadcast returns a stream's broadcast, starting it for the first viewer.
@@ -254,20 +284,21 @@ func (s *Server) isCrowded() bool {
 	return s.sessionCount > smallAudience
 }
 
-func (s *Server) acquire() bool {
+// acquire takes a slot from sessionCount or waitingCount.
+func (s *Server) acquire(count *int, limit int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ctx.Err() != nil || s.sessionCount >= s.opts.MaxConnections {
+	if s.ctx.Err() != nil || *count >= limit {
 		return false
 	}
-	s.sessionCount++
+	*count++
 	s.running.Add(1)
 	return true
 }
 
-func (s *Server) release() {
+func (s *Server) release(count *int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sessionCount--
+	*count--
 	s.running.Done()
 }

@@ -148,18 +148,23 @@ type testViewer struct {
 	reason   string
 }
 
-func (n *testNode) join(query string) *testViewer {
+func (n *testNode) dial(query string) (*websocket.Conn, *http.Response, error) {
 	client, server := net.Pipe()
 	n.conns <- server
 	d := websocket.Dialer{
 		Subprotocols:   []string{"qmux-01." + lite05},
 		NetDialContext: func(context.Context, string, string) (net.Conn, error) { return client, nil },
 	}
-	ws, _, err := d.Dial("ws://node"+Prefix+string(testStream)+"?"+query, nil)
+	return d.Dial("ws://node"+Prefix+string(testStream)+"?"+query, nil)
+}
+
+// connect opens a session without subscriptions.
+func (n *testNode) connect(query string) *testViewer {
+	ws, _, err := n.dial(query)
 	n.ok(err)
 	v := &testViewer{ws: ws}
 	go func() {
-		defer client.Close()
+		defer ws.Close()
 		for {
 			if v.paused.Load() {
 				<-n.Context().Done()
@@ -179,6 +184,11 @@ func (n *testNode) join(query string) *testViewer {
 		parameters = append(parameters, id, 4, 0xbf, 0xff, 0xff, 0xff)
 	}
 	n.ok(ws.WriteMessage(websocket.BinaryMessage, parameters))
+	return v
+}
+
+func (n *testNode) join(query string) *testViewer {
+	v := n.connect(query)
 	for id, name := range []string{trackName(&n.init.Tracks[0], media.Main), trackName(&n.init.Tracks[1], media.Main), catalogTrack} {
 		v.subscribe(n, uint64(id), name)
 	}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"shoal/internal/live"
 	"shoal/relay"
 	"shoal/relay/moq/qmux"
 )
@@ -34,6 +35,7 @@ var (
 	errShutdown = errors.New("server is shutting down")
 	errEnded    = errors.New("broadcast has ended")
 	errIdle     = errors.New("no request was received")
+	errNoState  = errors.New("subscription to the stream's state has ended")
 	errStalled  = errors.New("viewer has stopped reading")
 	// errDisconnected replaces network errors, which contain the viewer's address.
 	errDisconnected = errors.New("connection closed")
@@ -53,21 +55,29 @@ type (
 
 // session serves one viewer. One goroutine sends all its tracks.
 type session struct {
-	broadcast *broadcast
-	conn      Conn
-	viewer    relay.Request
-	metrics   *metrics
-	interval  time.Duration // shortInterval or longInterval
-	wake      chan struct{}
+	server   *Server
+	conn     Conn
+	viewer   relay.Request
+	metrics  *metrics
+	interval time.Duration // shortInterval or longInterval
+	wake     chan struct{}
 	// maxVideoBytes limits the bytes of video per batch. On a slow link the limit falls to the
 	// number of bytes that the link carries in shortInterval, so that audio does not wait behind
 	// video. This limit does not apply to audio.
 	maxVideoBytes int
 
+	// waiting is true until a session that was opened before its stream joins the broadcast.
+	waiting   atomic.Bool
+	broadcast *broadcast // set by join
+	leave     func()     // undoes join
+
+	release      func()       // frees the session's connection slot
+	readsJitter  bool         // the player allows for longInterval
 	admit        func() error // reserves the node's capacity, once
 	choosesStart bool         // the viewer's subscriptions carry a startPoint
 	link         *linkMonitor // nil unless the viewer waits for advice
 
+	ctx          context.Context
 	fail         context.CancelCauseFunc // ends the session
 	requestTimer *time.Timer             // ends the session if no request arrives
 	running      sync.WaitGroup
@@ -82,20 +92,17 @@ type session struct {
 }
 
 // run serves the viewer until the session ends, and returns the reason.
-func (s *session) run() error {
-	b := s.broadcast
-	ctx, fail := context.WithCancelCause(b.ctx)
-	s.fail, s.requestTimer = fail, time.AfterFunc(requestTimeout, func() { fail(errIdle) })
+func (s *session) run(stream *live.Stream) error {
+	ctx, fail := context.WithCancelCause(s.server.ctx)
+	s.ctx, s.fail = ctx, fail
+	s.requestTimer = time.AfterFunc(requestTimeout, func() { fail(errIdle) })
 	defer s.requestTimer.Stop()
-	b.pacer.add(s)
-	defer b.pacer.remove(s)
-	s.authorize() // access may have been revoked between admission and joining the pacer
-
-	leave := b.server.opts.Source.Count(s.viewer)
+	if stream != nil {
+		s.join(stream)
+	}
 	s.running.Add(1)
 	context.AfterFunc(ctx, func() {
 		defer s.running.Done()
-		leave()
 		s.notify()
 		s.close(context.Cause(ctx))
 	})
@@ -107,9 +114,35 @@ func (s *session) run() error {
 	}
 	s.running.Wait()
 	for _, sub := range s.subscriptions {
-		b.closeTrack(sub.track)
+		sub.release()
+	}
+	if s.leave != nil {
+		s.leave()
 	}
 	return context.Cause(ctx)
+}
+
+// join makes the session a viewer of a stream's broadcast, with which it then ends.
+func (s *session) join(stream *live.Stream) {
+	if s.readsJitter && s.server.isCrowded() {
+		s.interval = longInterval
+	}
+	b := s.server.openBroadcast(stream)
+	s.broadcast = b
+	s.waiting.Store(false)
+	b.pacer.add(s)
+	s.authorize() // access may have been revoked between admission and joining the pacer
+	s.metrics.sessions.Inc()
+	uncount := s.server.opts.Source.Count(s.viewer)
+	context.AfterFunc(s.ctx, uncount) // without waiting for the connection to close
+	detach := context.AfterFunc(b.ctx, func() { s.fail(context.Cause(b.ctx)) })
+	s.leave = func() {
+		detach()
+		uncount()
+		b.pacer.remove(s)
+		s.server.closeBroadcast(b)
+		s.metrics.sessions.Dec()
+	}
 }
 
 func (s *session) close(reason error) {
@@ -134,16 +167,19 @@ func (s *session) notify() {
 
 // authorize ends the session if the viewer has lost access.
 func (s *session) authorize() {
-	if err := s.broadcast.server.opts.Source.Authorize(s.viewer); err != nil {
+	if err := s.server.opts.Source.Authorize(s.viewer); err != nil {
 		s.fail(err)
 	}
 }
 
 // checkAccess ends the session unless it may receive f and the frames after it.
 func (s *session) checkAccess(f *frame) {
-	if f.chunk != nil && !s.broadcast.admits(f.chunk) {
+	switch {
+	case f.chunk == nil: // broadcast.public is current only while media flows
+		s.authorize()
+	case !s.broadcast.admits(f.chunk):
 		s.fail(relay.ErrNotLive)
-	} else if !s.broadcast.public.Load() {
+	case !s.broadcast.public.Load():
 		s.authorize()
 	}
 }
@@ -184,7 +220,7 @@ func (s *session) sendBatch() (took time.Duration) {
 	}
 	s.maxVideoBytes = min(s.maxVideoBytes, maxBatchBytes)
 	s.metrics.sentBytes.Add(float64(w.sentBytes))
-	s.broadcast.server.opts.Source.Capacity.CountSent(w.sentBytes)
+	s.server.opts.Source.Capacity.CountSent(w.sentBytes)
 	return took
 }
 

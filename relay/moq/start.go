@@ -1,6 +1,7 @@
 package moq
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -45,6 +46,17 @@ func (t *track) start(p startPoint, admit func(*media.Chunk) bool) cursor {
 		c.next, c.opensGroup = first+uint64(i), true
 	}
 	return c
+}
+
+// latestGroup returns a position at the latest group that never skips a frame for being late. If
+// the track has ended, that group is outdated, and the position is after it.
+func (t *track) latestGroup() cursor {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ended {
+		return cursor{next: t.end()}
+	}
+	return cursor{next: t.latestGroupStart, tolerance: math.MaxInt64}
 }
 
 // find returns the index of the first frame to send, which is len(frames) if the subscriber

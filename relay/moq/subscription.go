@@ -15,6 +15,7 @@ type subscription struct {
 	request Stream
 	id      uint64
 	track   *track
+	release func()          // gives up the track
 	ctx     context.Context // ends with the request or the session
 	cancel  context.CancelFunc
 

@@ -22,7 +22,7 @@ const (
 type frame struct {
 	header, shortHeader, data []byte
 	startsGroup, endsGroup    bool
-	chunk                     *media.Chunk // nil for a catalog
+	chunk                     *media.Chunk // nil for a catalog or a state
 	timestamp                 int64        // in microseconds
 	addedAt                   time.Time
 }

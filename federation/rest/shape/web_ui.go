@@ -81,6 +81,7 @@ type Live struct {
 
 	WHEPURL string `json:"whepUrl,omitempty" doc:"Path of the WHEP endpoint. Absent if this node cannot serve the stream over WebRTC now."`
 	MoQ     *MoQ   `json:"moq,omitempty" doc:"Absent if this node cannot push the stream now."`
+	Push    *Push  `json:"push,omitempty" doc:"Set if this node pushes changes to these details, also while the stream is not live. Not set in lists."`
 	Node    string `json:"node,omitempty" doc:"ID of the node that replied, if the cluster has others. See listServers. Not set in lists."`
 
 	CDN string `json:"cdn,omitempty" doc:"URL at a caching proxy that replaces /static/streaming-playlists/hls/ in the playlist paths. Only for public and unlisted videos. Not set in lists."`
@@ -115,6 +116,12 @@ type Live struct {
 	FromVenue bool `json:"fromVenue,omitempty" doc:"Whether the stream reaches this server over a venue's uplink without a safety delay, so that media may be several seconds late."`
 
 	Downloads []Download `json:"downloads,omitempty" doc:"A replay's downloads in other resolutions, largest first. Not set in lists."`
+}
+
+// Push describes the moq-lite endpoint whose track state.json carries a stream's playback details.
+type Push struct {
+	MoQ     MoQ  `json:"moq"`
+	Partial bool `json:"partial,omitempty" doc:"The caller is logged in, and may see more than the track, which is for guests."`
 }
 
 // Download is a replay's file in one resolution.

@@ -58,7 +58,8 @@ type talkChoice struct {
 	Talk string `json:"talk" rule:"max=64" doc:"The ID of the talk to start, or empty to finish the current one."`
 }
 
-type currentTalk struct {
+// Current is what guests see as Now and Next.
+type Current struct {
 	Now   *talks.Talk `json:"now"`
 	Next  *talks.Talk `json:"next"`
 	Count int         `json:"count" doc:"The number of talks in the program."`
@@ -116,12 +117,17 @@ func (r *Routes) load(c *api.Call) (*snapshot, error) {
 	return r.cache.get(c.Context(), r.o.Store, c.Video.ID, r.o.Index())
 }
 
-func (r *Routes) current(c *api.Call, _, _ *api.None) (currentTalk, error) {
-	p, err := r.load(c)
+func (r *Routes) current(c *api.Call, _, _ *api.None) (Current, error) {
+	return r.Current(c.Context(), c.Video.ID)
+}
+
+// Current returns a stream's current and next talk. It does not check access.
+func (r *Routes) Current(ctx context.Context, stream int64) (Current, error) {
+	p, err := r.cache.get(ctx, r.o.Store, stream, r.o.Index())
 	if err != nil {
-		return currentTalk{}, err
+		return Current{}, err
 	}
-	return currentTalk{Now: p.Now, Next: p.Next, Count: len(p.Talks)}, nil
+	return Current{Now: p.Now, Next: p.Next, Count: len(p.Talks)}, nil
 }
 
 func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {

@@ -24,7 +24,10 @@ import (
 // maxPause is the longest time without media that does not count as a stall.
 const maxPause = 400 * time.Millisecond
 
-var mainTrack = regexp.MustCompile(`"main":"([^"]+)"`)
+var (
+	mainTrack  = regexp.MustCompile(`"main":"([^"]+)"`)
+	catalogEnd = regexp.MustCompile(`"main":"[^"]+"}}`)
+)
 
 // Push is a viewer of push playback, in which the server sends a stream without a request for each
 // part. It does not parse the media.
@@ -36,11 +39,16 @@ type Push struct {
 	ReadMarks bool // read the frames' timestamp marks
 	Counts    *Counters
 	Backlog   time.Duration // past media to request; the URL needs start=1
+	// Wait requests media only when the pushed state is live. The URL needs wait=1.
+	Wait bool
+	// OnFrame, if set, is called for each video frame that ReadMarks finds.
+	OnFrame func(stamp.Mark)
 
 	mu           sync.Mutex
 	catalog      []byte
-	catalogReady chan []byte // receives the complete catalog; nil afterwards
-	lastDataAt   time.Time   // when data last arrived
+	catalogReady chan []byte   // receives the complete catalog; nil afterwards
+	live         chan struct{} // signals that the pushed state is live
+	lastDataAt   time.Time     // when data last arrived
 }
 
 // sendFunc opens a stream, sends a message, and closes the stream if fin is set.
@@ -53,6 +61,7 @@ func (p *Push) Run(ctx context.Context) error {
 	inner, fail := context.WithCancelCause(ctx)
 	catalog := make(chan []byte, 1)
 	p.catalogReady = catalog
+	p.live = make(chan struct{}, 1)
 	subscribe := func(send sendFunc) { running.Go(func() { fail(p.subscribe(inner, send, catalog)) }) }
 	switch scheme, addr, _ := strings.Cut(p.URL, "://"); scheme {
 	case "tcp", "tls":
@@ -76,6 +85,16 @@ func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []by
 		body := fmt.Sprintf("%c\x09live.hang%c%s\x00\x01%s\x00\x00", id, len(name), name, quicvarint.Append(nil, uint64(p.Backlog.Milliseconds())))
 		return send(fmt.Appendf(nil, "\x02%c%s", len(body), body), false)
 	}
+	if err := track(3, "state.json"); err != nil {
+		return err
+	}
+	if p.Wait {
+		select {
+		case <-p.live:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 	err := track(0, "catalog.json")
 	for err == nil {
 		select {
@@ -98,7 +117,11 @@ func (p *Push) Write(data []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.catalogReady != nil {
-		if p.catalog = append(p.catalog, data...); bytes.Contains(p.catalog, []byte(`"}}`)) {
+		p.catalog = append(p.catalog, data...)
+		if len(p.live) == 0 && bytes.Contains(p.catalog, []byte(`"state":"live"`)) {
+			p.live <- struct{}{}
+		}
+		if catalogEnd.Match(p.catalog) {
 			p.catalogReady <- p.catalog
 			p.catalogReady, p.catalog = nil, nil
 		}
@@ -117,6 +140,9 @@ func (p *Push) Write(data []byte) (int, error) {
 		stamp.Scan(data, func(_ int, m stamp.Mark) {
 			if m.Kind == stamp.Video {
 				c.FrameLatency.Add(now.Sub(m.Sent))
+				if p.OnFrame != nil {
+					p.OnFrame(m)
+				}
 			}
 		})
 	}

@@ -1,0 +1,41 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+
+	"shoal/federation/rest/shape"
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+)
+
+// SharedStatus returns the part of a local stream's playback details that is the same for all
+// guests. Its URLs carry no token, and it has no offer that depends on a viewer's address. It does
+// not check access: the caller may pass it only to viewers of the stream.
+func (a *API) SharedStatus(ctx context.Context, v *catalog.Video) (shape.Live, error) {
+	anonymous := &api.Call{
+		Server:  a.server,
+		Request: new(http.Request).WithContext(ctx),
+		Now:     a.server.Now(),
+		Video:   *v,
+	}
+	c := &call{Call: anonymous, api: a, shared: true}
+	return c.renderPlayback(false)
+}
+
+// pushOffer tells the caller where changes to c.Video's playback details are pushed. It returns nil
+// if the caller must poll them.
+func (c *call) pushOffer() (*shape.Push, error) {
+	if c.api.MoQ == nil || !c.Video.IsLive || c.Video.Remote != nil {
+		return nil, nil
+	}
+	query, err := c.tokenQuery(&c.Video)
+	if err != nil {
+		return nil, err
+	}
+	endpoint := c.api.MoQ(c.Request, c.Video.LiveID(), query)
+	if endpoint == nil {
+		return nil, nil
+	}
+	return &shape.Push{MoQ: *endpoint, Partial: c.User != nil}, nil
+}
