@@ -14,10 +14,9 @@ import (
 	"unicode"
 
 	"golang.org/x/net/idna"
-	textunicode "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"shoal/federation/search/crawl"
+	"shoal/internal/media/charset"
 	"shoal/internal/network/fetch"
 )
 
@@ -97,9 +96,7 @@ func (h *listedHost) UnmarshalJSON(data []byte) error {
 // decodeList converts a downloaded list to text. For the JSON of PeerTube's instance directory,
 // it also returns the number of entries in this page and in all pages.
 func decodeList(body []byte) (text string, count, total int, err error) {
-	if body, _, err = transform.Bytes(textunicode.BOMOverride(transform.Nop), body); err != nil {
-		return "", 0, 0, err
-	}
+	body = charset.DecodeUnicode(body)
 	var page struct {
 		Total int
 		Data  []listedHost

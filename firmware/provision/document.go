@@ -6,9 +6,8 @@ import (
 	"slices"
 	"unicode"
 	"unicode/utf16"
-	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
+	"shoal/internal/media/charset"
 )
 
 // char is a character of a document, with the range of bytes that encode it in the file.
@@ -28,7 +27,7 @@ type document struct {
 // decode reads UTF-8, UTF-16, Windows-1252 or RTF.
 func decode(raw []byte) document {
 	d := document{raw: raw, space: []byte{' '}}
-	switch order := utf16Order(raw); {
+	switch order := charset.UTF16Order(raw); {
 	case order != nil:
 		d.chars, d.space = decodeUTF16(raw, order), make([]byte, 2)
 		order.PutUint16(d.space, ' ')
@@ -38,10 +37,7 @@ func decode(raw []byte) document {
 		// Choose the encoding per character. This also handles a UTF-8 file to which an editor has
 		// added text in Windows-1252.
 		for i := 0; i < len(raw); {
-			r, size := utf8.DecodeRune(raw[i:])
-			if r == utf8.RuneError && size == 1 {
-				r = charmap.Windows1252.DecodeByte(raw[i])
-			}
+			r, size := charset.DecodeRune(raw[i:])
 			d.chars = append(d.chars, char{r, i, i + size})
 			i += size
 		}
@@ -52,20 +48,6 @@ func decode(raw []byte) document {
 		return slices.Contains([]rune{0xfeff, 0x200b, 0x200e, 0x200f, 0x2060, 0x1a, 0}, c.r)
 	})
 	return d
-}
-
-// utf16Order detects UTF-16 and returns its byte order. It returns nil unless raw starts with a
-// byte order mark or with an ASCII character in UTF-16.
-func utf16Order(raw []byte) binary.ByteOrder {
-	switch {
-	case len(raw) < 2:
-		return nil
-	case raw[0] == 0xff && raw[1] == 0xfe, raw[0] != 0 && raw[1] == 0:
-		return binary.LittleEndian
-	case raw[0] == 0xfe && raw[1] == 0xff, raw[0] == 0 && raw[1] != 0:
-		return binary.BigEndian
-	}
-	return nil
 }
 
 func decodeUTF16(raw []byte, order binary.ByteOrder) (chars []char) {

@@ -11,6 +11,7 @@ import (
 
 	"shoal/ingest/limit"
 	"shoal/internal/media"
+	"shoal/internal/media/charset"
 )
 
 const (
@@ -77,7 +78,7 @@ func parseTitle(form string) (title string, ok bool) {
 		})
 	}
 	_, hasSong := values["song"]
-	text := func(name string) string { return decodeCharset(values[name], values["charset"]) }
+	text := func(name string) string { return charset.DecodeDeclared([]byte(values[name]), values["charset"]) }
 	title = cmp.Or(text("song"), joinTitle(text("artist"), text("title")))
 	return title, values["mode"] == "updinfo" && (hasSong || title != "")
 }

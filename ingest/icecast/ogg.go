@@ -11,6 +11,7 @@ import (
 	"shoal/ingest"
 	"shoal/ingest/convert"
 	"shoal/internal/live/vitals"
+	"shoal/internal/media/charset"
 	"shoal/internal/media/codec"
 	"shoal/internal/media/ogg"
 	"shoal/internal/sys/ffmpeg"
@@ -112,7 +113,8 @@ func (c *oggChain) readPage(page ogg.Page) error {
 	for _, packet := range packets {
 		c.packetCount++
 		if comments, ok := bytes.CutPrefix(packet, c.commentSignature); ok {
-			c.setTitle(decodeText(joinTitle(ogg.Comment(comments, "artist"), ogg.Comment(comments, "title"))))
+			title := joinTitle(ogg.Comment(comments, "artist"), ogg.Comment(comments, "title"))
+			c.setTitle(charset.Decode([]byte(title)))
 		} else if c.vorbis == nil && c.transcoder == nil && page.Flags()&ogg.First == 0 {
 			if err := c.send(packet, opus.PacketDuration2(packet)); err != nil {
 				return err

@@ -15,6 +15,7 @@ import (
 	"shoal/ingest/limit"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/vitals"
+	"shoal/internal/media/charset"
 )
 
 const maxEncoderName = 100
@@ -34,7 +35,7 @@ func (s *Server) serveSource(w *response, r *http.Request, in *bufio.Reader, pee
 		requestPassword(w)
 		return
 	}
-	encoder := []rune(decodeText(r.UserAgent()))
+	encoder := []rune(charset.Decode([]byte(r.UserAgent())))
 	session, err := peer.Open(ctx, broadcast.Request{Key: key, Encoder: string(encoder[:min(len(encoder), maxEncoderName)])})
 	if err != nil {
 		refuse(w, err)

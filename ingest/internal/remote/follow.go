@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/internal/media/charset"
 	"shoal/internal/sys/retry"
 )
 
@@ -121,7 +122,7 @@ func (f *follower) reload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	list, err := parsePlaylist(decodeText(data))
+	list, err := parsePlaylist(charset.Decode(data))
 	if err == errRecording && len(f.list.segments) > 0 {
 		return ErrEnded
 	} else if err != nil {

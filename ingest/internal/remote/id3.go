@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
+	"shoal/internal/media/charset"
 )
 
 const (
@@ -78,6 +78,7 @@ func parseID3(data []byte) (tag id3Tag) {
 			}
 		}
 	}
+	charset.RepairTags("", &artist, &title)
 	tag.title = joinTitle(artist, title)
 	return tag
 }
@@ -96,11 +97,7 @@ func id3Text(content []byte) string {
 	if len(content) < 2 || len(content) > maxTextSize {
 		return ""
 	}
-	text := content[1:]
-	if encoding := content[0]; encoding == 1 || encoding == 2 {
-		text, _ = unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewDecoder().Bytes(text)
-	}
-	return decodeText(bytes.ReplaceAll(bytes.Trim(text, "\x00"), []byte{0}, []byte(", ")))
+	return strings.ReplaceAll(charset.ID3Text(content[0], content[1:]), "\x00", ", ")
 }
 
 func joinTitle(artist, title string) string {

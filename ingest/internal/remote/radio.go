@@ -13,6 +13,7 @@ import (
 	"shoal/ingest"
 	"shoal/ingest/icecast"
 	"shoal/ingest/limit"
+	"shoal/internal/media/charset"
 	"shoal/internal/sys/retry"
 )
 
@@ -127,7 +128,7 @@ func (r *icyReader) Read(p []byte) (int, error) {
 		if _, err := io.ReadFull(r.in, block); err != nil {
 			return 0, err
 		}
-		if m := streamTitle.FindStringSubmatch(decodeText(bytes.TrimRight(block, "\x00"))); m != nil && m[1] != r.title {
+		if m := streamTitle.FindStringSubmatch(charset.Decode(bytes.TrimRight(block, "\x00"))); m != nil && m[1] != r.title {
 			r.title = m[1]
 			r.setTitle(r.title)
 		}

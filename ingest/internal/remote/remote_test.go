@@ -19,6 +19,7 @@ import (
 
 	"shoal/ingest"
 	"shoal/internal/live/jobs"
+	"shoal/internal/media/charset"
 	"shoal/internal/media/codec"
 	"shoal/internal/network/fetch"
 )
@@ -185,7 +186,7 @@ func FuzzText(f *testing.F) {
 	f.Add([]byte("#EXT-X-STREAM-INF:RESOLUTION=1x1\nFile1=http://a.test/"))
 	f.Add([]byte("a\x01StreamTitle='a';b"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		text := decodeText(data)
+		text := charset.Decode(data)
 		if p, err := parsePlaylist(text); err == nil && (p.target < time.Second || p.target > maxSegmentDuration || len(p.segments) > 2*keptSegments) {
 			t.Errorf("got a target of %v and %d segments", p.target, len(p.segments))
 		}

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"shoal/internal/media/charset"
 )
 
 const (
@@ -126,7 +128,7 @@ func (r *resolver) open(ctx context.Context, u *url.URL) (audio *audioStream, te
 		return &audioStream{body: body, header: response.Header, close: cancel}, "", final, nil
 	}
 	data, err := playlistLimit.read(body, response.ContentLength, nil)
-	return nil, decodeText(data), final, err
+	return nil, charset.Decode(data), final, err
 }
 
 var (
@@ -137,7 +139,7 @@ var (
 
 // sniff tells audio from a playlist by a response's first bytes, and rejects everything else.
 func sniff(r *http.Response, start []byte) (isAudio bool, err error) {
-	text, kind := strings.TrimSpace(decodeText(start)), r.Header.Get("Content-Type")
+	text, kind := strings.TrimSpace(charset.Decode(start)), r.Header.Get("Content-Type")
 	// Silent MP3 can look like text, and any audio like UTF-16.
 	isText := !audioType.MatchString(kind) && !strings.ContainsFunc(text, func(r rune) bool { return r < '\t' })
 	switch {

@@ -5,31 +5,7 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
-	"golang.org/x/text/encoding/unicode"
 )
-
-// decodeText reads UTF-8, UTF-16 or Windows-1252, and removes any byte order mark.
-func decodeText(b []byte) string {
-	var e encoding.Encoding
-	switch {
-	case len(b) >= 2 && (b[0] == 0xff && b[1] == 0xfe || b[1] == 0):
-		e = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
-	case len(b) >= 2 && (b[0] == 0xfe && b[1] == 0xff || b[0] == 0):
-		e = unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
-	case len(b) >= 3 && string(b[:3]) == "\ufeff":
-		b = b[3:]
-	case !utf8.Valid(b):
-		e = charmap.Windows1252
-	}
-	if e != nil {
-		b, _ = e.NewDecoder().Bytes(b) // invalid input is replaced
-	}
-	return string(b)
-}
 
 // lines returns the trimmed lines of text that are not empty, whatever their endings.
 func lines(text string) iter.Seq[string] {

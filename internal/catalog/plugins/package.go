@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/unicode"
+	"shoal/internal/media/charset"
 )
 
 // maxInstalledSize limits the total size in bytes of a plugin's installed files, because they are
@@ -125,13 +125,10 @@ func (p *Package) collect(files map[string][]byte, root string) error {
 	return nil
 }
 
-// decodeText returns UTF-8 without a byte order mark. It accepts UTF-16 with a mark, which Windows
+// decodeText returns UTF-8 without a byte order mark. It accepts UTF-16, which Windows
 // PowerShell writes by default.
 func decodeText(data []byte) (_ []byte, ok bool) {
-	if text, err := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Bytes(data); err == nil {
-		data = text
-	}
-	data = bytes.TrimLeft(data, "\ufeff")
+	data = charset.DecodeUnicode(data)
 	return data, utf8.Valid(data)
 }
 

@@ -14,6 +14,8 @@ import (
 	"io"
 	"strings"
 	"time"
+
+	"shoal/internal/media/charset"
 )
 
 // Input limits. A three-hour film has about 3,000 cues in 200 KB.
@@ -68,7 +70,7 @@ func convert(text []byte, lang string) ([]byte, error) {
 	if len(text) > MaxFileSize {
 		return nil, errTooLarge
 	}
-	lines, decodeErr := decodeLines(text, lang)
+	lines, badLine := charset.DecodeLines(text, lang)
 	cues, parseErr := parse(lines)
 	if len(cues) == 0 {
 		return nil, cmp.Or(parseErr, ErrFormat)
@@ -81,7 +83,10 @@ func convert(text []byte, lang string) ([]byte, error) {
 	if len(cues) > maxCues || out.Len() > MaxTrackSize {
 		return nil, errTooLarge
 	}
-	return out.Bytes(), cmp.Or(decodeErr, parseErr)
+	if badLine > 0 {
+		return out.Bytes(), lineError(badLine, "unrecognized text encoding; check the selected language, or save the file as UTF-8")
+	}
+	return out.Bytes(), parseErr
 }
 
 // AppendCue appends a cue to a WebVTT file. The text must be escaped and have no empty lines.

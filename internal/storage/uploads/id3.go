@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
+	"shoal/internal/media/charset"
 )
 
 // readID3 returns the artist, title and album frames of a leading ID3v2.3 or ID3v2.4 tag, by frame
@@ -42,7 +42,7 @@ func readID3(r io.ReaderAt) map[string]string {
 			if _, err := body.ReadAt(data, offset+headerSize); err != nil {
 				break
 			}
-			frames[id] = id3Text(data[0], data[1:])
+			frames[id] = charset.ID3Text(data[0], data[1:])
 			if version == 3 { // which has one value per frame
 				frames[id], _, _ = strings.Cut(frames[id], "\x00")
 			}
@@ -50,14 +50,6 @@ func readID3(r io.ReaderAt) map[string]string {
 		offset += headerSize + size
 	}
 	return frames
-}
-
-func id3Text(encoding byte, data []byte) string {
-	const utf16WithBOM, utf16BE = 1, 2
-	if encoding == utf16WithBOM || encoding == utf16BE {
-		data, _ = unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewDecoder().Bytes(data[:len(data)&^1]) // replaces invalid input
-	}
-	return strings.Trim(strings.ReplaceAll(string(data), "\ufeff", ""), "\x00")
 }
 
 // synchsafe decodes an ID3v2 integer, which has seven bits per byte.

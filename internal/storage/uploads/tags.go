@@ -13,6 +13,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"shoal/internal/catalog/tracks"
+	"shoal/internal/media/charset"
 )
 
 // placeholder matches what CD rippers write for an unknown artist, album or title.
@@ -64,7 +65,7 @@ func (r *probeResult) tags(file io.ReaderAt, format, name string) tracks.Tags {
 	}
 	t.ISRC, _, _ = strings.Cut(string(cmp.Or(found.ISRC, found.ID3ISRC, found.ID3v2ISRC, found.WMAISRC)), ";")
 	hadArtist := t.Artist != ""
-	repairEncoding(name, &t.Artist, &t.Title, &t.Album)
+	charset.RepairTags(name, &t.Artist, &t.Title, &t.Album)
 	if hadArtist && t.Artist == "" {
 		t.Title = "" // the file's name may have both
 	}

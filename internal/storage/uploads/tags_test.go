@@ -23,7 +23,8 @@ func TestProbedTags(t *testing.T) {
 		`"title": "Кино"`:                                       "Кино",
 		`"title": "Með"`:                                        "Með",
 		"\"title\": \"\xc9t\xe9\"":                              "Été",
-		"\"artist\": \"\xca\xe8\xed\xee\", \"title\": \"1989\"": "", // Windows-1251
+		"\"artist\": \"\xca\xe8\xed\xee\", \"title\": \"1989\"": "Кино - 1989", // Windows-1251
+		"\"artist\": \"\xb1\xb1\xbe\xa9\", \"title\": \"1989\"": "",            // GBK
 		`"title": "a` + strings.Repeat("🎵", 70) + `"`:           "a" + strings.Repeat("🎵", 59) + "…",
 	} {
 		var r probeResult

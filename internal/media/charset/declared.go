@@ -1,4 +1,4 @@
-package icecast
+package charset
 
 import (
 	"cmp"
@@ -47,27 +47,21 @@ func lookUpCharset(name string) encoding.Encoding {
 	return nil
 }
 
-// decodeCharset is like decodeText, but uses the named character set instead of Latin-1. Valid
-// UTF-8 is returned unchanged, because clients often declare one encoding and send another.
-// ISO-2022-JP and UTF-16 can look like UTF-8, but then contain escapes or zero bytes.
-func decodeCharset(s, charset string) string {
-	if utf8.ValidString(s) && !strings.ContainsAny(s, "\x1b\x00") {
-		return s
+// DecodeDeclared is like Decode, but uses the named character set if it is known. UTF-8 and a byte
+// order mark take precedence, because programs often declare one encoding and write another.
+func DecodeDeclared(data []byte, name string) string {
+	enc := lookUpCharset(name)
+	if enc == nil || enc == unicode.UTF8 || enc == encoding.Replacement {
+		return Decode(data)
 	}
-	if e := lookUpCharset(charset); e != nil && e != unicode.UTF8 && e != encoding.Replacement {
-		if decoded, _, err := transform.String(unicode.BOMOverride(e.NewDecoder()), s); err == nil {
-			s = decoded
-		}
+	raw := string(data)
+	text, _, err := transform.String(unicode.BOMOverride(enc.NewDecoder()), raw)
+	_, isSingleByte := enc.(*charmap.Charmap)
+	switch {
+	case err != nil, isSingleByte && mostlyUTF8(raw):
+		return Decode(data)
+	case utf8.Valid(data) && !strings.ContainsAny(raw, "\x1b\x00"): // not ISO-2022-JP or UTF-16
+		return Decode(data)
 	}
-	return decodeText(s)
-}
-
-// decodeText reads s as UTF-8 if it is valid. Otherwise it reads s as Windows-1252, a superset of
-// Latin-1, which is Icecast's default.
-func decodeText(s string) string {
-	if utf8.ValidString(s) {
-		return s
-	}
-	decoded, _ := charmap.Windows1252.NewDecoder().String(s) // every byte has a mapping
-	return decoded
+	return repairUTF8(text)
 }

@@ -1,7 +1,6 @@
-package captions
+package charset
 
 import (
-	"bytes"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -12,8 +11,6 @@ import (
 	"golang.org/x/text/encoding/korean"
 	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/traditionalchinese"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 	"golang.org/x/text/language"
 )
 
@@ -62,22 +59,6 @@ func legacyEncodings(lang string) []encoding.Encoding {
 	return nil
 }
 
-// wideEncoding detects UTF-16 and UTF-32 by a byte order mark or a leading ASCII character.
-func wideEncoding(b []byte) encoding.Encoding {
-	switch {
-	case len(b) < 4:
-	case b[2] == 0 && b[3] == 0:
-		return utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)
-	case b[0] == 0 && b[1] == 0:
-		return utf32.UTF32(utf32.BigEndian, utf32.UseBOM)
-	case b[1] == 0 || bytes.HasPrefix(b, []byte("\xff\xfe")):
-		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
-	case b[0] == 0 || bytes.HasPrefix(b, []byte("\xfe\xff")):
-		return unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
-	}
-	return nil
-}
-
 var (
 	lineEndings = strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n", "\ufeff", "")
 
@@ -96,19 +77,15 @@ var (
 	}, "|"))
 )
 
-// decodeLines converts a file to lines of UTF-8. Bytes that are not Unicode are read in the most
-// plausible legacy encoding of the language. If none is plausible, it returns an error along with
-// its best attempt.
-func decodeLines(b []byte, lang string) ([]string, error) {
-	text := string(b)
-	if enc := wideEncoding(b); enc != nil {
-		text = decodeAs(enc, text)
-	}
-	text = lineEndings.Replace(text)
+// DecodeLines converts a file to lines of UTF-8. Bytes that are not Unicode are read in the most
+// plausible legacy encoding of the language, a BCP 47 tag. If none is plausible, it returns its
+// best attempt and the number of the first line that is not UTF-8. Otherwise badLine is 0.
+func DecodeLines(data []byte, lang string) (lines []string, badLine int) {
+	text := lineEndings.Replace(string(DecodeUnicode(data)))
 	if utf8.ValidString(text) {
-		return strings.Split(text, "\n"), nil
+		return strings.Split(text, "\n"), 0
 	}
-	lines := strings.Split(text, "\n")
+	lines = strings.Split(text, "\n")
 	firstInvalidLine, nonASCIICount := 0, 0
 	for i, line := range lines {
 		if firstInvalidLine == 0 && !utf8.ValidString(line) {
@@ -126,9 +103,9 @@ func decodeLines(b []byte, lang string) ([]string, error) {
 	}
 	// Reject the result if more than a tenth of the non-ASCII lines look garbled.
 	if fewestGarbled*10 > nonASCIICount {
-		return best, lineError(firstInvalidLine, "unrecognized text encoding; check the selected language, or save the file as UTF-8")
+		return best, firstInvalidLine
 	}
-	return best, nil
+	return best, 0
 }
 
 // decodeLegacy decodes lines in the encoding enc, and counts the lines that look garbled. Some
@@ -156,39 +133,6 @@ func decodeLegacy(enc encoding.Encoding, lines []string, preferUTF8 bool) (decod
 		decoded = append(decoded, text)
 	}
 	return decoded, garbledLines, true
-}
-
-// decodeStrayBytes keeps the valid UTF-8 of a line, and decodes every remaining byte with enc.
-func decodeStrayBytes(enc encoding.Encoding, line string) string {
-	var out strings.Builder
-	for line != "" {
-		r, n := utf8.DecodeRuneInString(line)
-		if r == utf8.RuneError && n == 1 {
-			out.WriteString(decodeAs(enc, line[:1]))
-		} else {
-			out.WriteRune(r)
-		}
-		line = line[n:]
-	}
-	return out.String()
-}
-
-func decodeAs(enc encoding.Encoding, text string) string {
-	text, _ = enc.NewDecoder().String(text) // decoders substitute U+FFFD instead of failing
-	return text
-}
-
-// mostlyUTF8 reports whether text has at least as many multibyte characters as invalid bytes.
-func mostlyUTF8(text string) bool {
-	balance := 0
-	for _, r := range text {
-		if r == utf8.RuneError {
-			balance--
-		} else if r >= utf8.RuneSelf {
-			balance++
-		}
-	}
-	return balance >= 0
 }
 
 func isASCII(text string) bool {
