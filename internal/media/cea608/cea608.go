@@ -34,13 +34,18 @@ type Decoder struct {
 	row          int
 	word         []rune   // the unfinished word in direct mode
 	shown        []string // the rows of the pop-on caption on the screen
-	out          []string
+	// spaced is set if a space follows word. An extended character may still replace the space.
+	spaced    bool
+	growing   bool // the caption on the screen continues the one before it
+	justShown bool // the current frame has shown a caption
+	out       []string
 }
 
-// Decode consumes pairs in presentation order and returns the text that has appeared: whole pop-on
-// captions, or single words in the other modes. An empty string means that the screen was cleared.
+// Decode consumes one frame's pairs, in presentation order, and returns the text that has appeared:
+// whole pop-on captions, or single words in the other modes. An empty string means that the screen
+// was cleared.
 func (d *Decoder) Decode(pairs []byte) []string {
-	d.out = nil
+	d.out, d.justShown = nil, false
 	for ; len(pairs) >= 2; pairs = pairs[2:] {
 		a, b := pairs[0]&0x7f, pairs[1]&0x7f
 		previous := d.lastControl
@@ -70,16 +75,25 @@ func (d *Decoder) Flush() []string {
 	return d.out
 }
 
+// AfterSpace reports whether the unfinished word is complete, unless the next code replaces the space
+// that follows it.
+func (d *Decoder) AfterSpace() bool { return d.spaced }
+
 func (d *Decoder) control(a, b byte) {
+	isExtended := (a == 0x12 || a == 0x13) && b < 0x40
+	if d.spaced && !isExtended {
+		d.endWord()
+	}
 	switch {
 	case b >= 0x40:
 		d.row = preambleRows[a&7<<1|b>>5&1]
+		d.endWord()
 		d.write(' ')
 	case a == 0x11 && b >= 0x30:
 		d.write(special[b-0x30])
 	case a == 0x11, a == 0x17 && b <= 0x23: // a change of style or a tab
 		d.write(' ')
-	case a == 0x12, a == 0x13: // replaces the approximation that precedes it
+	case isExtended: // replaces the approximation that precedes it
 		d.backspace()
 		d.write(extended[a-0x12][b-0x20])
 	case a == 0x14, a == 0x15:
@@ -121,20 +135,26 @@ func (d *Decoder) cursor() *[]rune {
 }
 
 func (d *Decoder) write(r rune) {
-	if text := d.cursor(); d.mode == direct && r == ' ' {
+	if d.spaced {
 		d.endWord()
+	}
+	if text := d.cursor(); d.mode == direct && r == ' ' {
+		d.spaced = true
 	} else if d.mode != unknown && len(*text) < maxRowLength {
 		*text = append(*text, r)
 	}
 }
 
 func (d *Decoder) backspace() {
-	if text := d.cursor(); d.mode != unknown && len(*text) > 0 {
+	if d.spaced {
+		d.spaced = false
+	} else if text := d.cursor(); d.mode != unknown && len(*text) > 0 {
 		*text = (*text)[:len(*text)-1]
 	}
 }
 
 func (d *Decoder) endWord() {
+	d.spaced = false
 	if len(d.word) > 0 {
 		d.out, d.word = append(d.out, string(d.word)), nil
 	}
@@ -143,26 +163,29 @@ func (d *Decoder) endWord() {
 // show outputs the composed caption. A source may imitate roll-up by repeating the last rows with
 // more words, and then only those words are output.
 func (d *Decoder) show() {
-	previous := d.shown
-	d.shown = nil
+	var rows []string
 	for _, row := range d.rows {
 		if words := strings.Fields(string(row)); len(words) > 0 {
-			d.shown = append(d.shown, strings.Join(words, " "))
+			rows = append(rows, strings.Join(words, " "))
 		}
 	}
 	clear(d.rows[:])
-	text := strings.Join(d.shown, " ")
-	for i := range previous {
-		if added, ok := strings.CutPrefix(text, strings.Join(previous[i:], " ")+" "); ok {
-			d.out = append(d.out, added)
-			return
-		}
+	if len(rows) == 0 && d.justShown {
+		return // OBS can put another code between the two copies of "end of caption"
 	}
+	previous := d.shown
+	d.shown, d.justShown = rows, true
+	text := strings.Join(rows, " ")
 	if text == strings.Join(previous, " ") {
 		return
 	}
-	d.out = append(d.out, "")
-	if text != "" {
-		d.out = append(d.out, strings.Join(d.shown, "\n"))
+	added, continues := addedText(previous, text, d.growing)
+	d.growing = continues
+	if !continues {
+		d.out = append(d.out, "")
+		added = strings.Join(rows, "\n")
+	}
+	if added != "" {
+		d.out = append(d.out, added)
 	}
 }
