@@ -113,7 +113,11 @@ func (a *API) deleteCaption(c *call, _ *None, _ *None) (None, error) {
 // captionName matches a caption file's name, and captures the video's UUID and the language.
 var captionName = regexp.MustCompile(`^([0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})-([a-zA-Z0-9-]{1,10})\.vtt$`)
 
-func (a *API) getCaptionFile(c *call, _ *None, _ *None) (api.Raw, error) {
+type captionFileQuery struct {
+	Segment string `json:"segment" rule:"max=64" doc:"Selects the part that an HLS playlist lists."`
+}
+
+func (a *API) getCaptionFile(c *call, q *captionFileQuery, _ *None) (api.Raw, error) {
 	notFound := api.Errorf(http.StatusNotFound, "Captions not found")
 	m := captionName.FindStringSubmatch(c.Request.PathValue("file"))
 	if m == nil {
@@ -137,6 +141,13 @@ func (a *API) getCaptionFile(c *call, _ *None, _ *None) (api.Raw, error) {
 	text, err := captions.Decompress(packed)
 	if err == nil {
 		text, err = c.trimCaptions(&v, text)
+	}
+	if err == nil && q.Segment != "" {
+		segment, ok := captions.ParseSegment(q.Segment)
+		if !ok {
+			return api.Raw{}, api.Invalid("segment", "must be taken from the video's playlist")
+		}
+		text = segment.Cut(text)
 	}
 	cache := "public, no-cache"
 	if auth.NeedsToken(&v) {

@@ -226,7 +226,7 @@ func TestEmbeddedCaptions(t *testing.T) {
 		text := string(h.mustGet(waitContext(t), h.node.URL("/static/streaming-playlists/hls/"+v.UUID+"/"+name+".m3u8")))
 		parsed, err := mediacheck.Parse(t.Context(), []mediacheck.Playlist{{Name: name, Text: text}}, nil)
 		fatalIf(t, err)
-		if !strings.Contains(text, `INSTREAM-ID="CC1"`) || !strings.Contains(text, `CLOSED-CAPTIONS="cc"`) || len(parsed.HLSParser[0].Errors)+len(parsed.M3U8Parser[0].Errors) > 0 {
+		if !strings.Contains(text, `INSTREAM-ID="CC1",LANGUAGE="en"`) || !strings.Contains(text, `CLOSED-CAPTIONS="cc"`) || len(parsed.HLSParser[0].Errors)+len(parsed.M3U8Parser[0].Errors) > 0 {
 			t.Errorf("%s: %+v\n%s", name, parsed, text)
 		}
 	}

@@ -6,9 +6,13 @@ import (
 	"path/filepath"
 	"time"
 
+	"shoal/federation/links"
+	"shoal/federation/rest/shape"
+	"shoal/internal/catalog"
 	"shoal/internal/event/livecaptions"
 	"shoal/internal/media"
 	"shoal/internal/storage/blob"
+	"shoal/relay/vod"
 )
 
 // memoryPerCaptionReader, in bytes, turns the memory budget into a limit on readers of live captions.
@@ -65,4 +69,17 @@ func (n *streams) captionTimeline(ctx context.Context, session string) (*livecap
 		t.Starts[livecaptions.SegmentID(p.Position)] = p.Time
 	}
 	return t, nil
+}
+
+// replayCaptions implements vod.CaptionLister.
+func (n *streams) replayCaptions(ctx context.Context, uuid string) (all []vod.Caption, err error) {
+	tracks, err := n.catalog.Captions(ctx, uuid)
+	for _, track := range tracks {
+		all = append(all, vod.Caption{
+			Language: track.Language,
+			Name:     shape.Spoken(track.Language).Label,
+			Path:     links.Caption(&catalog.Video{UUID: uuid}, track.Language),
+		})
+	}
+	return all, err
 }

@@ -68,3 +68,35 @@ func TestCaptionsStayInStep(t *testing.T) {
 		}
 	}
 }
+
+// TestCaptionsInPlaylist follows a private replay's playlists to its captions. Each step needs the token.
+func TestCaptionsInPlaylist(t *testing.T) {
+	runRadio(t, func(t *testing.T, node *radio) {
+		r := newCaptionedRoom(node)
+		r.say("doors", 6)
+		r.post("", "Sound check.")
+		r.say("doors", 6)
+		r.press("one")
+		r.say("one", 25)
+		uuid := r.replays()[0].UUID
+		var access struct{ Files struct{ Token string } }
+		r.call("POST", "/api/v1/videos/"+uuid+"/token", "{}", &access)
+		r.token = ""
+		follow := func(path, pattern string) string {
+			t.Helper()
+			if w := r.request("GET", strings.Replace(path, "videoFileToken", "other", 1), "", ""); w.Code < 400 {
+				t.Errorf("%s is served without the token", path)
+			}
+			text := r.call("GET", path, "", nil)
+			m := regexp.MustCompile(pattern).FindStringSubmatch(text)
+			if m == nil {
+				t.Fatalf("%s does not match %s:\n%s", path, pattern, text)
+			}
+			return m[1]
+		}
+		folder := "/static/streaming-playlists/hls/" + uuid + "/"
+		playlist := follow(folder+uuid+"-master.m3u8?videoFileToken="+access.Files.Token, `NAME="English",LANGUAGE="en".*URI="(.*)"`)
+		segment := follow(folder+playlist, `\n(/.*)`)
+		follow(segment, `^WEBVTT\nX-TIMESTAMP-MAP=.*\n\n.*\n(Sound check)`)
+	})
+}

@@ -17,6 +17,9 @@ const (
 	maxCaptionFrameBytes = 2048
 )
 
+// The H.265 NAL unit types that hold SEI messages. OBS puts captions after the frame's data.
+const prefixSEI, suffixSEI = 39, 40
+
 // a53Header starts an SEI message that holds cc_data (ATSC A/53 Part 4, section 6.2.3).
 var a53Header = []byte("\xb5\x00\x31GA94\x03")
 
@@ -30,10 +33,11 @@ type CaptionFrame struct {
 
 // closedCaptions collects the captions that the encoder has embedded in a stream's video.
 type closedCaptions struct {
-	found   bool
-	init    *media.Init
-	lastDTS time.Duration
-	frames  []CaptionFrame
+	found    bool
+	language string
+	init     *media.Init
+	lastDTS  time.Duration
+	frames   []CaptionFrame
 }
 
 func (cc *closedCaptions) observe(init *media.Init, c *media.Chunk) {
@@ -73,7 +77,7 @@ func captionPairs(codec interface{ Name() string }, sample []byte) (pairs []byte
 			continue
 		case nal[0]&0x1f == 6 && codec.Name() == "H.264":
 			nal = nal[1:]
-		case nal[0]>>1 == 39 && codec.Name() == "H.265":
+		case (nal[0]>>1 == prefixSEI || nal[0]>>1 == suffixSEI) && codec.Name() == "H.265":
 			nal = nal[2:]
 		default:
 			continue
@@ -125,6 +129,20 @@ func (s *Stream) HasClosedCaptions() bool {
 	return s.captions.found
 }
 
+// CaptionLanguage returns the language of the CEA-608 captions, or "" if it is unknown.
+func (s *Stream) CaptionLanguage() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.captions.language
+}
+
+// SetCaptionLanguage sets the language of the CEA-608 captions, which do not declare one.
+func (s *Stream) SetCaptionLanguage(language string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.captions.language = language
+}
+
 // TakeCaptionFrames removes and returns, in presentation order, the caption data that no later frame
 // can precede.
 func (s *Stream) TakeCaptionFrames() (ready []CaptionFrame) {
@@ -138,11 +156,11 @@ func (s *Stream) TakeCaptionFrames() (ready []CaptionFrame) {
 	return ready
 }
 
-// ExpectClosedCaptions sets whether a stream is known to have CEA-608 data. A node that starts to
-// relay the stream can then declare the captions before it has seen one.
-func (h *Hub) ExpectClosedCaptions(id media.LiveID, expected bool) {
-	if expected {
-		h.captioned.Store(id, true)
+// ExpectClosedCaptions sets the language in which a stream is known to have CEA-608 data, or "" for
+// none. A node that starts to relay the stream can then declare the captions before it has seen one.
+func (h *Hub) ExpectClosedCaptions(id media.LiveID, language string) {
+	if language != "" {
+		h.captioned.Store(id, language)
 	} else {
 		h.captioned.Delete(id)
 	}

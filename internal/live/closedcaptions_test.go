@@ -16,7 +16,7 @@ func ccSample(header string) []byte {
 
 func TestCaptionPairs(t *testing.T) {
 	for _, tt := range []struct{ codec, header, want string }{
-		{"H.264", "\x06", "Hi"}, {"H.265", "\x4e\x01", "Hi"}, {"H.264", "\x41", ""}, {"AV1", "\x06", ""},
+		{"H.264", "\x06", "Hi"}, {"H.265", "\x4e\x01", "Hi"}, {"H.265", "\x50\x01", "Hi"}, {"H.264", "\x41", ""}, {"AV1", "\x06", ""},
 	} {
 		if got, found := captionPairs(namedCodec(tt.codec), ccSample(tt.header)); string(got) != tt.want || found != (tt.want != "") {
 			t.Errorf("%+v: got %q, %v", tt, got, found)

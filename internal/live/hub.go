@@ -15,7 +15,7 @@ type Hub struct {
 	// windowLimit is the time.Duration that LimitWindows has set, or 0. The streams read it through
 	// a pointer.
 	windowLimit atomic.Int64
-	captioned   sync.Map // stream IDs; see ExpectClosedCaptions
+	captioned   sync.Map // languages by stream ID; see ExpectClosedCaptions
 
 	mu      sync.RWMutex
 	streams map[media.LiveID]*Stream
@@ -43,7 +43,9 @@ func (h *Hub) Open(id media.LiveID, at media.Position) *Stream {
 	if !ok {
 		s = newStream(id, h.cfg, at)
 		s.windowLimit = &h.windowLimit
-		_, s.captions.found = h.captioned.Load(id)
+		if language, ok := h.captioned.Load(id); ok {
+			s.captions = closedCaptions{found: true, language: language.(string)}
+		}
 		h.streams[id] = s
 	}
 	return s

@@ -260,7 +260,8 @@ func describeVariants(s *live.Stream, all []live.Variant, uri func(media.Renditi
 	for _, variant := range all {
 		r, init := variant.ID, variant.Init
 		v := m3u8.Variant{
-			URI: uri(r), Codecs: init.Codecs(r), ClosedCaptions: s.HasClosedCaptions(),
+			URI: uri(r), Codecs: init.Codecs(r),
+			ClosedCaptions: s.HasClosedCaptions(), CaptionLanguage: s.CaptionLanguage(),
 			Bandwidth: rates[r].Peak, Average: rates[r].Average,
 		}
 		declaredBitRate := 0

@@ -75,7 +75,7 @@ func (s *Server) playlistFiles(res *resource, recs []*sessionRecording, forceMP4
 			f := &files[len(files)-1]
 			f.Segments = append(f.Segments, m3u8.FileSegment{
 				Number: merged[0].Number, Offset: offset, Size: size, Duration: aligned.Timeline.Duration(), Date: first.Date,
-				Discontinuity: !continues, Independent: first.Independent,
+				Discontinuity: !continues, Independent: first.Independent, Timestamp: first.Start - rec.Shift(first.Run),
 			})
 			previous = last
 		}

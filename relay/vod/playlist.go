@@ -108,10 +108,12 @@ func (s *Server) serveMaster(ex *exchange, res *resource) error {
 	if missingErr == errUnavailable {
 		return errUnavailable
 	}
+	subtitles := s.subtitles(ex, res.uuid)
 	var variants []m3u8.Variant
 	for _, r := range renditions(recs) {
 		if vr, ok := variant(recs, r); ok && worthListing(recs, r) {
 			vr.URI = playlistFile(res.uuid, r)
+			vr.Subtitles = subtitles
 			if ex.tsSuffix() != "" {
 				vr.URI += "?" + m3u8.MirrorQuery
 			}

@@ -30,6 +30,7 @@ type Server struct {
 	metrics *metrics
 
 	capacity relay.Capacity
+	captions CaptionLister // may be nil
 
 	deriver *hls.Deriver
 	cache   *playlistCache
@@ -149,6 +150,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, res *resource) er
 	case masterKind:
 		return s.serveMaster(ex, res)
 	case playlistKind:
+		if res.rendition == captionsRendition {
+			return s.serveCaptions(ex, res)
+		}
 		return s.servePlaylist(ex, res)
 	case hashesKind:
 		return s.serveHashes(ex, res)

@@ -86,6 +86,7 @@ func (s *Server) serveRemoteMaster(ex *exchange, steering *hls.SteeringInput, se
 	playlist := c.body.Bytes()
 	if ex.token != "" { // Server.servePlaylistText adds it again
 		playlist = bytes.ReplaceAll(playlist, []byte("?"+m3u8.TokenKey+"="+ex.token), nil)
+		playlist = bytes.ReplaceAll(playlist, []byte("&"+m3u8.TokenKey+"="+ex.token), nil)
 	}
 	return true, s.serveSteered(ex, steering, playlist)
 }

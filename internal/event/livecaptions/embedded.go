@@ -16,7 +16,8 @@ type decoder struct {
 	dataAt time.Time
 }
 
-// decodeEmbedded accepts the new captions in the video of the streams that this node ingests.
+// decodeEmbedded accepts the new captions in the video of the streams that this node ingests. It
+// also keeps their language current in all streams, for the playlists.
 func (s *Service) decodeEmbedded(ctx context.Context, decoders map[*live.Stream]*decoder) {
 	for stream, d := range decoders {
 		if time.Since(d.dataAt) > forgetAfter || !s.opts.Lives.IsLocal(stream.ID()) {
@@ -24,14 +25,16 @@ func (s *Service) decodeEmbedded(ctx context.Context, decoders map[*live.Stream]
 		}
 	}
 	for _, stream := range s.opts.Hub.Streams() {
-		if stream.Window(media.Main) == nil {
+		if stream.Window(media.Main) == nil || !stream.HasClosedCaptions() {
 			continue
 		}
+		language := s.embeddedLanguage(ctx, stream.ID())
+		stream.SetCaptionLanguage(language)
 		frames, d := stream.TakeCaptionFrames(), decoders[stream]
 		if len(frames) == 0 && d == nil || !s.opts.Lives.IsLocal(stream.ID()) {
 			continue
 		}
-		p := post{Stream: stream.ID(), embedded: true}
+		p := post{Stream: stream.ID(), Language: language, embedded: true}
 		add := func(texts []string) {
 			for _, text := range texts {
 				// Encoders without captions may keep clearing the screen.
@@ -48,11 +51,10 @@ func (s *Service) decodeEmbedded(ctx context.Context, decoders map[*live.Stream]
 			d.last, d.dataAt = &f, time.Now()
 			add(d.Decode(f.Pairs))
 		}
-		if time.Since(d.dataAt) > wordTimeout {
+		if pause := time.Since(d.dataAt); pause > wordTimeout || pause > spaceTimeout && d.AfterSpace() {
 			add(d.Flush())
 		}
 		if len(p.Fragments) > 0 {
-			p.Language = s.embeddedLanguage(ctx, p.Stream)
 			s.accept(p)
 		}
 	}

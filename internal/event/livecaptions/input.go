@@ -24,6 +24,8 @@ const (
 	postedPriority = 30 * time.Second
 	// wordTimeout is the pause after which an embedded word counts as finished.
 	wordTimeout = time.Second
+	// spaceTimeout replaces wordTimeout after a space, which the next frames can turn into an accent.
+	spaceTimeout = 250 * time.Millisecond
 )
 
 // result says what became of a post. The first three are reported to its sender.

@@ -177,7 +177,7 @@ func (s *Service) add(e entry, delayed bool) {
 		st.languages = append(st.languages, e.Cue.Language)
 	}
 	if e.Cue.Embedded {
-		s.opts.Hub.ExpectClosedCaptions(e.Stream, true)
+		s.opts.Hub.ExpectClosedCaptions(e.Stream, e.Cue.Language)
 	}
 	if e.Save {
 		s.journals.add(e.Session, e.Cue)
@@ -223,7 +223,7 @@ func (s *Service) updateStreams() (holding bool) {
 		if time.Since(st.activeAt) > forgetAfter {
 			delete(s.streams, id)
 			s.forget(id)
-			s.opts.Hub.ExpectClosedCaptions(id, false)
+			s.opts.Hub.ExpectClosedCaptions(id, "")
 		}
 		s.mu.Unlock()
 	}

@@ -12,10 +12,12 @@ type Variant struct {
 	// Bandwidth is the peak segment bit rate and Average the mean, in bit/s. Average is 0 if
 	// unknown.
 	Bandwidth, Average int
-	Codecs             string  // RFC 6381
-	Width, Height      int     // in pixels; 0 if unknown or audio only
-	FrameRate          float64 // frames per second; 0 if unknown or audio only
-	ClosedCaptions     bool    // the stream has CEA-608 captions
+	Codecs             string      // RFC 6381
+	Width, Height      int         // in pixels; 0 if unknown or audio only
+	FrameRate          float64     // frames per second; 0 if unknown or audio only
+	ClosedCaptions     bool        // the stream has CEA-608 captions
+	CaptionLanguage    string      // their BCP 47 tag; "" if unknown
+	Subtitles          []Subtitles // must be the same in all variants
 }
 
 // AppendMultivariant appends a multivariant playlist with the variants in the given order. Players
@@ -32,14 +34,24 @@ func AppendMultivariant(dst []byte, variants ...Variant) []byte {
 const (
 	multivariantHead = "#EXTM3U\n#EXT-X-VERSION:6\n"
 	streamInf        = "#EXT-X-STREAM-INF:"
+	mediaTag         = "#EXT-X-MEDIA:"
 )
 
-// captionsTag declares the first CEA-608 channel (RFC 8216, section 4.3.4.1).
-const captionsTag = `#EXT-X-MEDIA:TYPE=CLOSED-CAPTIONS,GROUP-ID="cc",NAME="CC1",AUTOSELECT=YES,INSTREAM-ID="CC1"` + "\n"
-
+// appendCaptions declares the first CEA-608 channel and the subtitles (RFC 8216, section 4.3.4.1).
 func appendCaptions(dst []byte, variants []Variant) []byte {
-	if slices.ContainsFunc(variants, func(v Variant) bool { return v.ClosedCaptions }) {
-		return append(dst, captionsTag...)
+	if i := slices.IndexFunc(variants, func(v Variant) bool { return v.ClosedCaptions }); i >= 0 {
+		dst = append(dst, mediaTag+`TYPE=CLOSED-CAPTIONS,GROUP-ID="cc",NAME="CC1",AUTOSELECT=YES,INSTREAM-ID="CC1"`...)
+		if language := variants[i].CaptionLanguage; language != "" {
+			dst = append(dst, `,LANGUAGE="`...)
+			dst = append(dst, language...)
+			dst = append(dst, '"')
+		}
+		dst = append(dst, '\n')
+	}
+	if len(variants) > 0 {
+		for _, s := range variants[0].Subtitles {
+			dst = s.append(dst)
+		}
 	}
 	return dst
 }
@@ -71,6 +83,9 @@ func (v *Variant) append(dst []byte, pathway *Pathway) []byte {
 	}
 	if v.ClosedCaptions {
 		dst = append(dst, `,CLOSED-CAPTIONS="cc"`...)
+	}
+	if len(v.Subtitles) > 0 {
+		dst = append(dst, `,SUBTITLES="subtitles"`...)
 	}
 	if pathway.ID != "" {
 		dst = pathway.append(dst)

@@ -6,11 +6,11 @@ import (
 )
 
 func TestClosedCaptions(t *testing.T) {
-	const declaration = `#EXT-X-MEDIA:TYPE=CLOSED-CAPTIONS,GROUP-ID="cc",NAME="CC1",AUTOSELECT=YES,INSTREAM-ID="CC1"`
+	const declaration = `#EXT-X-MEDIA:TYPE=CLOSED-CAPTIONS,GROUP-ID="cc",NAME="CC1",AUTOSELECT=YES,INSTREAM-ID="CC1",LANGUAGE="fr"`
 	variants := []Variant{
 		{URI: "audio.m3u8", Bandwidth: 1},
-		{URI: "low.m3u8", Bandwidth: 2, ClosedCaptions: true},
-		{URI: "main.m3u8", Bandwidth: 3, ClosedCaptions: true},
+		{URI: "low.m3u8", Bandwidth: 2, ClosedCaptions: true, CaptionLanguage: "fr"},
+		{URI: "main.m3u8", Bandwidth: 3, ClosedCaptions: true, CaptionLanguage: "fr"},
 	}
 	const want = "#EXTM3U\n#EXT-X-VERSION:6\n" + declaration + `
 #EXT-X-STREAM-INF:BANDWIDTH=1

@@ -46,9 +46,12 @@ func AppendPartless(dst []byte, p *PartlessPlaylist) []byte {
 	// Players reject versions that they do not know, so declare the lowest possible (the draft,
 	// section 6.2.1).
 	version, target := 6, live.TargetDuration
+	allIndependent := true
 	for _, s := range p.Segments {
 		if isGap(s.Segment) || s.Dropped() {
 			version = 8
+		} else if !s.Independent {
+			allIndependent = false
 		}
 		if target = max(target, s.Target); s.Count > 1 {
 			target = max(target, s.Duration.Round(time.Second))
@@ -57,6 +60,9 @@ func AppendPartless(dst []byte, p *PartlessPlaylist) []byte {
 	first := &p.Segments[0]
 	dst = appendHead(dst, version, target)
 	dst = appendSequenceTags(dst, first.Sequence, first.DiscontinuitySequence, first.Discontinuity)
+	if allIndependent {
+		dst = append(dst, "#EXT-X-INDEPENDENT-SEGMENTS\n"...)
+	}
 	var init *media.Init
 	for _, s := range p.Segments {
 		name := ClassicName(p.Rendition, s)

@@ -58,8 +58,11 @@ func (p *Pathway) append(dst []byte) []byte {
 // format that AppendSteered writes. It appends nothing and returns false for any other text, or if
 // a variant's URI is not in the playlist's directory.
 func AppendPathways(dst, playlist []byte, serverURI string, pathways []Pathway) ([]byte, bool) {
-	variants, ok := bytes.CutPrefix(playlist, []byte(multivariantHead))
-	variants, captioned := bytes.CutPrefix(variants, []byte(captionsTag))
+	body, ok := bytes.CutPrefix(playlist, []byte(multivariantHead))
+	variants := body
+	for bytes.HasPrefix(variants, []byte(mediaTag)) {
+		_, variants, _ = bytes.Cut(variants, []byte("\n"))
+	}
 	if !ok || len(variants) == 0 {
 		return dst, false
 	}
@@ -71,9 +74,7 @@ func AppendPathways(dst, playlist []byte, serverURI string, pathways []Pathway) 
 		}
 	}
 	dst = appendSteering(dst, serverURI, pathways)
-	if captioned {
-		dst = append(dst, captionsTag...)
-	}
+	dst = append(dst, body[:len(body)-len(variants)]...) // all pathways share the captions
 	for i := range pathways {
 		for rest := variants; len(rest) > 0; {
 			var attributes, uri []byte

@@ -57,7 +57,8 @@ type FileSegment struct {
 	Date         time.Time // wall-clock time of the segment's start
 	// Discontinuity is set if the segment does not continue the previous one.
 	Discontinuity bool
-	Independent   bool // starts with a keyframe
+	Independent   bool          // starts with a keyframe
+	Timestamp     time.Duration // decode time of its start, as players receive it
 }
 
 // AppendVOD appends the media playlist of a finished recording, with its files in order. It skips
@@ -95,7 +96,7 @@ func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 		f := &files[i]
 		for j := range f.Segments {
 			s := &f.Segments[j]
-			if !first && (j == 0 && !f.Continues || s.Discontinuity) {
+			if !first && f.breaksBefore(j) {
 				dst = append(dst, "#EXT-X-DISCONTINUITY\n"...)
 			}
 			if f.TS {
@@ -117,6 +118,9 @@ func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 	}
 	return append(dst, "#EXT-X-ENDLIST\n"...), true
 }
+
+// breaksBefore reports whether the file's ith segment does not continue the media before it.
+func (f *File) breaksBefore(i int) bool { return i == 0 && !f.Continues || f.Segments[i].Discontinuity }
 
 func (f *File) appendSegment(dst []byte, s *FileSegment) []byte {
 	size, offset := s.Size, s.Offset

@@ -17,9 +17,10 @@ const classicFile = "classic.m3u8"
 // classicFollower tracks a media playlist for players without low-latency support.
 type classicFollower struct {
 	checker
-	url      string
-	latest   *playlist
-	segments map[uint64]segment // every segment listed so far, by number
+	url         string
+	latest      *playlist
+	segments    map[uint64]segment // every segment listed so far, by number
+	independent map[uint64]bool    // the segments that were declared independent
 }
 
 // followClassic reloads the classic playlists once a second, which is more often than players do,
@@ -36,7 +37,7 @@ func (sess *session) followClassic(ctx context.Context, done <-chan struct{}) er
 		if err != nil {
 			return fmt.Errorf("variant %q: %w", v.uri, err)
 		}
-		c := &classicFollower{url: file, segments: map[uint64]segment{}}
+		c := &classicFollower{url: file, segments: map[uint64]segment{}, independent: map[uint64]bool{}}
 		c.checker = checker{rec: sess.rec, file: fileName(file), classic: true}
 		c.rendition = renditionOf(strings.TrimPrefix(c.file, "classic-"))
 		sess.classics = append(sess.classics, c)
@@ -96,6 +97,7 @@ func (c *classicFollower) reload(ctx context.Context, cl *client) error {
 	c.latest = p
 	for _, s := range p.segments {
 		c.segments[s.number] = s
+		c.independent[s.number] = c.independent[s.number] || p.independent
 	}
 	return nil
 }
@@ -129,6 +131,9 @@ func (c *classicFollower) compareWith(f, main *follower) {
 		want.discontinuity, want.discSeq = want.discontinuity && s.discontinuity, min(want.discSeq, s.discSeq)
 		if !s.equal(&want) {
 			c.recordViolation(ruleClassic, segmentLabel(&s), "got %v, but %s lists %v", &s, f.file, &want)
+		}
+		if c.independent[s.number] && !s.gap && !first.startsWithKeyframe() {
+			c.recordViolation(ruleClassic, segmentLabel(&s), "is declared independent, but does not start with a keyframe")
 		}
 		if previous, ok := c.segments[s.number-1]; ok && !f.opts.AllowStalls && !s.discontinuity && !first.startsWithKeyframe() {
 			if names := previous.split(); len(names) < live.MaxGroupSegments && byURI[names[0].String()].startsWithKeyframe() {

@@ -24,6 +24,7 @@ type playlist struct {
 	hint                  string
 	reports               []report
 	ended                 bool
+	independent           bool // EXT-X-INDEPENDENT-SEGMENTS
 	hasControl, hasTarget bool
 }
 
@@ -101,6 +102,9 @@ func parsePlaylist(text string) (*playlist, error) {
 			return nil, fmt.Errorf("line %d, %q: %w", n+2, l, err)
 		}
 	}
+	if pp.p.independent && pp.p.hint != "" {
+		return nil, errors.New("EXT-X-INDEPENDENT-SEGMENTS cannot be promised for a hinted part")
+	}
 	return pp.finish()
 }
 
@@ -124,7 +128,7 @@ func (pp *playlistParser) line(l string) error {
 	tag, value, _ := strings.Cut(l, ":")
 	switch tag {
 	case "#EXT-X-VERSION", "#EXT-X-TARGETDURATION", "#EXT-X-SERVER-CONTROL", "#EXT-X-PART-INF", "#EXT-X-MEDIA-SEQUENCE",
-		"#EXT-X-DISCONTINUITY-SEQUENCE", "#EXT-X-SKIP":
+		"#EXT-X-DISCONTINUITY-SEQUENCE", "#EXT-X-SKIP", "#EXT-X-INDEPENDENT-SEGMENTS":
 		if pp.seenTags[tag] {
 			return errors.New("duplicate tag")
 		}
@@ -158,6 +162,8 @@ func (pp *playlistParser) header(tag, value string) (err error) {
 	case "#EXT-X-DISCONTINUITY-SEQUENCE":
 		p.discontinuities, err = parseInteger(value)
 		p.hasDisc = true
+	case "#EXT-X-INDEPENDENT-SEGMENTS":
+		p.independent = true
 	case "#EXT-X-PART-INF":
 		p.lowLatency = true
 		var a attributes
