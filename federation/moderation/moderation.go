@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/memo"
 )
 
 // Errors returned by this package. errors.Is compares their codes.
@@ -39,11 +40,16 @@ const (
 type Moderation struct {
 	proposer state.Proposer
 	reader   state.Reader
+	rules    memo.Cache[struct{}, Rules]
 }
 
 // New returns a Moderation backed by the replicated state.
 func New(p state.Proposer, r state.Reader) *Moderation {
-	return &Moderation{state.TableProposer(p, r, "moderation_log"), state.TableReader(r, "moderation_log")}
+	return &Moderation{
+		proposer: state.TableProposer(p, r, "moderation_log"),
+		reader:   state.TableReader(r, "moderation_log"),
+		rules:    memo.New[struct{}, Rules](1),
+	}
 }
 
 // Register adds the tables and commands.

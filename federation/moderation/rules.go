@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/memo"
 )
 
 // Registration is the policy for new accounts.
@@ -39,6 +40,10 @@ func (m *Moderation) Registers(ctx context.Context) (bool, error) {
 
 // Rules returns the current settings.
 func (m *Moderation) Rules(ctx context.Context) (Rules, error) {
+	return memo.Load(m.rules, m.reader.Index(), struct{}{}, func() (Rules, error) { return m.readRules(ctx) })
+}
+
+func (m *Moderation) readRules(ctx context.Context) (Rules, error) {
 	rules := DefaultRules
 	err := m.reader.Read(ctx, func(q state.Querier) error {
 		body, err := state.Value[string](ctx, q, "moderation data", `SELECT coalesce((SELECT body FROM moderation_rules), '{}')`)

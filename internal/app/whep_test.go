@@ -290,6 +290,7 @@ func TestWHEPWithoutFFmpeg(t *testing.T) {
 	n.receives(&n.dial("", whepclient.Options{NoAudio: true}).Video, 1)
 
 	n.ok(os.Symlink(broken, filepath.Join(dir, "ffmpeg")))
+	n.shows(stageAPI, n.path, true)
 	n.await("the session to close", n.dial("", whepclient.Options{}).Closed)
 	n.refuses(http.StatusConflict, "install ffmpeg")
 }

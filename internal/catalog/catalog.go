@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/memo"
 )
 
 // Catalog reads and changes the instance's users, channels, videos and settings. It is safe for
@@ -16,14 +17,15 @@ type Catalog struct {
 	reader   state.Reader
 
 	// Caches of query results. A change to the replicated state invalidates them.
-	videos   cache[string, Video]
-	users    cache[int64, User]
-	settings cache[struct{}, Settings]
-	stats    cache[struct{}, Stats]
-	rooms    cache[string, []Video]
+	videos   memo.Cache[string, Video]
+	users    memo.Cache[int64, User]
+	settings memo.Cache[struct{}, Settings]
+	stats    memo.Cache[struct{}, Stats]
+	rooms    memo.Cache[string, []Video]
 
-	continuations cache[string, Continuation]
-	events        cache[string, Event]
+	continuations memo.Cache[string, Continuation]
+	events        memo.Cache[string, Event]
+	passwords     memo.Cache[string, []string]
 }
 
 // memoSize is the capacity of the per-video caches. Every media request looks up its video, so the
@@ -34,14 +36,15 @@ const memoSize = 128
 func New(p state.Proposer, r state.Reader) *Catalog {
 	return &Catalog{
 		proposer: p, reader: r,
-		videos:   &memo[string, Video]{limit: memoSize},
-		users:    &memo[int64, User]{limit: 4096}, // room for all viewers of a restricted stream
-		settings: &memo[struct{}, Settings]{limit: 1},
-		stats:    &memo[struct{}, Stats]{limit: 1},
-		rooms:    &memo[string, []Video]{limit: 32},
+		videos:   memo.New[string, Video](memoSize),
+		users:    memo.New[int64, User](4096), // room for all viewers of a restricted stream
+		settings: memo.New[struct{}, Settings](1),
+		stats:    memo.New[struct{}, Stats](1),
+		rooms:    memo.New[string, []Video](32),
 
-		continuations: &memo[string, Continuation]{limit: memoSize},
-		events:        &memo[string, Event]{limit: memoSize},
+		continuations: memo.New[string, Continuation](memoSize),
+		events:        memo.New[string, Event](memoSize),
+		passwords:     memo.New[string, []string](memoSize),
 	}
 }
 
@@ -50,16 +53,8 @@ func New(p state.Proposer, r state.Reader) *Catalog {
 func (c *Catalog) Index() uint64 { return c.reader.Index() }
 
 // readCached is like state.Get, but caches the result under key until the state changes.
-func readCached[K comparable, T any](ctx context.Context, c *Catalog, m cache[K, T], key K, f func(state.Querier) (T, error)) (T, error) {
-	index := c.reader.Index() // get the index first, so the query sees at least this state
-	if v, ok := m.get(index, key); ok {
-		return v, nil
-	}
-	v, err := state.Get(ctx, c.reader, f)
-	if err == nil {
-		m.put(index, key, v)
-	}
-	return v, err
+func readCached[K comparable, T any](ctx context.Context, c *Catalog, m memo.Cache[K, T], key K, f func(state.Querier) (T, error)) (T, error) {
+	return memo.Load(m, c.reader.Index(), key, func() (T, error) { return state.Get(ctx, c.reader, f) })
 }
 
 // Page selects part of a list, like PeerTube's start and count parameters.

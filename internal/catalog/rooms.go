@@ -17,7 +17,7 @@ const (
 // oldest first. Every viewer's status poll calls it, so its reads are cached.
 func (c *Catalog) Rooms(ctx context.Context, channel string, now time.Time) (rooms []*Video, err error) {
 	index := c.reader.Index()
-	streams, ok := c.rooms.get(index, channel)
+	streams, ok := c.rooms.Get(index, channel)
 	if !ok {
 		streams, _, err = c.Videos(ctx, VideoFilter{
 			Viewer: Viewer{LoggedIn: true, Role: RegularUser}, Channel: channel, IsLive: new(true),
@@ -27,7 +27,7 @@ func (c *Catalog) Rooms(ctx context.Context, channel string, now time.Time) (roo
 			return nil, err
 		}
 		slices.SortFunc(streams, func(a, b Video) int { return cmp.Compare(a.ID, b.ID) })
-		c.rooms.put(index, channel, streams)
+		c.rooms.Put(index, channel, streams)
 	}
 	for i := range streams {
 		if soon, err := c.RunsSoon(ctx, &streams[i], now); err != nil {

@@ -162,7 +162,7 @@ func (c *Catalog) Video(ctx context.Context, ref string) (Video, error) {
 
 // PasswordHashes returns the hashes of a video's passwords. An unknown video is not an error.
 func (c *Catalog) PasswordHashes(ctx context.Context, uuid string) ([]string, error) {
-	return state.Get(ctx, c.reader, func(q state.Querier) ([]string, error) {
+	return readCached(ctx, c, c.passwords, uuid, func(q state.Querier) ([]string, error) {
 		return list(ctx, q, "the passwords of a video", state.ScanColumn[string],
 			`SELECT p.hash FROM video_password p JOIN video v ON v.id = p.video_id WHERE v.uuid = ? ORDER BY p.position`, uuid)
 	})

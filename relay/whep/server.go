@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os/exec"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
@@ -30,7 +31,9 @@ const Transport = "whep"
 const (
 	// audioRetryInterval is how long a stream is refused after its audio could not be converted.
 	audioRetryInterval = time.Minute
-	maxAudioFailures   = 256
+	// ffmpegSearchInterval is how long a newly installed ffmpeg can go unnoticed.
+	ffmpegSearchInterval = time.Second
+	maxAudioFailures     = 256
 )
 
 // Reason is an error that identifies why a stream cannot be played over WHEP. The values appear in
@@ -77,6 +80,7 @@ type Server struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	running sync.WaitGroup // feeds and sessions
+	ffmpeg  atomic.Pointer[ffmpegSearch]
 
 	mu            sync.Mutex
 	sessions      map[string]*session
@@ -144,11 +148,28 @@ func (s *Server) checkTracks(stream *live.Stream, init *media.Init, wanted kinds
 		s.mu.Lock()
 		failedAt, _ := s.audioFailures.Peek(stream.ID())
 		s.mu.Unlock()
-		if _, err := exec.LookPath("ffmpeg"); err != nil || time.Since(failedAt) < audioRetryInterval {
+		if !s.hasFFmpeg() || time.Since(failedAt) < audioRetryInterval {
 			return NoFFmpeg
 		}
 	}
 	return ""
+}
+
+// hasFFmpeg reports whether ffmpeg is installed. Every viewer's status request calls it, so it
+// searches PATH only once per ffmpegSearchInterval.
+func (s *Server) hasFFmpeg() bool {
+	last := s.ffmpeg.Load()
+	if last == nil || time.Since(last.at) >= ffmpegSearchInterval {
+		_, err := exec.LookPath("ffmpeg")
+		last = &ffmpegSearch{at: time.Now(), found: err == nil}
+		s.ffmpeg.Store(last)
+	}
+	return last.found
+}
+
+type ffmpegSearch struct {
+	at    time.Time
+	found bool
 }
 
 func (s *Server) audioFailed(id media.LiveID, err error) {

@@ -3,10 +3,12 @@ package comments
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/memo"
 )
 
 // Viewer identifies who is reading comments. Held comments are visible only to their author and to
@@ -40,22 +42,40 @@ const (
 // Threads returns a page of a video's top-level comments, and their total number. A deleted comment
 // is included as long as its thread has visible replies.
 func (s *Store) Threads(ctx context.Context, video string, viewer Viewer, order Order, start, count int) (all []Comment, total int, err error) {
-	const from = ` FROM remark r WHERE r.video = ?1 AND r.id = r.thread AND (` + visibleCondition + `
-		OR r.state = 2 AND EXISTS (SELECT 1 FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.state = 0))`
 	if count <= 0 {
 		count = defaultCount
 	}
+	query := threadsQuery{video: video, viewer: viewer, order: order, start: max(start, 0), count: min(count, maxCount)}
+	page, err := memo.Load(s.threads, s.reader.Index(), query, func() (threadsPage, error) { return s.readThreads(ctx, query) })
+	return slices.Clone(page.comments), page.total, err
+}
+
+type threadsQuery struct {
+	video        string
+	viewer       Viewer
+	order        Order
+	start, count int
+}
+
+type threadsPage struct {
+	comments []Comment
+	total    int
+}
+
+func (s *Store) readThreads(ctx context.Context, t threadsQuery) (page threadsPage, err error) {
+	const from = ` FROM remark r WHERE r.video = ?1 AND r.id = r.thread AND (` + visibleCondition + `
+		OR r.state = 2 AND EXISTS (SELECT 1 FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.state = 0))`
 	err = s.reader.Read(ctx, func(q state.Querier) (err error) {
-		total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*)`+from, video, viewer.Moderates, viewer.Name)
-		if err != nil || total == 0 {
+		page.total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*)`+from, t.video, t.viewer.Moderates, t.viewer.Name)
+		if err != nil || page.total == 0 {
 			return err
 		}
-		all, err = queryComments(ctx, q, `SELECT `+columns+replyCountColumns+from+map[Order]string{
+		page.comments, err = queryComments(ctx, q, `SELECT `+columns+replyCountColumns+from+map[Order]string{
 			Newest: ` ORDER BY r.id DESC`, Oldest: ` ORDER BY r.id`, MostReplies: ` ORDER BY replies DESC, r.id DESC`,
-		}[order]+` LIMIT ?4 OFFSET ?5`, video, viewer.Moderates, viewer.Name, min(count, maxCount), max(start, 0))
+		}[t.order]+` LIMIT ?4 OFFSET ?5`, t.video, t.viewer.Moderates, t.viewer.Name, t.count, t.start)
 		return err
 	})
-	return all, total, err
+	return page, err
 }
 
 // Thread returns the comments of a thread, starting with the top-level comment. Every reply comes

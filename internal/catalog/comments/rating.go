@@ -5,8 +5,11 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"maps"
+	"strings"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/memo"
 )
 
 // RatingValue is a like, a dislike or neither.
@@ -127,6 +130,13 @@ type Tally struct {
 // Tallies returns the counts of the videos with the given UUIDs. Videos that never had a comment or
 // rating are omitted.
 func (s *Store) Tallies(ctx context.Context, videos ...string) (map[string]Tally, error) {
+	all, err := memo.Load(s.tallies, s.reader.Index(), strings.Join(videos, " "), func() (map[string]Tally, error) {
+		return s.readTallies(ctx, videos)
+	})
+	return maps.Clone(all), err
+}
+
+func (s *Store) readTallies(ctx context.Context, videos []string) (map[string]Tally, error) {
 	all := make(map[string]Tally, len(videos))
 	if len(videos) == 0 {
 		return all, nil

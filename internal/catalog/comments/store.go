@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/memo"
 )
 
 // MaxTextLength is the maximum length of a comment, in characters. Longer remote comments are
@@ -140,11 +141,21 @@ func ParseChangeKey(s string) (video string, id int64, ok bool) {
 type Store struct {
 	proposer state.Proposer
 	reader   state.Reader
+	tallies  memo.Cache[string, map[string]Tally]
+	threads  memo.Cache[threadsQuery, threadsPage]
 }
+
+// cachedVideos is the capacity of the caches, which serve the videos that a crowd is watching.
+const cachedVideos = 32
 
 // New returns a Store for the replicated state.
 func New(p state.Proposer, r state.Reader) *Store {
-	return &Store{state.TableProposer(p, r, "remark"), state.TableReader(r, "remark")}
+	return &Store{
+		proposer: state.TableProposer(p, r, "remark"),
+		reader:   state.TableReader(r, "remark"),
+		tallies:  memo.New[string, map[string]Tally](cachedVideos),
+		threads:  memo.New[threadsQuery, threadsPage](cachedVideos),
+	}
 }
 
 // Sanitize normalizes a comment's text. It removes control characters, surrounding space and

@@ -13,6 +13,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/sys/memo"
 )
 
 // Prefix is the URL path of short links. A link's name follows it.
@@ -64,11 +65,15 @@ func (l Link) Opens(p catalog.Privacy) bool { return l.AnyPrivacy || p == catalo
 type Store struct {
 	proposer state.Proposer
 	reader   state.Reader
+	targets  memo.Cache[string, string] // UUIDs by name
 }
+
+// cachedLinks exceeds the number of posters at a large conference.
+const cachedLinks = 128
 
 // New returns a Store for the replicated state.
 func New(p state.Proposer, r state.Reader) *Store {
-	return &Store{p, state.TableReader(r, "short_link")}
+	return &Store{proposer: p, reader: state.TableReader(r, "short_link"), targets: memo.New[string, string](cachedLinks)}
 }
 
 // Add gives a video a link, or updates the video's existing link with that name. An empty name is
@@ -108,9 +113,16 @@ func (s *Store) List(ctx context.Context, video int64) ([]Link, error) {
 // Resolve returns the UUID of the video that has the given link name. It returns "" if the name is
 // unknown or the video's privacy disables the link.
 func (s *Store) Resolve(ctx context.Context, name string) (uuid string, err error) {
+	name, ok := Normalize(name)
+	if !ok {
+		return "", nil
+	}
+	return memo.Load(s.targets, s.reader.Index(), name, func() (string, error) { return s.readTarget(ctx, name) })
+}
+
+func (s *Store) readTarget(ctx context.Context, name string) (uuid string, err error) {
 	var l Link
 	var privacy catalog.Privacy
-	name, _ = Normalize(name)
 	err = s.reader.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT v.uuid, v.privacy, l.any_privacy FROM short_link l JOIN video v ON v.id = l.video_id WHERE l.name = ?`, name).
 			Scan(&uuid, &privacy, &l.AnyPrivacy)
