@@ -138,6 +138,7 @@ func (c *call) renderPlayback(preview bool) (shape.Live, error) {
 		reply.Node = a.shortNodeID()
 	}
 	reply.Captions = c.liveCaptions()
+	reply.Discussion = c.discussion()
 	c.addDownloads(&reply, &c.Video)
 	reply.Credit, reply.Languages = c.credit(reply.State), c.hasLanguages()
 	reply.Full = a.Full != nil && c.Video.Remote == nil && a.Full(&c.Video)

@@ -139,7 +139,8 @@ func TestListReadCount(t *testing.T) {
 			s.do("root", "GET", fmt.Sprintf("%scount=%d", path, count), nil).want(200)
 			return s.state.reads.Load() - before
 		}
-		reads(1) // warm the caches
+		s.createStream("root") // empties the caches
+		reads(2)               // warms those that do not depend on the list
 		if one, many := reads(1), reads(6); many != one || many > 4 {
 			t.Errorf("%s: %d reads for one, %d for six", path, one, many)
 		}

@@ -211,7 +211,7 @@ func testBrand(t *testing.T, a, b *rolloutNode, uuid string) {
 	for _, path := range []string{"/streams", "/login", "/w/" + uuid, "/videos/embed/" + uuid, "/c/root_channel", "/nowhere"} {
 		_, page := b.visit(path)
 		page = regexp.MustCompile(`<p[^>]*login.first.*`).ReplaceAllString(page, "") // for the administrator
-		if !strings.Contains(page, "Kim&#39;s &lt;b&gt;$1 Hall</title>") || regexp.MustCompile(`Shoal|brand-sign|/assets/icon|Low-latency|at the edge`).MatchString(page) {
+		if !strings.Contains(page, "Kim&#39;s &lt;b&gt;$1 Hall</title>") || regexp.MustCompile(`Shoal|brand-sign|data:image/svg|Low-latency|at the edge`).MatchString(page) {
 			t.Errorf("%s is not branded:\n%s", path, page)
 		}
 		for _, file := range regexp.MustCompile(`/brand/[^"]+`).FindAllString(page, -1) {

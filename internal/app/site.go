@@ -13,6 +13,7 @@ import (
 	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/shortlinks"
 	"shoal/internal/network/nodes"
+	"shoal/internal/sys/memo"
 	"shoal/internal/web"
 	"shoal/relay"
 	"shoal/relay/moq"
@@ -42,6 +43,7 @@ func newSite(n *features) (*site, error) {
 	if n.webtransport != nil {
 		pages.AllowWebTransport(n.webtransport.Origin)
 	}
+	pages.UseAPI(api, n.catalog.Index, api.Origin)
 	pages.UsePush(n.pushPath)
 	pages.AllowRemoteMedia(content.RemoteMediaURLs)
 	pages.AddStylesheets(func(r *http.Request) []string {
@@ -54,7 +56,7 @@ func newSite(n *features) (*site, error) {
 
 	links := shortlinks.New(n.queue, n.queue)
 	n.mount(shortlinks.Routes{Store: links})
-	n.mux.Handle(shortlinks.Pattern, links.Redirect(pages))
+	n.mux.Handle(shortlinks.Pattern, links.Handler(n.redirectToHTTPS(pages)))
 
 	brand := branding.NewSource(n.catalog, n.siteConfig)
 	n.mount(branding.LogoRoutes{Source: brand})
@@ -68,10 +70,11 @@ func newSite(n *features) (*site, error) {
 	lists := playlists.New(n.cluster, n.cluster)
 	previews.DescribePlaylists(lists, n.catalog)
 	pages.UsePlaylistVideos(lists.SharedVideos)
+	describeVideo := cacheMetadata(previews.Video, n.catalog, api)
 	pages.UseMetadata(func(r *http.Request, kind web.Kind, ref string) string {
 		switch kind {
 		case web.Video:
-			return previews.Video(r, ref)
+			return describeVideo(r, ref)
 		case web.Playlist:
 			return previews.Playlist(r, ref)
 		case web.Channel:
@@ -90,6 +93,24 @@ func newSite(n *features) (*site, error) {
 	s := &site{features: n, api: api}
 	s.attachPushState()
 	return s, s.attachSearch()
+}
+
+// cacheMetadata keeps the results of describe until the replicated state changes. They must depend
+// only on that state, the origin and the reference.
+func cacheMetadata(describe func(*http.Request, string) string, c *catalog.Catalog, api *rest.API) func(*http.Request, string) string {
+	const cachedVideos = 32
+	type key struct{ origin, ref string }
+	cache := memo.New[key, string](cachedVideos)
+	return func(r *http.Request, ref string) string {
+		origin, err := api.Origin(r)
+		if err != nil {
+			return ""
+		}
+		head, _ := memo.Load(cache, c.Index(), key{origin: origin, ref: ref}, func() (string, error) {
+			return describe(r, ref), r.Context().Err() // a canceled request may have found nothing
+		})
+		return head
+	}
 }
 
 // pushPath is the function for web.Handler.UsePush.

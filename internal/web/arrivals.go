@@ -17,7 +17,7 @@ const (
 )
 
 // arrivals lets new viewers load the player one after another while the CPU is busy. Each page is
-// followed by a dozen requests. Goroutines have no priorities, so the requests of a crowd would
+// followed by several requests. Goroutines have no priorities, so the requests of a crowd would
 // otherwise delay the media of those who are already watching. It must have a capacity of one.
 type arrivals chan struct{}
 

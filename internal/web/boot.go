@@ -18,7 +18,7 @@ func (h *Handler) UsePush(path func(ctx context.Context, ref string) string) { h
 
 // bootSource returns the Content-Security-Policy source that allows a page's boot script.
 func bootSource(f *file) (string, error) {
-	page, err := f.decompress()
+	page, err := readDecompressed(f.name)
 	if err != nil {
 		return "", fmt.Errorf("read %s: %w", f.name, err)
 	}

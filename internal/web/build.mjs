@@ -52,10 +52,13 @@ const entryOf = (page) => `ui/pages/${page}.ts`;
 
 const boot = await build({ absWorkingDir: here, entryPoints: ["ui/boot.ts"], bundle: true, minify: true, target, write: false });
 
+// The icon is smaller than the headers of a request for it.
+const icon = `data:image/svg+xml;base64,${await readFile(join(here, "ui/style/icon.svg"), "base64")}`;
+
 async function bundle() {
   const result = await build({
     absWorkingDir: here,
-    entryPoints: [...pages.map(entryOf), "ui/style/style.css", "ui/style/station-pages.css", "ui/style/icon.svg"],
+    entryPoints: [...pages.map(entryOf), "ui/style/style.css", "ui/style/station-pages.css"],
     plugins: [await playerCore(here, playerPages.map(entryOf))],
     outdir: "dist/assets",
     entryNames: "[name]-[hash]",
@@ -151,6 +154,7 @@ async function page(name, lang, words, assetOf, scriptsOf) {
   let html = await markup(name);
   html = html.replace("<!-- boot -->", () => `<script id="boot">${boot.outputFiles[0].text.trim()}</script>`);
   html = html.replace(/<!-- script (\S+) -->/, (_, entry) => scriptsOf(entry));
+  html = html.replace("{{icon}}", icon);
   html = html.replaceAll("{{lang}}", lang).replace(/\{\{asset:([^}]+)\}\}/g, (_, entry) => assetOf(entry));
   const word = (key) => {
     if (!Object.hasOwn(words, key)) throw new Error(`${name}.html: locales/${lang}.json has no "${key}"`);

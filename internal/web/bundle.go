@@ -1,39 +1,46 @@
 package web
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"net/http"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/klauspost/compress/gzip"
+
+	"shoal/internal/network/httpd"
+	"shoal/internal/sys/memo"
 )
 
 //go:embed dist
 var dist embed.FS
 
-// bundle indexes the embedded files, without copying or decompressing them.
+// bundle indexes the embedded files.
 type bundle struct {
 	languages  []string         // available languages, the default first
 	pages      map[string]*file // by language and name: "fr/watch"
 	assets     map[string]*file // by name with hash: "watch-4F2A91CC.js"
 	bootSource string
+	rendered   memo.Cache[pageKey, *renderedPage]
 }
 
 // file is one embedded file, gzip-compressed.
 type file struct {
-	fsys        fs.FS
-	name        string // path in fsys
+	name        string // path in the bundle
 	contentType string // Content-Type
-	size        int64  // compressed size in bytes
 	etag        string
+	// content returns the compressed bytes. They are copied from the binary on first use.
+	content func() ([]byte, error)
 }
 
 // pageNames are the pages that each language must have.
@@ -57,6 +64,7 @@ var contentTypes = map[string]string{
 
 func openBundle(fsys fs.FS) (*bundle, error) {
 	b := &bundle{languages: []string{"en"}, pages: map[string]*file{}, assets: map[string]*file{}}
+	b.rendered = memo.New[pageKey, *renderedPage](cachedPages)
 	buf := make([]byte, 32<<10) // shared by hundreds of files
 	err := fs.WalkDir(fsys, "dist", func(name string, d fs.DirEntry, err error) error {
 		if name == pluginDir {
@@ -106,42 +114,52 @@ func openFile(fsys fs.FS, name string, buf []byte) (*file, error) {
 	}
 	defer src.Close()
 	sum := sha256.New()
-	size, err := io.CopyBuffer(sum, src, buf)
-	if err != nil {
+	if _, err := io.CopyBuffer(sum, src, buf); err != nil {
 		return nil, err
 	}
 	etag := `W/"` + hex.EncodeToString(sum.Sum(nil)[:12]) + `"` // weak: the same for both encodings
-	return &file{fsys: fsys, name: name, contentType: contentType, size: size, etag: etag}, nil
+	content := sync.OnceValues(func() ([]byte, error) { return fs.ReadFile(fsys, name) })
+	return &file{name: name, contentType: contentType, etag: etag, content: content}, nil
 }
 
 // send writes the file as the response. The file stays compressed if the client accepts gzip, as
 // all browsers do. Otherwise send decompresses it.
 func (f *file) send(w http.ResponseWriter, r *http.Request, status int) error {
-	src, err := f.fsys.Open(f.name)
+	content, err := f.content()
 	if err != nil {
 		return err
 	}
-	defer src.Close()
-	var body io.Reader = src
 	header := w.Header()
 	header.Add("Vary", "Accept-Encoding")
 	header.Set("Content-Type", f.contentType)
 	if acceptsGzip(r.Header.Get("Accept-Encoding")) {
 		header.Set("Content-Encoding", "gzip")
-		header.Set("Content-Length", strconv.FormatInt(f.size, 10))
-	} else {
-		unpacked, err := gzip.NewReader(src)
-		if err != nil {
-			return err
-		}
-		defer unpacked.Close()
-		body = unpacked
+		return writeResponse(w, r, status, net.Buffers{content})
+	}
+	unpacked, err := gzip.NewReader(bytes.NewReader(content))
+	if err != nil {
+		return err
 	}
 	w.WriteHeader(status)
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	_, err = io.Copy(w, body)
+	_, err = io.Copy(w, unpacked)
+	return err
+}
+
+// writeResponse sends a whole body with few writes.
+func writeResponse(w http.ResponseWriter, r *http.Request, status int, body net.Buffers) error {
+	size := 0
+	for _, part := range body {
+		size += len(part)
+	}
+	w.Header().Set("Content-Length", strconv.Itoa(size))
+	w.WriteHeader(status)
+	if r.Method == http.MethodHead {
+		return nil
+	}
+	_, err := httpd.WriteBody(w, r, body)
 	return err
 }
 

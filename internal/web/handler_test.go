@@ -178,7 +178,8 @@ func TestAssets(t *testing.T) {
 	for _, path := range allPages {
 		page := body(t, get(t, s.base+path))
 		page = strings.ReplaceAll(page, `<script type="application/ld+json">`, "") // data, which never runs
-		page = strings.Replace(page, `<script id="boot"`, "", 1)                   // allowed by its hash
+		page = stateElement.ReplaceAllString(page, "")
+		page = strings.Replace(page, `<script id="boot"`, "", 1) // allowed by its hash
 		if strings.Contains(page, "data-t=\"\"") || regexp.MustCompile(`<script[^>]*>[^<]|\son\w+=|\sstyle=|<style`).MatchString(page) {
 			t.Errorf("%s has inline content, which its CSP forbids", path)
 		}
@@ -189,7 +190,7 @@ func TestAssets(t *testing.T) {
 			case strings.HasPrefix(m[1], "/feeds/"): // served by federation/feeds
 			case strings.HasPrefix(m[1], s.base+"/"): // metadata, which federation/cards checks
 			case m[1] == "/search-index/opensearch.xml": // served by federation/search
-			case strings.HasPrefix(m[1], "#"), m[1] == "https://www.gnu.org/licenses/agpl-3.0.html":
+			case strings.HasPrefix(m[1], "#"), strings.HasPrefix(m[1], "data:image/"), m[1] == "https://www.gnu.org/licenses/agpl-3.0.html":
 			case strings.HasPrefix(m[1], "/") && get(t, s.base+m[1]).StatusCode == 200:
 			default:
 				t.Errorf("%s references %s", path, m[1])

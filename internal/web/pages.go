@@ -25,8 +25,12 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 			allowCapture(w.Header())
 		}
 		var head, pushPath string
+		var state []byte
 		if name == "watch" || name == "embed" {
 			h.allowMedia(w, r, r.PathValue("ref"))
+			if h.state != nil {
+				state = h.state.element(r, r.PathValue("ref"))
+			}
 			if h.pushPath != nil {
 				pushPath = h.pushPath(r.Context(), r.PathValue("ref"))
 			}
@@ -34,10 +38,10 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 		if h.describeHead != nil && (name == "watch" || name == "embed" || name == "channel") {
 			head = h.describeHead(r, kind, r.PathValue("ref"))
 		}
-		if head != "" || pushPath != "" {
+		if head != "" || pushPath != "" || state != nil {
 			c := h.customize(r, head)
 			c.pushPath = pushPath
-			h.sendCustomized(w, r, h.localizedPage(w, r, name), c, http.StatusOK)
+			h.sendCustomized(w, r, h.localizedPage(w, r, name), c, state, http.StatusOK)
 			return
 		}
 		h.servePage(w, r, name, http.StatusOK)
@@ -57,7 +61,7 @@ func (h *Handler) localizedPage(w http.ResponseWriter, r *http.Request, name str
 func (h *Handler) servePage(w http.ResponseWriter, r *http.Request, name string, status int) {
 	f := h.localizedPage(w, r, name)
 	if c := h.customize(r, ""); c != (customization{}) {
-		h.sendCustomized(w, r, f, c, status)
+		h.sendCustomized(w, r, f, c, nil, status)
 		return
 	}
 	header := w.Header()

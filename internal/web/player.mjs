@@ -8,7 +8,8 @@ export const playerPages = ["watch", "embed"];
 /**
  * Returns a plugin for building the given entry points. esbuild emits one file for each combination of entry points
  * and lazy imports that share code. The plugin gives these pages their own copy of the UI's modules, and makes their
- * lazy imports import all that the pages do, which leaves one combination. Libraries are not copied.
+ * lazy imports import all that the pages do, which leaves one combination. Of the libraries, only the socket's is
+ * copied, since the others load on demand.
  */
 export async function playerCore(root, entryPoints) {
   const options = { bundle: true, format: "esm", packages: "external", metafile: true, write: false, outdir: "dist" };
@@ -25,11 +26,16 @@ export async function playerCore(root, entryPoints) {
   const suffix = "?player";
   return {
     name: "player-core",
-    setup({ onResolve, onLoad }) {
+    setup({ onResolve, onLoad, resolve: resolveImport }) {
+      onResolve({ filter: /^@moq\/|\.js$/ }, async ({ path, kind, resolveDir, pluginData }) => {
+        if (pluginData !== suffix) return undefined;
+        const found = await resolveImport(path, { kind, resolveDir });
+        return found.path.includes("@moq") ? { ...found, suffix } : undefined;
+      });
       onResolve({ filter: /\.(ts|json)$/ }, ({ path, resolveDir, pluginData }) =>
         pluginData === suffix ? { path: resolve(resolveDir, path), suffix } : undefined,
       );
-      onLoad({ filter: /\.ts$/ }, async (file) => {
+      onLoad({ filter: /\.[jt]s$/ }, async (file) => {
         if (file.suffix !== suffix && !entries.includes(file.path)) return undefined;
         const contents = (await readFile(file.path, "utf8")) + (importers.has(file.path) ? imports : "");
         return { contents, loader: "ts", pluginData: suffix };

@@ -37,7 +37,7 @@ func (h *Handler) playlistPage(name string) http.HandlerFunc {
 		}
 		if h.describeHead != nil {
 			if head := h.describeHead(r, Playlist, ref); head != "" {
-				h.sendCustomized(w, r, h.localizedPage(w, r, name), h.customize(r, head), http.StatusOK)
+				h.sendCustomized(w, r, h.localizedPage(w, r, name), h.customize(r, head), nil, http.StatusOK)
 				return
 			}
 		}

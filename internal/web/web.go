@@ -3,9 +3,9 @@
 // ui. The binary embeds the precompressed bundle in dist. "npm run build" generates the bundle, and
 // "npm run check" compares it with the source.
 //
-// Pages are the same for every user and contain no secrets. They load their data from the API in
-// federation/rest, which checks access. They load nothing from other hosts except the media of
-// remote videos. Package relay/hls serves media and playlists.
+// Pages contain no secrets. They load their data from the API in federation/rest, which checks
+// access, and a player's page includes the API's first replies to a guest. Pages load nothing from
+// other hosts except the media of remote videos. Package relay/hls serves media and playlists.
 package web
 
 import (
@@ -14,7 +14,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync/atomic"
 )
 
 // Kind is the type of object that a page shows.
@@ -40,7 +39,7 @@ type Handler struct {
 	pages        Pages
 	log          *slog.Logger
 	arrivals     arrivals
-	lastPage     atomic.Pointer[compressedPage]
+	state        *stateSource    // may be nil: see UseAPI
 	mediaOrigins func() []string // nil for none: see AllowMediaFrom
 	// remoteOrigins may be nil: see AllowRemoteMedia.
 	remoteOrigins func(ctx context.Context, ref string) []string

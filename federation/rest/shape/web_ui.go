@@ -116,6 +116,16 @@ type Live struct {
 	FromVenue bool `json:"fromVenue,omitempty" doc:"Whether the stream reaches this server over a venue's uplink without a safety delay, so that media may be several seconds late."`
 
 	Downloads []Download `json:"downloads,omitempty" doc:"A replay's downloads in other resolutions, largest first. Not set in lists."`
+
+	Discussion *Discussion `json:"discussion,omitempty" doc:"Omitted in lists."`
+}
+
+// Discussion has the counts of a video's ratings and comments.
+type Discussion struct {
+	Likes           int  `json:"likes"`
+	Dislikes        int  `json:"dislikes"`
+	Comments        int  `json:"comments"`
+	CommentsEnabled bool `json:"commentsEnabled"`
 }
 
 // Push describes the moq-lite endpoint whose track state.json carries a stream's playback details.

@@ -68,8 +68,9 @@ func (routes Routes) remove(c *api.Call, _, _ *api.None) (api.None, error) {
 	return api.None{}, routes.Store.Remove(c.Context(), c.Video.ID, c.Request.PathValue("name"))
 }
 
-// Redirect returns the handler of Pattern. It passes unknown names to notFound.
-func (s *Store) Redirect(notFound http.Handler) http.Handler {
+// Handler returns the handler of Pattern. A browser gets the video's page from pages at once, and
+// other clients are redirected to it. Requests for unknown names are passed to pages unchanged.
+func (s *Store) Handler(pages http.Handler) http.Handler {
 	return httpd.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		// A link at the end of a sentence is often copied together with the punctuation.
 		uuid, err := s.Resolve(r.Context(), strings.TrimRight(r.PathValue("name"), "/.,!)"))
@@ -77,13 +78,26 @@ func (s *Store) Redirect(notFound http.Handler) http.Handler {
 			return err
 		}
 		if uuid == "" {
-			notFound.ServeHTTP(w, r)
+			pages.ServeHTTP(w, r)
 			return nil
 		}
 		// The URL's fragment may hold a video's access key. Browsers carry it over to the target.
 		target := url.URL{Path: "/w/" + uuid, RawQuery: r.URL.RawQuery}
+		if isNavigation(r) {
+			forwarded := *r
+			forwarded.URL = &target
+			pages.ServeHTTP(w, &forwarded)
+			return nil
+		}
 		w.Header().Set("Cache-Control", "no-store")
 		http.Redirect(w, r, target.String(), http.StatusFound)
 		return nil
 	})
+}
+
+// isNavigation reports whether a browser is opening a page. Accept does not show that, because
+// programs that need the video's URL, such as yt-dlp, also ask for HTML. Browsers send
+// Sec-Fetch-Dest only to secure origins.
+func isNavigation(r *http.Request) bool {
+	return r.Header.Get("Sec-Fetch-Dest") == "document" || r.Header.Get("Upgrade-Insecure-Requests") == "1"
 }

@@ -1,5 +1,5 @@
 // Runs inline at the top of every page, so it must stay small. It loads the page again if a script or the stylesheet
-// fails, and starts a live stream's requests. Pages must also work without it, since a proxy's policy may block it.
+// fails, and opens a live stream's socket. Pages must also work without it, since a proxy's policy may block it.
 import { type Early, reloadEvent, sessionQuery, socketProtocol } from "./early.ts";
 
 /** In ms. Both double with each attempt, so that a slow link or a lasting fault does not cause a loop. */
@@ -36,22 +36,13 @@ function reachable(): Promise<boolean> {
   );
 }
 
-/** Reading a body takes a task, which would later have to wait for the page's first layout. */
-async function preread(response: Response): Promise<Response> {
-  const text = await response.clone().text();
-  return Object.assign(response, { text: async () => text });
-}
-
 function connect(path: string): Early {
-  const statusPath = `/api/v1/shoal/lives/${location.pathname.split("/").pop()}`;
-  const response = fetch(statusPath, { cache: "no-store", signal: AbortSignal.timeout(requestTimeout) }).then(preread);
-  response.catch(() => undefined);
   const url = location.origin + path;
   const socket = new WebSocket(`${url.replace("http", "ws")}?${sessionQuery}&jitter=1&early=1`, socketProtocol);
   const messages: MessageEvent[] = [];
   socket.binaryType = "arraybuffer";
   socket.onmessage = (message) => messages.push(message);
-  return { status: { path: statusPath, response }, push: { url, socket, messages } };
+  return { push: { url, socket, messages } };
 }
 
 let loaded = false;

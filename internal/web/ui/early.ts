@@ -5,22 +5,13 @@ export const socketProtocol = "qmux-01.moq-lite-05";
 /** The page reports its viewer itself, and chooses where its subscriptions start. */
 export const sessionQuery = "heartbeat=1&start=1";
 
-/** Requests that were started before the scripts had loaded. */
+/** The connection that was opened before the scripts had loaded. */
 export interface Early {
-  status?: { path: string; response: Promise<Response> };
   push?: { url: string; socket: WebSocket; messages: MessageEvent[] };
 }
 
 declare global {
   var shoalEarly: Early | undefined;
-}
-
-/** Returns the response to an early request for a path, once. */
-export function takeResponse(path: string): Promise<Response> | undefined {
-  const status = globalThis.shoalEarly?.status;
-  if (status?.path !== path) return undefined;
-  delete globalThis.shoalEarly?.status;
-  return status.response;
 }
 
 /** Returns the early WebSocket, once, if it leads to url and has not failed. Otherwise it closes it. */

@@ -7,6 +7,7 @@ import { copyField } from "./clipboard.ts";
 import { openDialog } from "./dialog.ts";
 import { el, refill } from "./dom.ts";
 import { say } from "./i18n.ts";
+import { pageState } from "./state.ts";
 import { offersAccount } from "./visitor.ts";
 import "./words/subscribe.ts";
 
@@ -52,7 +53,7 @@ let ownHost: Promise<string | undefined> | undefined;
 
 /** Returns the button for a visitor, or undefined if they can neither register nor follow from the fediverse. */
 async function asker(name: string, channels: string[]): Promise<HTMLElement | undefined> {
-  ownHost ??= getNode().then((node) => node.host, () => undefined);
+  ownHost ??= Promise.resolve(pageState().site ?? getNode()).then((node) => node.host, () => undefined);
   const [host, here] = await Promise.all([ownHost, offersAccount()]);
   const handles = channels.flatMap((c) => (c.includes("@") ? [c] : host ? [`${c}@${host}`] : []));
   if (!here && handles.length === 0) return undefined;

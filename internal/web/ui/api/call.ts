@@ -1,7 +1,7 @@
 // One way to ask the node: with patience, with the log-in renewed once when it has run out, and with a Failure that says
 // what went wrong.
-import { takeResponse } from "../early.ts";
 import { remembered } from "../i18n.ts";
+import { takeResponse } from "../state.ts";
 
 /** What the node refused, or that it did not answer (status 0). */
 export class Failure extends Error {
@@ -80,7 +80,7 @@ async function send(method: string, path: string, { json, body, headers = {}, pa
     if (body instanceof Blob && body.type) init.headers = { ...headers, "Content-Type": body.type };
   }
   try {
-    return await (takeResponse(path) ?? fetch(path, init));
+    return await (takeResponse(path, !renewable) ?? fetch(path, init));
   } catch {
     return noAnswer();
   } finally {

@@ -43,6 +43,7 @@ export type Rating = "like" | "dislike" | "none";
 export interface Talk {
   likes: number;
   dislikes: number;
+  comments: number;
   commentsEnabled: boolean;
 }
 

@@ -95,6 +95,7 @@ export interface Live {
   permanent?: boolean;
   /** The replay of the last broadcast of a permanent live. */
   nextRef?: string;
+  discussion?: { likes: number; dislikes: number; comments: number; commentsEnabled: boolean };
   rooms?: { uuid: string; name: string; live: boolean }[];
   /** It was sent as a file, and never was a live. */
   uploaded?: boolean;

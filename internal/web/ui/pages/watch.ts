@@ -1,9 +1,8 @@
 // The page of one live, and later of its replay: player, facts, and ways to pass it on.
-import { getTalk } from "../api/comments.ts";
 import { countIn } from "../audience.ts";
 import { copyButton } from "../clipboard.ts";
-import type { Comments } from "../comments.ts";
 import { creditLine } from "../credit.ts";
+import { showDiscussion } from "../discussion.ts";
 import { el, find, refill } from "../dom.ts";
 import { face } from "../face.ts";
 import { Gate } from "../gate.ts";
@@ -13,13 +12,16 @@ import { Player } from "../player/player.ts";
 import { Stage } from "../player/view/stage.ts";
 import { isRadio } from "../radio/detect.ts";
 import { offerRadio } from "../radio/load.ts";
-import { Rates } from "../rates.ts";
+import { shareButton } from "../share.ts";
+import { expandShortLink } from "../state.ts";
+import "../studio/text.ts"; // several lazy scripts use it, so it would be a request of its own
 import { showSubscribe } from "../subscribe.ts";
 import { render } from "../text.ts";
 import { offersAccount } from "../visitor.ts";
 import "../words/watch.ts";
 import { moment, nameTab, part, startPage } from "./common.ts";
 
+expandShortLink();
 startPage();
 const id = part(2);
 const video = el("video", { playsinline: true, preload: "auto" });
@@ -36,8 +38,7 @@ const started = new Promise<unknown>((resolve) => {
   setTimeout(resolve, 3000); // the browser may be waiting for a click
 });
 
-let comments: Comments | undefined; // its scripts come when there is something to say
-const rates = new Rates(find("#rates"));
+showDiscussion(player, started);
 const badge = find("#badge");
 const facts = find("#facts");
 
@@ -63,10 +64,9 @@ function show(): void {
   find("#read-captions").hidden = !live.captions;
   find<HTMLAnchorElement>("#read-captions").href = `/captions/${encodeURIComponent(id)}`;
   find("#partial").hidden = !live.partial;
-  void talk(live.uuid, live.state === "live");
   offerLanguages();
   showAround();
-  if (live.rooms || !find("#rooms").hidden) void started.then(() => import("../rooms/switcher.ts")).then((m) => m.showRooms(live), console.error);
+  if (live.rooms || !find("#rooms").hidden) void started.then(() => import("../rooms/guest.ts")).then((m) => m.showRooms(live), console.error);
   offerProgram();
   offerTalks();
   if ("mediaSession" in navigator && !isRadio(player)) navigator.mediaSession.metadata = new MediaMetadata({ title: live.name, artist: live.channel?.displayName ?? t("site.name") });
@@ -97,33 +97,7 @@ function offerTalks(): void {
   const { live } = player;
   if (talksOffered || !live?.permanent || live.host) return;
   talksOffered = true;
-  void started.then(async () => (await import("../talks/guest.ts")).showTalks(find("#talks"), live.uuid, player)).catch(() => undefined);
-}
-
-let talked = "";
-
-/** Shows what is said of the video, once it is known which it is. */
-async function talk(uuid: string, onAir: boolean): Promise<void> {
-  comments?.watch(onAir);
-  if (talked === uuid) return;
-  talked = uuid;
-  const of = {
-    uuid,
-    get token() {
-      return player.pass.token;
-    },
-  };
-  try {
-    await started;
-    const about = await getTalk(of);
-    void rates.start(of, about);
-    if (!about.commentsEnabled) return;
-    comments ??= new (await import("../comments.ts")).Comments(find("#comments-place"));
-    comments.watch(onAir);
-    await comments.start(of);
-  } catch {
-    talked = ""; // the next look at the live tries again
-  }
+  void started.then(async () => (await import("../rooms/guest.ts")).showTalks(find("#talks"), live.uuid, player)).catch(() => undefined);
 }
 
 function showSince(started: Date | undefined): void {
@@ -188,7 +162,7 @@ const slot = el("span", { hidden: true });
 find("#actions").append(copyButton(here, "copy.link"), slot);
 // Added together, so that a late button cannot move another from under a finger.
 void started.then(() => Promise.allSettled([
-  import("../share.ts").then((s) => s.shareButton(uuid)),
+  shareButton(uuid),
   offersAccount().then(async (yes) => (yes ? (await import("../save.ts")).saveButton(uuid) : [])),
   offersAccount().then(async (yes) => (yes ? (await import("../report.ts")).reportButton(uuid, seen) : [])),
 ])).then((all) => slot.replaceWith(...all.flatMap((b) => (b.status === "fulfilled" ? b.value : []))));

@@ -31,19 +31,26 @@ export class Pass {
 
   /** Throws Shut if something keeps the viewer out, else what call throws. */
   async ask(): Promise<Live> {
+    if (this.token === undefined) await this.renew(); // the page was opened by an access link
     try {
       return await this.look();
     } catch (e) {
       if (!(e instanceof Shut) || e.barrier !== "locked" || this.password === undefined) throw e;
-      const { password } = this;
-      try {
-        await this.unlock(password); // the token has run out, or the page was opened by an access link
-      } catch (refusal) {
-        if (refusal instanceof Failure && (refusal.status === 403 || refusal.status === 429)) throw e; // revoked
-        this.password = password;
-        throw refusal;
-      }
+      await this.renew(); // the token has run out
       return this.look();
+    }
+  }
+
+  /** Exchanges the known password, if any, for a token. A password that the server refuses is forgotten. */
+  private async renew(): Promise<void> {
+    const { password } = this;
+    if (password === undefined) return;
+    try {
+      await this.unlock(password);
+    } catch (e) {
+      if (e instanceof Failure && [401, 403, 429].includes(e.status)) return;
+      this.password = password;
+      throw e;
     }
   }
 

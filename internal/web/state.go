@@ -1,0 +1,114 @@
+package web
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/sys/memo"
+)
+
+// UseAPI makes the player's pages include what they would otherwise request first. The index
+// function returns the version of the replicated state, and origin returns the instance's URL. Call
+// UseAPI before the first request.
+func (h *Handler) UseAPI(handler http.Handler, index func() uint64, origin func(*http.Request) (string, error)) {
+	const cachedOrigins = 8
+	h.state = &stateSource{api: handler, index: index, origin: origin, sites: memo.New[string, *siteState](cachedOrigins)}
+}
+
+// pageState is PageState in ui/state.ts. A page requests whatever is missing from it.
+type pageState struct {
+	Path string     `json:"path"` // differs from the browser's after a short link
+	Site *siteState `json:"site,omitempty"`
+	// Status is never cached. The API checks access, and its reply depends on the caller's network
+	// and on the node's load.
+	Status     json.RawMessage `json:"status,omitempty"`
+	StatusPath string          `json:"statusPath"`
+}
+
+// siteState has the fields of /api/v1/config and /api/v1/shoal/node that a player's page needs.
+// They are public and depend only on the replicated state and the origin.
+type siteState struct {
+	Host   string `json:"host,omitempty"`
+	Signup struct {
+		Allowed bool `json:"allowed"`
+	} `json:"signup"`
+}
+
+// stateSource gets a page's state from the API, so that the rules of access stay in one place.
+type stateSource struct {
+	api    http.Handler
+	index  func() uint64
+	origin func(*http.Request) (string, error)
+	sites  memo.Cache[string, *siteState] // by origin
+}
+
+// element returns the HTML element with the state of a video's page.
+func (s *stateSource) element(r *http.Request, ref string) []byte {
+	state := pageState{Path: r.URL.EscapedPath(), StatusPath: "/api/v1/shoal/lives/" + url.PathEscape(ref)}
+	// After an error, the page makes the request itself and reports the result.
+	state.Site, _ = s.site(r)
+	if auth.AccessTokenFromRequest(r) == "" { // a user may see more than a guest
+		state.Status, _ = s.getAsGuest(r, state.StatusPath)
+	}
+	text, err := json.Marshal(state) // escapes "<", so that no text can end the element
+	if err != nil {
+		return nil
+	}
+	return fmt.Appendf(nil, `<script id="state" type="application/json">%s</script>`, text)
+}
+
+func (s *stateSource) site(r *http.Request) (*siteState, error) {
+	origin, err := s.origin(r)
+	if err != nil {
+		return nil, err
+	}
+	return memo.Load(s.sites, s.index(), origin, func() (*siteState, error) {
+		site := &siteState{}
+		for _, path := range []string{"/api/v1/config", "/api/v1/shoal/node"} {
+			reply, err := s.getAsGuest(r, path)
+			if err != nil {
+				return nil, err
+			}
+			if err := json.Unmarshal(reply, site); err != nil {
+				return nil, err
+			}
+		}
+		return site, nil
+	})
+}
+
+// getAsGuest calls the API for the client that requested a page. It leaves out all credentials, so
+// a page never contains a token or a restricted video's details.
+func (s *stateSource) getAsGuest(page *http.Request, path string) ([]byte, error) {
+	target, err := url.ParseRequestURI(path)
+	if err != nil {
+		return nil, err
+	}
+	r := page.Clone(page.Context())
+	r.Method = http.MethodGet
+	r.URL = target
+	for _, name := range []string{"Authorization", "Cookie", api.HeaderVideoPassword, "If-None-Match"} {
+		r.Header.Del(name)
+	}
+	reply := &bufferedResponse{header: http.Header{}, status: http.StatusOK}
+	s.api.ServeHTTP(reply, r)
+	if reply.status != http.StatusOK {
+		return nil, fmt.Errorf("GET %s: status %d", path, reply.status)
+	}
+	return reply.Bytes(), nil
+}
+
+// bufferedResponse is an http.ResponseWriter that keeps the response in memory.
+type bufferedResponse struct {
+	bytes.Buffer
+	header http.Header
+	status int
+}
+
+func (b *bufferedResponse) Header() http.Header    { return b.header }
+func (b *bufferedResponse) WriteHeader(status int) { b.status = status }
