@@ -6,83 +6,223 @@ package acceptance
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/tls"
+	"flag"
 	"fmt"
-	"io"
-	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"shoal/internal/simulate/encoder"
-	benchviewer "shoal/internal/simulate/viewer"
-	"shoal/internal/testkit/browser"
+	"shoal/internal/sys/proc"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/testenv"
 )
 
-// TestPhoneRush lets 300 simulated phones open the watch page within 10 s, while the server has a
-// quarter of a core. Each repeats the requests that Chromium has made with an empty cache.
+var arrivalRounds = flag.Int("arrival-rounds", 3, "how often TestPhoneRush measures the CPU time of an arrival")
+
+const (
+	// floorArrivalRate sets the node's CPU allowance: the floor server would use all of it for this
+	// many HTTP arrivals a second.
+	floorArrivalRate = 180
+	rushByteRate     = 1_000_000 / 8
+	rushDuration     = 10 * time.Second
+	earlierViewers   = 10
+)
+
+// TestPhoneRush compares the CPU time of an arrival with that of the floor, a server that only
+// sends the same bytes. Then 300 phones arrive within 10 s, while the node's CPU is limited in
+// proportion to the floor. Each phone repeats the requests of a Chromium with an empty cache.
 func TestPhoneRush(t *testing.T) {
 	if !testenv.Bench() {
 		t.Skip("runs in make bench")
 	}
 	clip := paddedClip(t, 8*time.Second, 900) // 1 Mbit/s with audio
-	for _, scheme := range []string{"http", "https"} {
-		t.Run(scheme, func(t *testing.T) {
+	var allowance float64
+	for _, c := range []struct {
+		scheme   string
+		env      []string
+		maxRatio float64
+		maxStart time.Duration
+	}{
+		{scheme: "http", env: []string{"GOMAXPROCS=1"}, maxRatio: 3, maxStart: 2 * time.Second},
+		{scheme: "https", env: []string{"GOMAXPROCS=1", "GODEBUG=cpu.aes=off"}, maxRatio: 1.8, maxStart: 3 * time.Second},
+	} {
+		t.Run(c.scheme, func(t *testing.T) {
 			o := moqOptions("--moq.max-connections", "1000", "--https", "127.0.0.1:0", "--tls.local-ca", "--tls.hosts", "127.0.0.1")
-			o.Env = []string{"GOMAXPROCS=1"}
+			o.Env = c.env
 			h := newSite(t, o)
 			id := h.node.ID("stage")
 			runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip.Loop()})
 			h.awaitPlayable(id)
-			rush(h, recordVisit(t, scheme+"://"+listenerAddress(t, h.node, scheme), id))
+			origin := c.scheme + "://" + listenerAddress(t, h.node, c.scheme)
+			guest := openRecorded(t, recordingBrowser(t), origin, h.addShortLink(id)+"?transport=websocket")
+			guest.Wait(waitTimeout, playsAnything)
+			time.Sleep(arrivalPeriod)
+			arrival := guest.requests()
+			time.Sleep(2*rushDuration - arrivalPeriod)
+			whole := guest.requests()
+			guest.Goto("about:blank")
+			t.Log(whole)
+
+			node := rushServer{pid: h.node.PID(), visit: newPageVisit(t, origin, arrival.withoutDelays())}
+			floor := startFloor(t, c.scheme, c.env, node.visit)
+			nodeCost, floorCost := compareArrivals(t, node, floor)
+			ratio := nodeCost.Seconds() / floorCost.Seconds()
+			t.Logf("CPU per arrival: node %v, floor %v, ratio %.2f", nodeCost, floorCost, ratio)
+			if ratio > c.maxRatio {
+				t.Errorf("want a ratio of at most %v", c.maxRatio)
+			}
+			if c.scheme == "http" {
+				allowance = floorArrivalRate * floorCost.Seconds()
+			}
+			if allowance <= 0 {
+				t.Fatal("the allowance is unknown; run the http case too")
+			}
+			node.visit = newPageVisit(t, origin, whole)
+			testenv.Within(t, "the slowest start", rush(t, node, allowance), c.maxStart)
 		})
 	}
 }
 
-func rush(h *site, visit pageVisit) {
-	const earlier, phones, within = 10, 300, 10 * time.Second
-	var running sync.WaitGroup
-	defer running.Wait()
-	ctx, cancel := context.WithCancel(h.Context())
-	defer cancel()
-	counts, starts := make([]benchviewer.Counters, earlier+phones), make(chan time.Duration, earlier+phones)
-	for i := range earlier {
-		running.Go(func() { visit.repeat(ctx, h.T, &counts[i], func(time.Duration) {}) })
+// rushServer is a process that phones visit.
+type rushServer struct {
+	pid   int
+	visit pageVisit
+}
+
+func (s rushServer) cpu(t *testing.T) time.Duration {
+	used, err := proc.ReadCPU(s.pid)
+	fatalIf(t, err)
+	return used
+}
+
+// startFloor runs internal/bench/pagefloor with the bytes that a visit needs in order to play.
+func startFloor(t *testing.T, scheme string, env []string, like pageVisit) rushServer {
+	binary := filepath.Join(t.TempDir(), "pagefloor")
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, "shoal/internal/bench/pagefloor").CombinedOutput(); err != nil {
+		t.Fatalf("build the floor: %v: %s", err, out)
 	}
-	time.Sleep(2 * time.Second)
-	running.Go(func() { limitCPU(ctx, h.T, h.node.PID(), 0.25) })
-	began := time.Now()
-	before, _ := h.node.CPU()
-	for i := range phones {
-		time.Sleep(time.Until(began.Add(within * time.Duration(i) / phones)))
-		running.Go(func() { visit.repeat(ctx, h.T, &counts[earlier+i], func(d time.Duration) { starts <- d }) })
-	}
-	time.Sleep(within)
-	after, _ := h.node.CPU()
-	var times []time.Duration
-	for len(starts) > 0 {
-		times = append(times, <-starts)
-	}
-	slices.Sort(times)
-	pauses := func(counts []benchviewer.Counters) (n int64) {
-		for i := range counts {
-			n += counts[i].Stalls.Load()
+	pageSize, scriptSize := like.page.size, 0
+	for _, r := range like.first {
+		if strings.HasSuffix(r.uri, ".js") {
+			scriptSize += r.size
+		} else {
+			pageSize += r.size
 		}
-		return n
 	}
-	h.Logf("%d phones play, the median after %v; %v of CPU in %v; pauses over 0.4 s: %d for earlier viewers, %d for the phones",
-		len(times), ms(paint.Percentile(times, 50)), after-before, ms(time.Since(began)), pauses(counts[:earlier]), pauses(counts[earlier:]))
-	testenv.Within(h.T, "the slowest start", paint.Percentile(times, 100), 5*time.Second)
-	if len(times) < phones || pauses(counts[:earlier]) > 0 {
-		h.Error("want every phone to play, and no pause for the earlier viewers")
+	p, err := startProcess(t, env, binary, fmt.Sprint("-tls=", scheme == "https"),
+		fmt.Sprint("-page=", pageSize), fmt.Sprint("-script=", scriptSize), fmt.Sprint("-rate=", rushByteRate))
+	fatalIf(t, err)
+	var address []byte
+	for ctx := waitContext(t); len(address) == 0; time.Sleep(20 * time.Millisecond) {
+		fatalIf(t, ctx.Err())
+		address, err = os.ReadFile(p.logFile.Name())
+		fatalIf(t, err)
 	}
+	page, script := like.page, like.first[0]
+	page.uri, script.uri = "/page", "/script"
+	visit := pageVisit{origin: scheme + "://" + string(address), page: page, first: pageRequests{script}, socket: "/socket"}
+	return rushServer{pid: p.cmd.Process.Pid, visit: visit}
+}
+
+// compareArrivals returns the median CPU time of an arrival at each server.
+func compareArrivals(t *testing.T, node, floor rushServer) (nodeCost, floorCost time.Duration) {
+	var nodeCosts, floorCosts []time.Duration
+	for range *arrivalRounds {
+		costs := arrivalCosts(t, node, floor)
+		nodeCosts = append(nodeCosts, costs[0])
+		floorCosts = append(floorCosts, costs[1])
+	}
+	slices.Sort(nodeCosts)
+	slices.Sort(floorCosts)
+	return paint.Percentile(nodeCosts, 50), paint.Percentile(floorCosts, 50)
+}
+
+// arrivalCosts returns each server's CPU time per arrival, without the cost of ingest and of steady
+// playback. The arrivals alternate between the servers, so that the machine's load affects all alike.
+func arrivalCosts(t *testing.T, servers ...rushServer) (costs []time.Duration) {
+	const (
+		phones   = 200
+		arriving = 6 * time.Second
+		quiet    = 4 * time.Second // a whole number of segments
+	)
+	var crowds []*phoneCrowd
+	for _, s := range servers {
+		crowd := newPhoneCrowd(t, s.visit)
+		defer crowd.leave()
+		spreadOver(time.Second, earlierViewers, func(int) { crowd.add() })
+		crowds = append(crowds, crowd)
+	}
+	before, _ := coresDuring(t, servers, func() { time.Sleep(quiet) })
+	during, elapsed := coresDuring(t, servers, func() {
+		spreadOver(arriving, phones*len(crowds), func(i int) { crowds[i%len(crowds)].add() })
+		time.Sleep(2 * time.Second)
+	})
+	after, _ := coresDuring(t, servers, func() { time.Sleep(quiet) })
+	for i, crowd := range crowds {
+		if playing := len(crowd.startTimes()); playing < earlierViewers+phones {
+			t.Fatalf("only %d phones play", playing)
+		}
+		watched := elapsed - arriving/2 // by the average phone
+		total := (during[i]-before[i])*float64(elapsed) - (after[i]-before[i])*float64(watched)
+		costs = append(costs, time.Duration(total/phones).Round(time.Microsecond))
+		t.Logf("%s: %v per arrival; %.1f%% of a core before and %.1f%% after; %d MB of media",
+			crowd.visit.origin, costs[i], 100*before[i], 100*after[i], crowd.mediaBytes()/1e6)
+	}
+	return costs
+}
+
+// coresDuring returns the share of a core that each server uses while f runs.
+func coresDuring(t *testing.T, servers []rushServer, f func()) (cores []float64, elapsed time.Duration) {
+	var before []time.Duration
+	for _, s := range servers {
+		before = append(before, s.cpu(t))
+	}
+	began := time.Now()
+	f()
+	elapsed = time.Since(began)
+	for i, s := range servers {
+		cores = append(cores, (s.cpu(t)-before[i]).Seconds()/elapsed.Seconds())
+	}
+	return cores, elapsed
+}
+
+// spreadOver calls f n times, at equal intervals.
+func spreadOver(d time.Duration, n int, f func(i int)) {
+	began := time.Now()
+	for i := range n {
+		f(i)
+		time.Sleep(time.Until(began.Add(d * time.Duration(i+1) / time.Duration(n))))
+	}
+}
+
+// rush returns the slowest start of 300 phones, while the node has a share of a core.
+func rush(t *testing.T, node rushServer, share float64) time.Duration {
+	const phones = 300
+	earlier, crowd := newPhoneCrowd(t, node.visit), newPhoneCrowd(t, node.visit)
+	defer earlier.leave()
+	defer crowd.leave()
+	spreadOver(2*time.Second, earlierViewers, func(int) { earlier.add() })
+	crowd.running.Go(func() { limitCPU(crowd.ctx, t, node.pid, share) })
+	used, _ := coresDuring(t, []rushServer{node}, func() {
+		spreadOver(rushDuration, phones, func(int) { crowd.add() })
+	})
+	time.Sleep(rushDuration)
+	times := crowd.startTimes()
+	slowest := paint.Percentile(times, 100)
+	t.Logf("allowance %.1f%% of a core, used %.1f%%; %d phones play, the median after %v and the slowest after %v",
+		100*share, 100*used[0], len(times), ms(paint.Percentile(times, 50)), ms(slowest))
+	t.Logf("pauses over 0.4 s: %d for earlier viewers, %d for the phones", earlier.pauses(), crowd.pauses())
+	if len(times) < phones || earlier.pauses() > 0 {
+		t.Error("want every phone to play, and no pause for the earlier viewers")
+	}
+	return slowest
 }
 
 // limitCPU stops a process whenever it has used more than its share of a core, until ctx ends.
@@ -103,84 +243,4 @@ func limitCPU(ctx context.Context, t *testing.T, pid int, share float64) {
 		}
 		_, before, at = unix.Kill(pid, signal), after, now
 	}
-}
-
-// pageVisit holds the URLs that a watch page loads before and after its scripts run.
-type pageVisit struct {
-	page, socket string
-	first, later []string
-}
-
-func recordVisit(t *testing.T, origin, id string) pageVisit {
-	v := pageVisit{page: origin + "/w/" + id, socket: "ws" + origin[len("http"):] + "/moq/" + id + "?heartbeat=1&start=1&jitter=1&early=1"}
-	p := browser.StartLowCPU(t, "no-proxy-server", "ignore-certificate-errors").Open(t, smallWindow)
-	openOver(t, p, v.page+"?transport=websocket", "WebSocket")
-	awaitProgress(p, 8)
-	urls := func(comparison string) []string {
-		return browser.Eval[[]string](p, `performance.getEntriesByType('resource')
-			.filter(r => r.startTime `+comparison+` performance.getEntriesByType('navigation')[0].domInteractive).map(r => r.name)`)
-	}
-	v.first, v.later = urls("<="), urls(">")
-	p.Goto("about:blank")
-	t.Log(strings.ReplaceAll(fmt.Sprint("requests: ", v.first, v.later), origin, ""))
-	return v
-}
-
-// repeat watches until ctx ends. It calls back when it has the scripts and a second of media.
-func (v pageVisit) repeat(ctx context.Context, t *testing.T, counts *benchviewer.Counters, playing func(time.Duration)) {
-	config := &tls.Config{InsecureSkipVerify: true, ClientSessionCache: tls.NewLRUClientSessionCache(1)}
-	transport := &http.Transport{TLSClientConfig: config.Clone(), ForceAttemptHTTP2: true, MaxConnsPerHost: 6, MaxIdleConnsPerHost: 6}
-	defer transport.CloseIdleConnections()
-	load := func(urls ...string) {
-		var requests sync.WaitGroup
-		for _, url := range urls {
-			requests.Go(func() {
-				if err := requestAsPage(ctx, transport, url); err != nil && ctx.Err() == nil {
-					t.Error(err)
-				}
-			})
-		}
-		requests.Wait()
-	}
-	began := time.Now()
-	load(v.page)
-	load(v.first...)
-	counts.On()
-	var running sync.WaitGroup
-	defer running.Wait()
-	running.Go(func() { load(v.later...) })
-	running.Go(func() {
-		for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
-			if counts.Bytes.Load() >= 1e6/8 {
-				playing(time.Since(began))
-				return
-			}
-		}
-	})
-	push := benchviewer.Push{URL: v.socket, TLS: config, Backlog: 1100 * time.Millisecond, Counts: counts}
-	if err := push.Run(ctx); err != nil {
-		t.Error(err)
-	}
-}
-
-func requestAsPage(ctx context.Context, transport *http.Transport, url string) error {
-	method, body := http.MethodGet, ""
-	if strings.HasSuffix(url, "/views") {
-		method, body = http.MethodPost, fmt.Sprintf(`{"currentTime":1,"transport":"websocket","sessionId":%q}`, rand.Text())
-	}
-	req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
-	if err != nil {
-		return err
-	}
-	req.Header = http.Header{"Accept-Encoding": {"gzip"}, "Content-Type": {"application/json"}}
-	res, err := transport.RoundTrip(req)
-	if err != nil {
-		return err
-	}
-	defer res.Body.Close()
-	if res.StatusCode >= http.StatusBadRequest {
-		return fmt.Errorf("%s: %s", url, res.Status)
-	}
-	_, err = io.Copy(io.Discard, res.Body)
-	return err
 }

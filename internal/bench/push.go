@@ -147,6 +147,10 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 			figures = append(figures, figure{"push", name + label, median(rounds), unit, target, note})
 		}
 	}
+	floorTarget := 2.0
+	if c.name == "http" && r.viewers == peerViewers {
+		floorTarget = 1.6
+	}
 	memoryTarget := 0.0
 	if r.viewers >= memoryViewers && c.floor != "" {
 		memoryTarget = 40
@@ -154,7 +158,7 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 	add("CPU of the node", cpu, "% of a core", 0, "; "+conditions)
 	add("CPU of the node before viewers join", idleCPU, "% of a core", 0, "; included above and in the ratio")
 	add("CPU of the floor", floorCPU, "% of a core", 0, "")
-	add("CPU ratio of node to floor", ratios, "times", 2, "")
+	add("CPU ratio of node to floor", ratios, "times", floorTarget, "")
 	add("CPU of "+peer.name, peerCPU, "% of a core", 0, "")
 	add("CPU ratio of node to "+peer.name, peerRatios, "times", peer.target, "")
 	add("frame sent to received, p95", arrival, "ms", 300, "")
