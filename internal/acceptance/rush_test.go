@@ -32,7 +32,6 @@ const (
 	floorArrivalRate = 180
 	rushByteRate     = 1_000_000 / 8
 	rushDuration     = 10 * time.Second
-	earlierViewers   = 10
 )
 
 // TestPhoneRush compares the CPU time of an arrival with that of the floor, a server that only
@@ -148,9 +147,10 @@ func compareArrivals(t *testing.T, node, floor rushServer) (nodeCost, floorCost 
 // playback. The arrivals alternate between the servers, so that the machine's load affects all alike.
 func arrivalCosts(t *testing.T, servers ...rushServer) (costs []time.Duration) {
 	const (
-		phones   = 200
-		arriving = 6 * time.Second
-		quiet    = 4 * time.Second // a whole number of segments
+		phones         = 200
+		earlierViewers = 20 // enough for a node to send in batches from the start
+		arriving       = 6 * time.Second
+		quiet          = 4 * time.Second // a whole number of segments
 	)
 	var crowds []*phoneCrowd
 	for _, s := range servers {
@@ -204,7 +204,7 @@ func spreadOver(d time.Duration, n int, f func(i int)) {
 
 // rush returns the slowest start of 300 phones, while the node has a share of a core.
 func rush(t *testing.T, node rushServer, share float64) time.Duration {
-	const phones = 300
+	const earlierViewers, phones = 10, 300
 	earlier, crowd := newPhoneCrowd(t, node.visit), newPhoneCrowd(t, node.visit)
 	defer earlier.leave()
 	defer crowd.leave()

@@ -22,7 +22,7 @@ func TestPlayerStart(t *testing.T) {
 
 	// The page's script fails once.
 	var failed atomic.Bool
-	s.intercept("/assets/watch-", func(w http.ResponseWriter, r *http.Request) {
+	s.intercept("/assets/shared-", func(w http.ResponseWriter, r *http.Request) {
 		if !failed.Swap(true) {
 			w.WriteHeader(http.StatusBadGateway)
 			return
@@ -35,7 +35,7 @@ func TestPlayerStart(t *testing.T) {
 	if s.count("early=1") == 0 {
 		t.Error("no socket was opened early")
 	}
-	if n := browser.Eval[int](p, `document.querySelectorAll('script[src], [rel=modulepreload]').length`); n > 4 {
+	if n := browser.Eval[int](p, `document.querySelectorAll('script[src], [rel=modulepreload]').length`); n > 1 {
 		t.Errorf("the page needs %d scripts", n)
 	}
 	s.restore()

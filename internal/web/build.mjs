@@ -12,7 +12,7 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { adminNavigation, adminPages } from "./admin.mjs";
-import { playerCore, playerPages } from "./player.mjs";
+import { playerCore } from "./player.mjs";
 import { buildPlugins } from "./plugins.mjs";
 import { readLanguages, textsOf, translationScript } from "./translations.mjs";
 
@@ -59,7 +59,7 @@ async function bundle() {
   const result = await build({
     absWorkingDir: here,
     entryPoints: [...pages.map(entryOf), "ui/style/style.css", "ui/style/station-pages.css"],
-    plugins: [await playerCore(here, playerPages.map(entryOf))],
+    plugins: [await playerCore(here, entryOf("watch"), { whole: true }), await playerCore(here, entryOf("embed"), { whole: false })],
     outdir: "dist/assets",
     entryNames: "[name]-[hash]",
     chunkNames: "shared-[hash]",
@@ -184,7 +184,9 @@ async function make() {
     const main = outputOf(entry);
     // What the script imports at once is asked for beside it, not after it.
     const shared = main.imports.filter((i) => i.kind === "import-statement").map((i) => i.path.replace(/^dist/, ""));
-    return [`<script type="module" src="/${main.path}"></script>`, ...shared.map((s) => `<link rel="modulepreload" href="${s}">`)].join("\n");
+    const hasCode = Object.values(main.inputs).some((i) => i.bytesInOutput > 0); // see player.mjs
+    const src = hasCode ? `/${main.path}` : shared.shift();
+    return [`<script type="module" src="${src}"></script>`, ...shared.map((s) => `<link rel="modulepreload" href="${s}">`)].join("\n");
   };
   const translationsOf = addTranslations(files, metafile.inputs);
   for (const p of pages) {

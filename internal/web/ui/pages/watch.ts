@@ -12,10 +12,11 @@ import { Player } from "../player/player.ts";
 import { Stage } from "../player/view/stage.ts";
 import { isRadio } from "../radio/detect.ts";
 import { offerRadio } from "../radio/load.ts";
+import { showRooms } from "../rooms/switcher.ts";
 import { shareButton } from "../share.ts";
 import { expandShortLink } from "../state.ts";
-import "../studio/text.ts"; // several lazy scripts use it, so it would be a request of its own
 import { showSubscribe } from "../subscribe.ts";
+import { showTalks } from "../talks/guest.ts";
 import { render } from "../text.ts";
 import { offersAccount } from "../visitor.ts";
 import "../words/watch.ts";
@@ -66,7 +67,7 @@ function show(): void {
   find("#partial").hidden = !live.partial;
   offerLanguages();
   showAround();
-  if (live.rooms || !find("#rooms").hidden) void started.then(() => import("../rooms/guest.ts")).then((m) => m.showRooms(live), console.error);
+  if (live.rooms || !find("#rooms").hidden) showRooms(live);
   offerProgram();
   offerTalks();
   if ("mediaSession" in navigator && !isRadio(player)) navigator.mediaSession.metadata = new MediaMetadata({ title: live.name, artist: live.channel?.displayName ?? t("site.name") });
@@ -92,12 +93,12 @@ function offerLanguages(): void {
 
 let talksOffered = false;
 
-/** Loads Now and Next. Only a permanent stream can have a program. */
+/** Shows Now and Next. Only a permanent stream can have a program. */
 function offerTalks(): void {
   const { live } = player;
   if (talksOffered || !live?.permanent || live.host) return;
   talksOffered = true;
-  void started.then(async () => (await import("../rooms/guest.ts")).showTalks(find("#talks"), live.uuid, player)).catch(() => undefined);
+  void started.then(() => showTalks(find("#talks"), live.uuid, player));
 }
 
 function showSince(started: Date | undefined): void {
