@@ -7,10 +7,12 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -26,6 +28,15 @@ import (
 )
 
 var errNoQuorum = fmt.Errorf("%w: %w", state.ErrUnavailable, state.ErrNoQuorum)
+
+// simulate is like synctest.Test, but runs one goroutine at a time. All timers of a bubble share one
+// race detector context, and two threads that fire timers at once crash the detector
+// (https://go.dev/issue/78156). It finds races without parallelism too.
+func simulate(t *testing.T, f func(*testing.T)) {
+	previous := runtime.GOMAXPROCS(1)
+	defer runtime.GOMAXPROCS(previous)
+	synctest.Test(t, f)
+}
 
 // cluster simulates Raft and the network. Nodes that are connected to a majority apply each command at once.
 type cluster struct {

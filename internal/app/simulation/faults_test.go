@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"shoal/internal/catalog"
@@ -25,7 +24,7 @@ func TestNoMediaIsLost(t *testing.T) {
 	for i := range testenv.Scale[uint64](4, 200) {
 		seed := first + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
 				ids := [][]string{{"a"}, {"a", "b", "c"}}[seed%2]
 				s := &scenario{cluster: newCluster(t, ids...), rand: rand.New(rand.NewPCG(seed, 1))}
 				s.run(50)
@@ -37,7 +36,7 @@ func TestNoMediaIsLost(t *testing.T) {
 // TestSettingsChangeWithoutQuorum changes a stream's settings for the next show, while a node that is
 // cut off has a broadcast that the others do not know.
 func TestSettingsChangeWithoutQuorum(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		s := &scenario{cluster: newCluster(t, "a", "b", "c")}
 		venue := s.nodes[2]
 		set := func(privacy catalog.Privacy, save bool) {

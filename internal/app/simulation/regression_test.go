@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"shoal/internal/catalog"
@@ -17,7 +16,7 @@ import (
 // TestForgottenRollover restores a backup from before a broadcast, whose recordings each extend past
 // their rollover.
 func TestForgottenRollover(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		s := &scenario{cluster: newCluster(t, "a")}
 		n, backup := s.nodes[0], slices.Clone(s.log)
 		s.connect(n)
@@ -50,7 +49,7 @@ func TestPromotionMissesRollover(t *testing.T) {
 		"resumes without the disk": {resumes: true, unplugged: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
 				s := &scenario{cluster: newCluster(t, "a")}
 				n := s.nodes[0]
 				s.changePrivacy(n)
@@ -90,7 +89,7 @@ func TestPromotionMissesRollover(t *testing.T) {
 // TestBriefUnplug removes the disk at different points of a segment, and returns it while that segment
 // is still in memory.
 func TestBriefUnplug(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		s := &scenario{cluster: newCluster(t, "a")}
 		n := s.nodes[0]
 		s.connect(n)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"shoal/internal/catalog"
@@ -31,7 +30,7 @@ func TestTalksWithoutQuorum(t *testing.T) {
 		"before the second cut":  "secret 10s two isolate 30s",
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
 				r := newRoom(t)
 				r.play("one connect 10s " + script)
 				r.verifyTalks()
@@ -61,7 +60,7 @@ func TestTalksInUncommittedBroadcast(t *testing.T) {
 		"no other session":          begun + "two 20s heal 20s",
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
 				r := newRoom(t)
 				r.play(script)
 				r.verifyTalks()

@@ -18,7 +18,7 @@ import (
 func TestUnrecordedTalkReachesNoDisk(t *testing.T) {
 	for name, delay := range map[string]time.Duration{"shadow": 0, "safety delay": 30 * time.Second} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
 				r := newRoom(t)
 				r.delay.Store(int64(delay))
 				disks := &diskWatcher{room: r, nodes: map[uint32]map[string]bool{}}
@@ -49,7 +49,7 @@ func TestUnrecordedTalkReachesNoDisk(t *testing.T) {
 // TestTakeoverInheritsUnrecordedTalk loses the ingest node after its frames have told the shadow of a
 // talk, but before its mark has.
 func TestTakeoverInheritsUnrecordedTalk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		r := newRoom(t)
 		disks := &diskWatcher{room: r, nodes: map[uint32]map[string]bool{}}
 		disks.press(r.venue, "one")
