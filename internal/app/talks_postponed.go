@@ -134,9 +134,17 @@ func (n *streams) copyHidden(ctx context.Context, dir, session string, hidden ui
 			return err
 		}
 		from, err := firstKeyframe(rec, r.FirstRun, max(r.From, hidden))
-		if err == nil && from < to {
-			err = rec.CopyRange(dir, from, to, ctx.Err)
+		if err != nil {
+			return err
 		}
+		if from >= to {
+			continue
+		}
+		err = rec.CopyRange(dir, from, to, ctx.Err)
+		if err != nil {
+			return err
+		}
+		err = n.captions.CopyAfterUnrecorded(source, r.Copy, from, to)
 		if err != nil {
 			return err
 		}

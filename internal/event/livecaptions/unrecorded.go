@@ -34,6 +34,19 @@ func (s *saver) firstSafeTime(ctx context.Context, session string) (time.Duratio
 	return math.MinInt64, err
 }
 
+// CopyAfterUnrecorded gives the target session the source's cues for the segments in [from, to), where
+// from is the end of an unrecorded talk. It may be repeated, and must be called before Run.
+func (s *Service) CopyAfterUnrecorded(source, target string, from, to uint64) error {
+	selects := func(c cue) bool { return !c.mayPrecede(from) && c.Segment < to }
+	var err error
+	for _, id := range s.journals.list(journalExt) {
+		if id.Session == source {
+			err = errors.Join(err, s.journals.carry(id, target, selects))
+		}
+	}
+	return err
+}
+
 // redaction is the removal of the start of one version of a replay's track.
 type redaction struct {
 	video string

@@ -3,6 +3,7 @@ package livecaptions
 import (
 	"context"
 	"log/slog"
+	"os"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -26,6 +27,35 @@ func (unawareServer) Video(_ context.Context, uuid string) (catalog.Video, error
 
 func (unawareServer) Cutoff(context.Context, string) (catalog.Cutoff, error) {
 	return catalog.Cutoff{}, nil
+}
+
+func TestCopyAfterUnrecorded(t *testing.T) {
+	s := New(Options{Dir: t.TempDir()})
+	source := journalID{Session: testSession, Language: "en"}
+	target := journalID{Session: "00000000" + testSession[8:], Language: "en"}
+	var journal []byte
+	for _, c := range []cue{
+		{Segment: 99, Text: "unrecorded"},
+		{Segment: 105, Text: "trailing"},
+		{Segment: 150, Text: "kept"},
+		{Segment: 200, Text: "next"},
+	} {
+		c.ID = c.Text
+		journal = appendLine(journal, c)
+	}
+	if err := os.WriteFile(s.journals.path(source, journalExt), journal, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		if err := s.CopyAfterUnrecorded(source.Session, target.Session, 100, 200); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var got []string
+	err := s.journals.read(target, func(c cue) { got = append(got, c.Text) })
+	if err != nil || !slices.Equal(got, []string{"kept"}) {
+		t.Errorf("copied %q (%v), want only the recorded talk's cue", got, err)
+	}
 }
 
 // TestBacklogOfUnrecordedTalk delivers a board's captions after an outage, before its talks.
