@@ -75,8 +75,17 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	n.health.Ready("state", n.agent.CheckReady)
 
 	db := n.agent.Node()
-	queue := offline.Options{Node: db, Self: n.agent.ID(), Registry: o.Registry, Enabled: n.queuesChanges, InVenue: n.inVenue}
+	queue := offline.Options{
+		Node:     db,
+		Self:     n.agent.ID(),
+		Registry: o.Registry,
+		Enabled:  n.queuesChanges,
+		InVenue:  n.inVenue,
+		Peers:    n.agent.OnlinePeers,
+		Open:     n.agent.Open,
+	}
 	n.offline, n.queue = offline.OpenWithQueue(queue, filepath.Join(n.cfg.Data, "cluster", "offline.json"), n.log)
+	n.agent.Handle(offline.CopyService, n.queue.ServeCopy)
 	n.cluster, n.catalog = db, n.offline.Catalog
 	n.avatars, n.plugins, n.webhooks = avatars.New(db, db), plugins.New(db, db), webhooks.New(db, db)
 	n.settings, n.siteConfig = streamconfig.New(n.queue, n.queue), siteconfig.New(db, db)

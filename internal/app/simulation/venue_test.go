@@ -117,6 +117,13 @@ func newVenue(t *testing.T, seed uint64) *venue {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	v.server.node.Pair(ctx, v.board.node)
+	v.open(ctx)
+	return v
+}
+
+// open logs the crew in, starts the observers and puts both stages on the air.
+func (v *venue) open(ctx context.Context) {
+	t := v.t
 	v.board.crew = v.board.node.Root(ctx)
 	v.server.crew = v.board.crew.At(v.server.node)
 
@@ -136,7 +143,6 @@ func newVenue(t *testing.T, seed uint64) *venue {
 	v.goLive()
 	v.startTalk(v.board, v.stages[0], recordedTalk)
 	v.must(node.Await(ctx, "the guest receives both streams", func() error { return v.ledger.checkWatched(v.stages[:]) }))
-	return v
 }
 
 func (v *venue) must(err error) {

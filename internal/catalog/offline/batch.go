@@ -8,6 +8,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/sys/clock"
 )
 
 // eventCommandSet is the command set from which a queue can hold everything that happens at an event.
@@ -61,6 +62,16 @@ func (b *batch) Unpack(reg *state.Registry) error {
 		}
 	}
 	return nil
+}
+
+// forCommit returns a copy of b that is no preview, and whose dates follow the given clock.
+func (b batch) forCommit(now clock.Reading) batch {
+	b.Preview = false
+	b.Commands = slices.Clone(b.Commands)
+	for i := range b.Commands {
+		b.Commands[i].correctDates(now)
+	}
+	return b
 }
 
 // oldestForm returns the oldest command that can carry b, which more clusters understand.
@@ -132,9 +143,14 @@ func (b *batch) rolledOver() (sessions []string) {
 	return sessions
 }
 
-func (b *batch) applyCommands(tx *state.Tx) (outcomes []outcome, err error) {
-	applied, err := state.One(context.Background(), tx, "queue position", nil, state.ScanColumn[int64],
+// lastApplied returns the sequence number of the queue's last committed entry, or 0.
+func (b *batch) lastApplied(q state.Querier) (int64, error) {
+	return state.One(context.Background(), q, "queue position", nil, state.ScanColumn[int64],
 		`SELECT applied FROM offline_queue WHERE id = ?`, b.Queue)
+}
+
+func (b *batch) applyCommands(tx *state.Tx) (outcomes []outcome, err error) {
+	applied, err := b.lastApplied(tx)
 	if err != nil {
 		return nil, err
 	}

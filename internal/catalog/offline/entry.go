@@ -80,12 +80,12 @@ func (e *entry) sessions() (ended, begun string) {
 	return "", ""
 }
 
-// correctDates notes a step of the clock since the entry was added.
+// correctDates notes a step of the clock since the entry was added on this node.
 func (e *entry) correctDates(now clock.Reading) {
 	if e.Basis == nil || e.addedAt.Wall.IsZero() {
 		return
 	}
 	corrected := *e.Basis
-	corrected.Shift = now.StepSince(e.addedAt)
+	corrected.Shift += now.StepSince(e.addedAt)
 	e.Basis = &corrected
 }

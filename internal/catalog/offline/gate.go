@@ -3,7 +3,6 @@ package offline
 import (
 	"context"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -84,9 +83,10 @@ func (q *Queue) GatedOpen(open rpc.Open) rpc.Open {
 
 func (q *Queue) isOutside(node string) bool { return q.Enabled() && !q.InVenue(node) }
 
-// ChangesVideos reports whether the queue has changes to streams or replays.
+// ChangesVideos reports whether this board or another has queued changes to streams or replays.
 func (q *Queue) ChangesVideos() bool {
-	return slices.ContainsFunc(q.entries(), func(e entry) bool { return e.Video != "" })
+	pending := q.store.pending.Load()
+	return pending.Batch.lastVideoChange() > 0 || len(pending.Copies) > 0
 }
 
 // commitVideos commits the queue if it has changes to streams or replays.

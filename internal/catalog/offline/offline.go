@@ -56,7 +56,8 @@ type Broadcasts interface {
 type changes struct {
 	Logins   []login   `json:"logins"` // the oldest first
 	Releases []release `json:"releases"`
-	Batch    batch     `json:"batch"` // see Queue
+	Batch    batch     `json:"batch"`            // see Queue
+	Copies   []batch   `json:"copies,omitempty"` // the queues of the venue's other boards
 
 	updateCount uint64        // number of updates since Open
 	preview     state.Command // Batch, as one value for which the node can cache a preview
@@ -88,7 +89,9 @@ func (s *Store) Pending() bool { return !s.pending.Load().empty() }
 // Queues reports whether new streams and their settings are accepted without quorum.
 func (s *Store) Queues() bool { return s.queue != nil && s.queue.Enabled() }
 
-func (c *changes) empty() bool { return len(c.Logins)+len(c.Releases)+len(c.Batch.Commands) == 0 }
+func (c *changes) empty() bool { return len(c.Logins)+len(c.Releases) == 0 && !c.hasCommands() }
+
+func (c *changes) hasCommands() bool { return len(c.Batch.Commands)+len(c.Copies) > 0 }
 
 // update applies a change and saves it. If the disk is full, the change lasts until the
 // next restart.
@@ -96,7 +99,13 @@ func (s *Store) update(change func(*changes)) {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	old := s.pending.Load()
-	next := &changes{Logins: slices.Clone(old.Logins), Releases: slices.Clone(old.Releases), Batch: old.Batch, updateCount: old.updateCount + 1}
+	next := &changes{
+		Logins:      slices.Clone(old.Logins),
+		Releases:    slices.Clone(old.Releases),
+		Batch:       old.Batch,
+		Copies:      slices.Clone(old.Copies),
+		updateCount: old.updateCount + 1,
+	}
 	change(next)
 	next.preview = next.Batch.oldestForm()
 	s.pending.Store(next)
@@ -139,6 +148,9 @@ func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string
 		if s.Queues() && s.Broadcasts != nil && s.queue.Node.Isolated() {
 			wasAway = true
 			s.queue.setRunning(s.Broadcasts.LocalBroadcasts())
+		}
+		if s.Queues() {
+			s.queue.sendCopies(ctx)
 		}
 		if !s.Pending() && !wasAway || !c.Quorum() {
 			continue

@@ -25,6 +25,8 @@ type venue struct {
 	t        *testing.T
 	db       *fsmtest.State
 	majority *catalog.Catalog
+	name     string
+	hall     *venue // a second board, while it is reachable
 	quorum   bool
 	file     string
 	user     catalog.User
@@ -36,7 +38,7 @@ func newVenue(t *testing.T) *venue {
 }
 
 func newVenueOn(t *testing.T, db *fsmtest.State) *venue {
-	v := &venue{t: t, db: db, majority: catalog.New(db, db), file: filepath.Join(t.TempDir(), "offline.json")}
+	v := &venue{t: t, name: "board", db: db, majority: catalog.New(db, db), file: filepath.Join(t.TempDir(), "offline.json")}
 	var err error
 	v.user, err = v.majority.CreateUser(t.Context(), catalog.NewUser{
 		Name: "ada", PasswordHash: "old", Role: catalog.RegularUser, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited,
@@ -68,7 +70,16 @@ func (v *venue) must(err error) {
 func (v *venue) restart() {
 	reg := state.NewRegistry()
 	registerEvent(reg)
-	v.Store, _ = OpenWithQueue(Options{Node: board{v.db, v}, Self: "board", Registry: reg, Enabled: func() bool { return true }, InVenue: func(node string) bool { return node == "hall" }}, v.file, slog.New(slog.DiscardHandler))
+	options := Options{
+		Node:     board{v.db, v},
+		Self:     v.name,
+		Registry: reg,
+		Enabled:  func() bool { return true },
+		InVenue:  func(node string) bool { return node == "hall" },
+		Peers:    func() []string { return []string{"hall"} },
+		Open:     v.openHall,
+	}
+	v.Store, _ = OpenWithQueue(options, v.file, slog.New(slog.DiscardHandler))
 }
 
 func (v *venue) reconnect() {

@@ -13,6 +13,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/network/rpc"
 	"shoal/internal/sys/clock"
 )
 
@@ -46,6 +47,9 @@ type Options struct {
 	Enabled func() bool
 	// InVenue reports whether another node is in the same venue.
 	InVenue func(node string) bool
+	// Peers lists the other reachable nodes, and Open connects to one.
+	Peers func() []string
+	Open  rpc.Open
 }
 
 // Queue is a view of the replicated state that accepts changes to streams and replays without quorum.
@@ -56,11 +60,13 @@ type Queue struct {
 	mu         sync.Mutex    // held while a command is checked and added, or commands are removed
 	committing chan struct{} // held during a commit
 	gate       gate
+	sent       sentCopies
 }
 
 // OpenWithQueue is like Open, for a catalog that reads and writes through a Queue.
 func OpenWithQueue(o Options, path string, log *slog.Logger) (*Store, *Queue) {
 	q := &Queue{Options: o, committing: make(chan struct{}, 1)}
+	q.sent.sending = make(chan struct{}, 1)
 	q.store = Open(catalog.New(q, q), path, log)
 	q.store.queue = q
 	saved := q.store.pending.Load() // not shared yet
@@ -135,6 +141,9 @@ func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 	value, err := q.add(context.WithoutCancel(ctx), c, r, user)
 	if errors.Is(err, errNeedsQuorum) {
 		err = failure
+	}
+	if err == nil && user != 0 {
+		q.sendCopies(ctx) // the user may switch this board off next
 	}
 	return value, err
 }
@@ -242,10 +251,10 @@ func fits(entries []entry, last rule) bool {
 	return weight*len(entries) <= maxCommands && weight*size <= maxBytes
 }
 
-// commit proposes the queue, unless it is empty and evenIfEmpty is false. Repeated calls apply each
-// command once.
+// commit proposes the other boards' queues and then this node's, unless it is empty and evenIfEmpty is
+// false. Repeated calls apply each command once.
 func (q *Queue) commit(ctx context.Context, evenIfEmpty bool) error {
-	if len(q.entries()) == 0 && !evenIfEmpty {
+	if !q.store.pending.Load().hasCommands() && !evenIfEmpty {
 		return nil
 	}
 	if q.Node.Isolated() {
@@ -258,16 +267,14 @@ func (q *Queue) commit(ctx context.Context, evenIfEmpty bool) error {
 	case <-ctx.Done():
 		return errors.Join(errNeedsQuorum, ctx.Err())
 	}
+	if err := q.commitCopies(ctx); err != nil {
+		return err
+	}
 	b := q.store.pending.Load().Batch
 	if len(b.Commands) == 0 && !evenIfEmpty {
 		return nil
 	}
-	b.Preview, b.Commands = false, slices.Clone(b.Commands)
-	now := clock.Read(q.Node.Now)
-	for i := range b.Commands {
-		b.Commands[i].correctDates(now)
-	}
-	return q.send(ctx, b)
+	return q.send(ctx, b.forCommit(clock.Read(q.Node.Now)))
 }
 
 // send proposes a batch, and removes its entries from the queue. If the database rejects the batch as
