@@ -2,13 +2,19 @@
 import Session from "@moq/qmux";
 import type { Live } from "../api/lives.ts";
 import { sessionQuery, socketProtocol, takeSocket } from "../early.ts";
-import { protocol } from "./subscriber.ts";
+import { protocol, Subscriber } from "./subscriber.ts";
 
 export type Way = "webtransport" | "websocket";
 export type Endpoint = NonNullable<Live["moq"]>;
 
 /** The query parameters that docs/design/push.md describes. */
-type Flags = Record<"jitter" | "resume" | "advice", boolean>;
+type Flags = Partial<Record<"jitter" | "resume" | "advice" | "wait", boolean>>;
+
+export interface Connection {
+  subscriber: Subscriber;
+  ended: Promise<unknown>;
+  stop: AbortController;
+}
 
 export const sleep = (ms: number) => new Promise<undefined>((resolve) => setTimeout(resolve, ms));
 
@@ -21,14 +27,18 @@ if (!("withResolvers" in Promise)) {
   });
 }
 
-/** The session stays open until signal is aborted. */
-export async function connect(way: Way, endpoint: Endpoint, flags: Flags, signal: AbortSignal): Promise<WebTransport> {
+/** The session stays open until stop is aborted. */
+export async function connect(way: Way, endpoint: Endpoint, flags: Flags, stop: AbortController): Promise<Connection> {
+  const { signal } = stop;
   const session = way === "websocket" ? openWebSocket(endpoint, flags) : openWebTransport(endpoint, flags);
   signal.addEventListener("abort", () => close(session));
   session.closed.catch(() => undefined);
   await session.ready;
   signal.throwIfAborted();
-  return session;
+  const subscriber = new Subscriber(session);
+  // compat: WebTransport.closed is also provided by @moq/qmux
+  const ended = Promise.race([subscriber.run(), session.closed]).catch(() => undefined);
+  return { subscriber, ended, stop };
 }
 
 function openWebTransport({ webTransportUrl, certificateHash }: Endpoint, flags: Flags): WebTransport {

@@ -1,7 +1,7 @@
 // Route connects a Feed to the server, and can move it from WebTransport to WebSocket without a break.
-import { connect, type Endpoint, sleep, type Way } from "./connect.ts";
+import { type Connection, connect, type Endpoint, sleep, type Way } from "./connect.ts";
 import { Feed } from "./feed.ts";
-import { Subscriber } from "./subscriber.ts";
+import type { StateChannel } from "./state.ts";
 
 /** In ms. A firewall drops UDP silently. */
 const udpTimeout = 800;
@@ -9,14 +9,8 @@ const moveTimeout = 3000;
 /** Both sessions deliver for this long, while the new one's congestion window opens. In ms. */
 const overlap = 400;
 
-interface Connection {
-  subscriber: Subscriber;
-  ended: Promise<unknown>;
-  stop: AbortController;
-}
-
 export interface RouteListener {
-  /** Bytes have arrived. media is false for the reply to a ping. */
+  /** Bytes have arrived. media is false for the stream's state and for the reply to a ping. */
   received(media: boolean): void;
   closed(): void;
 }
@@ -36,17 +30,21 @@ export class Route {
   /**
    * @param endpoint is reached over WebTransport if it has a URL for that
    * @param signal closes all sessions
+   * @param state shares the current session
    */
   constructor(
     private readonly endpoint: Endpoint,
     private readonly signal: AbortSignal,
     private readonly listener: RouteListener,
+    private readonly state?: StateChannel,
   ) {
     this.way = endpoint.webTransportUrl ? "webtransport" : "websocket";
   }
 
   async open(): Promise<void> {
-    const connecting = this.connect(this.way, new AbortController());
+    this.signal.throwIfAborted();
+    const waiting = this.way === "websocket" ? this.state?.take(this.endpoint.url) : undefined;
+    const connecting = this.connect(this.way, waiting?.stop ?? new AbortController(), waiting);
     const connection = await (this.way === "websocket" ? connecting : Promise.race([connecting, sleep(udpTimeout)]));
     if (!connection) throw new Error("cannot connect");
     this.feed.add(connection.subscriber);
@@ -85,19 +83,18 @@ export class Route {
 
   private use(connection: Connection): void {
     this.current = connection;
+    if (!connection.stop.signal.aborted) this.state?.use(connection);
     void connection.ended.then(() => this.current === connection && this.listener.closed());
   }
 
-  private async connect(way: Way, stop: AbortController): Promise<Connection> {
+  private async connect(way: Way, stop: AbortController, waiting?: Connection): Promise<Connection> {
     this.signal.throwIfAborted();
     this.signal.addEventListener("abort", () => stop.abort(), { signal: stop.signal });
     const options = { jitter: this.batched, resume: !!this.current, advice: way === "webtransport" };
-    const session = await connect(way, this.endpoint, options, stop.signal);
-    const subscriber = new Subscriber(session, this.listener.received);
-    stop.signal.addEventListener("abort", () => this.feed.remove(subscriber));
-    // compat: WebTransport.closed is also provided by @moq/qmux
-    const ended = Promise.race([subscriber.run(() => this.onAdvice()), session.closed]).catch(() => undefined);
-    return { subscriber, ended, stop };
+    const connection = waiting ?? (await connect(way, this.endpoint, options, stop));
+    connection.subscriber.listener = { received: this.listener.received, advised: () => this.onAdvice() };
+    stop.signal.addEventListener("abort", () => this.feed.remove(connection.subscriber));
+    return connection;
   }
 
   private onAdvice(): void {

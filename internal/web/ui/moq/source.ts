@@ -8,7 +8,8 @@ import { TrackBuffer } from "./buffer.ts";
 import { parseCatalog, type Section, type Track } from "./catalog.ts";
 import { type Endpoint, sleep, type Way } from "./connect.ts";
 import { Renditions, type Sink } from "./renditions.ts";
-import { Route } from "./route.ts";
+import { Route, type RouteListener } from "./route.ts";
+import type { StateChannel } from "./state.ts";
 import { Still } from "./still.ts";
 import { catalogTrack, type Frame } from "./subscriber.ts";
 import { interval, Watchdog } from "./watchdog.ts";
@@ -16,6 +17,8 @@ import { interval, Watchdog } from "./watchdog.ts";
 export interface Options {
   /** Playback starts on WebTransport if this has a URL for it. */
   endpoint: Endpoint;
+  /** Receives the stream's state over this source's session. */
+  channel?: StateChannel | undefined;
   /** The server must reply within this many ms, and media must be buffered within as many again. */
   timeout: number;
   /** The least distance to the live edge at which this browser plays smoothly, in s. */
@@ -76,10 +79,11 @@ export class PushSource implements Source {
     private readonly listener: SourceListener,
   ) {
     const { signal } = this.closed;
-    this.route = new Route(options.endpoint, this.suspended.signal, {
+    const events: RouteListener = {
       received: (media) => this.watchdog.received(media),
       closed: () => (this.end === 0 ? this.fail : this.restart)("closed by the server"),
-    });
+    };
+    this.route = new Route(options.endpoint, this.suspended.signal, events, options.channel);
     // iPhones have only ManagedMediaSource, which does not open while AirPlay is allowed and has no source of its own.
     if (!globalThis.MediaSource) video.disableRemotePlayback = true;
     this.media = new (globalThis.MediaSource ?? Reflect.get(globalThis, "ManagedMediaSource"))();
@@ -325,7 +329,9 @@ export class PushSource implements Source {
     const { paused, currentTime } = this.video;
     // The first pings measure the round trip. Without media, later ones show that the connection is alive.
     this.idleFor = this.bytes === 0 ? this.idleFor + interval : 0;
-    if ((count < 16 && count % 4 === 3) || this.idleFor > interval) void this.route.ping();
+    // During a break, the pushed state shows that instead.
+    if (this.options.channel?.state?.details.status.onBreak) this.watchdog.received(false);
+    else if ((count < 16 && count % 4 === 3) || this.idleFor > interval) void this.route.ping();
     if (this.idleFor > outage) this.watchdog.reset(); // the stalls before it were not this transport's fault
     if (count > 0) this.listener.loaded(this.bytes, interval);
     this.qualities?.check();

@@ -3,6 +3,7 @@ import { type Bytes, encodeRequest, Reader } from "./wire.ts";
 
 export const protocol = "moq-lite-05";
 export const catalogTrack = "catalog.json";
+export const stateTrack = "state.json";
 const broadcast = "live.hang";
 const streams = { group: 0, setup: 1, subscribe: 2, track: 6, advice: 0x3f };
 
@@ -29,7 +30,15 @@ export interface Receiver {
   ended?(): void;
 }
 
+export interface SessionListener {
+  /** Bytes have arrived. media is false for the stream's state and for the reply to a ping. */
+  received(media: boolean): void;
+  /** The server advises a move to WebSocket. */
+  advised(): void;
+}
+
 interface Subscription {
+  track: string;
   /** Cleared when the subscription ends. */
   receiver: Receiver | undefined;
   sequence: number;
@@ -43,23 +52,20 @@ interface Subscription {
 // compat: WebTransportBidirectionalStream.readable is also provided by @moq/qmux
 // compat: WebTransportBidirectionalStream.writable is also provided by @moq/qmux
 export class Subscriber {
+  listener: SessionListener | undefined;
   private readonly subscriptions = new Map<number, Subscription>();
   private nextId = 0;
 
-  /** @param received is called whenever bytes arrive, with true if they belong to a track */
-  constructor(
-    private readonly session: WebTransport,
-    private readonly received: (media: boolean) => void,
-  ) {}
+  constructor(private readonly session: WebTransport) {}
 
-  /** Delivers frames until the session ends. Calls back if the server advises a move to WebSocket. */
-  async run(advised: () => void): Promise<void> {
+  /** Delivers frames until the session ends. */
+  async run(): Promise<void> {
     const setup = (await this.session.createUnidirectionalStream()).getWriter();
     await setup.write(encodeRequest(streams.setup, [0]));
     setup.close().catch(() => undefined);
     const incoming = this.session.incomingUnidirectionalStreams.getReader();
     for (let next = await incoming.read(); !next.done; next = await incoming.read()) {
-      await this.accept(next.value, advised);
+      await this.accept(next.value);
     }
   }
 
@@ -67,7 +73,7 @@ export class Subscriber {
   subscribe(track: string, receiver: Receiver, { backlog = 0, after }: Start = {}): () => void {
     const from = after === undefined ? 0 : Math.round(after * 1e6) + 1;
     const id = this.nextId++;
-    const subscription: Subscription = { receiver, sequence: -1, delivered: Promise.resolve() };
+    const subscription: Subscription = { track, receiver, sequence: -1, delivered: Promise.resolve() };
     this.subscriptions.set(id, subscription);
     const request = this.session.createBidirectionalStream().then(async ({ readable, writable }) => {
       const writer = writable.getWriter();
@@ -95,19 +101,19 @@ export class Subscriber {
     await writer.write(encodeRequest(streams.track, [broadcast, catalogTrack]));
     writer.close().catch(() => undefined);
     await readable.pipeTo(new WritableStream());
-    this.received(false);
+    this.listener?.received(false);
     return (performance.now() - sent) / 1000;
   }
 
-  private async accept(stream: ReadableStream<Uint8Array>, advised: () => void): Promise<void> {
+  private async accept(stream: ReadableStream<Uint8Array>): Promise<void> {
     let subscription: Subscription | undefined;
     const reader = new Reader(stream, (bytes) => {
-      this.received(true);
+      this.listener?.received(subscription?.track !== stateTrack);
       subscription?.receiver?.received?.(bytes);
     });
     try {
       const type = await reader.number();
-      if (type === streams.advice) advised();
+      if (type === streams.advice) this.listener?.advised();
       if (type !== streams.group) return reader.cancel();
       await reader.number(); // the header's length
       const owner = this.subscriptions.get(await reader.number());

@@ -500,7 +500,7 @@ export class Player implements PlayerContext {
     this.rewind.release();
     if (phase === "ended" && this.phase !== "ended") this.updates.endedAt = now();
     this.enter(phase);
-    this.updates.schedule();
+    this.updates.scheduleRoutine();
   }
 
   // ---- what the element says
@@ -519,7 +519,7 @@ export class Player implements PlayerContext {
   }
 
   private onPlaying(): void {
-    if (!this.played && this.mode.kind === "live" && !this.live?.host && !this.recovery.pending) this.updates.schedule(renditionsAsked);
+    if (!this.played && this.mode.kind === "live" && !this.live?.host && !this.recovery.pending) this.updates.scheduleRoutine(renditionsAsked);
     this.played = true;
     this.rewind.arrived();
     this.resolveStall();

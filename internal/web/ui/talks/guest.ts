@@ -7,6 +7,8 @@ import { text } from "../studio/text.ts";
 import { describeTalk, listByDay, nowAndNext } from "./view.ts";
 
 const pollInterval = 10_000; // ms
+/** How long the first pushed state may take. */
+const pushTimeout = 2000;
 const idleInterval = 120_000; // for a stream without a program
 
 export function showTalks(section: HTMLElement, stream: string, player: Player): void {
@@ -17,10 +19,12 @@ export function showTalks(section: HTMLElement, stream: string, player: Player):
   section.append(heading, el("div", { "aria-live": "polite" }, current), details);
   let timer: ReturnType<typeof setTimeout> | undefined;
   let interval = pollInterval;
+  const pushed = () => player.updates.channel.state?.details.talks;
+  let shown = pushed();
 
   async function load(): Promise<void> {
     const token = player.pass.token || undefined;
-    const { now, next, count } = await getCurrentTalk(stream, token);
+    const { now, next, count } = pushed() ?? (await getCurrentTalk(stream, token));
     const running = player.live?.state === "live" || player.live?.state === "interrupted" ? now : null;
     section.hidden = count === 0;
     interval = count === 0 ? idleInterval : pollInterval;
@@ -45,5 +49,10 @@ export function showTalks(section: HTMLElement, stream: string, player: Player):
   details.addEventListener("toggle", poll);
   document.addEventListener("visibilitychange", poll);
   document.addEventListener("shoal:language", poll);
-  void poll();
+  player.onChange(() => {
+    if (!pushed() || pushed() === shown) return;
+    shown = pushed();
+    void poll();
+  });
+  timer = setTimeout(poll, player.live?.push && !shown ? pushTimeout : 0);
 }

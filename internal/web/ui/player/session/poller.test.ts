@@ -4,6 +4,7 @@ import { Poller, type PollState, pollInterval } from "./poller.ts";
 
 const playing: PollState = {
   phase: "playing",
+  pushed: false,
   recovering: false,
   rewound: false,
   sinceNodeFailed: Infinity,
@@ -52,4 +53,31 @@ test("reports only the latest request, and continues after a failure", async (t)
   requests[2]?.resolve("fresh");
   await advance(1);
   assert.deepEqual(results, ["failure", "fresh"]);
+});
+
+test("polls rarely while the status is pushed, and resumes when it is not", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
+  t.mock.method(performance, "now", () => Date.now());
+  const state: PollState = { ...playing, phase: "waiting", pushed: true };
+  let requests = 0;
+  const poller = new Poller<number>({
+    request: async () => requests++,
+    received: () => undefined,
+    failed: () => undefined,
+    state: () => state,
+  });
+  const countRequests = async (seconds: number) => {
+    requests = 0;
+    for (let i = 0; i < 10 * seconds; i++) {
+      t.mock.timers.tick(100);
+      await new Promise(setImmediate);
+    }
+    return requests;
+  };
+  await poller.poll();
+  assert.equal(await countRequests(60), 2);
+  poller.schedule(0);
+  assert.equal(await countRequests(1), 1);
+  state.pushed = false;
+  assert.equal(await countRequests(2), 1);
 });

@@ -1,4 +1,5 @@
-// Polls a stream's status, at an interval that depends on what the player is doing.
+// Polls a stream's status, at an interval that depends on what the player is doing. While the
+// server pushes the status, most polls are skipped.
 import type { Phase } from "./phase.ts";
 
 /** In ms. During playback, the media reports most changes sooner than a poll would. */
@@ -38,9 +39,17 @@ const replayInterval = 1500; // ms
 /** A stream that was ended by accident usually continues within this time. In s. */
 const reopenWindow = 300;
 
+/** Tokens and the offers that depend on the viewer are not pushed, and are renewed this often. In ms. */
+const renewalInterval = 25_000;
+
+/** In the other phases, a poll also tests the server or repeats an attempt. */
+const pushedPhases: Phase[] = ["connecting", "waiting", "playing", "interrupted", "ended"];
+
 /** Durations are in s, and Infinity if the event has not happened. */
 export interface PollState {
   phase: Phase;
+  /** The server will push the next change. */
+  pushed: boolean;
   /** Playback has failed, and recovery waits for the next status. */
   recovering: boolean;
   /** A live stream is played from its recording. */
@@ -71,14 +80,26 @@ export interface PollTarget<T> {
 /** Once started, it polls until the page is closed. Only the result of the latest request is reported. */
 export class Poller<T> {
   private latest = 0;
+  private polledAt = -Infinity;
   private timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(private readonly target: PollTarget<T>) {}
 
-  /** Replaces the next poll with one after a delay in ms, by default the current interval. */
-  schedule(delay = pollInterval(this.target.state())): void {
+  /** Replaces the next poll with one after a delay in ms. */
+  schedule(delay: number): void {
     clearTimeout(this.timer);
     this.timer = setTimeout(() => void this.poll(), delay);
+  }
+
+  /** Is like schedule, but skips the poll if the status is being pushed by then. */
+  scheduleRoutine(delay = this.nextInterval()): void {
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => {
+      const { pushed, phase } = this.target.state();
+      const recent = performance.now() - this.polledAt < renewalInterval;
+      if (pushed && recent && pushedPhases.includes(phase)) this.scheduleRoutine();
+      else void this.poll();
+    }, delay);
   }
 
   /** Polls now, and ignores the reply to a request that is under way. */
@@ -95,7 +116,12 @@ export class Poller<T> {
     if (id !== this.latest) return;
     if (result.status === "fulfilled") target.received(result.value);
     else target.failed(result.reason);
-    // Jitter keeps viewers who lost the same node from polling in step.
-    this.schedule(pollInterval(target.state()) * (0.85 + 0.3 * Math.random()));
+    this.polledAt = performance.now();
+    this.scheduleRoutine();
+  }
+
+  /** Jitter keeps viewers who lost the same node from polling in step. */
+  private nextInterval(): number {
+    return pollInterval(this.target.state()) * (0.85 + 0.3 * Math.random());
   }
 }

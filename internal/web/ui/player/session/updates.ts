@@ -1,7 +1,9 @@
-// Updates polls a video's status, and moves the player along as a stream starts, pauses and ends.
+// Updates follows a video's status, and moves the player along as a stream starts, pauses and ends.
 import { failed } from "../../api/call.ts";
 import type { Live } from "../../api/lives.ts";
 import type { Sharing } from "../../mesh/sharing.ts";
+import { connect } from "../../moq/connect.ts";
+import { type Details, type PushedState, StateChannel } from "../../moq/state.ts";
 import type { Event } from "../recovery/events.ts";
 import type { Servers } from "../recovery/servers.ts";
 import type { State } from "../recovery/state.ts";
@@ -12,6 +14,7 @@ import { reachable } from "./origins.ts";
 import { type Pass, Shut } from "./pass.ts";
 import type { Phase } from "./phase.ts";
 import { Poller, type PollState } from "./poller.ts";
+import { completeStatus } from "./pushed.ts";
 
 const now = () => performance.now() / 1000;
 
@@ -45,6 +48,11 @@ export interface Updated {
 
 export class Updates extends Poller<Live> {
   endedAt = -Infinity;
+  readonly channel = new StateChannel(
+    (url, stop) => connect("websocket", { url }, { jitter: true, wait: true }, stop),
+    (state) => void this.pushed(state),
+  );
+  private details: Details | undefined;
   private first: Live | undefined;
   /** The viewer was watching when the stream became its replay, and continues if it is reopened. */
   private resumes = false;
@@ -56,9 +64,11 @@ export class Updates extends Poller<Live> {
       failed: (error) => this.failed(error),
       state: () => this.state(),
     });
+    addEventListener("pagehide", () => this.channel.stopWaiting());
   }
 
   nextVideo(): void {
+    this.channel.stopWaiting();
     this.first = undefined;
     this.resumes = false;
     this.restart();
@@ -71,11 +81,37 @@ export class Updates extends Poller<Live> {
     return live;
   }
 
+  private async pushed(state: PushedState): Promise<void> {
+    const { live: previous, servers, sharing } = this.player;
+    if (!previous?.push) return;
+    const live = completeStatus(state, previous);
+    const { origin } = servers;
+    await servers.prepare(live, sharing.wanted(live));
+    if (this.channel.state !== state || servers.origin !== origin) return;
+    this.received(live);
+    if (previous.push.partial && this.details !== state.details) this.schedule(0);
+    this.details = state.details;
+  }
+
+  /** A poll can cross a push, or see a state that is too brief to be pushed. Polling then continues. */
+  private reliesOnPush(): boolean {
+    const { live, recovery } = this.player;
+    if (!live?.push || live.state !== this.channel.state?.details.status.state) return false;
+    return live.state !== "live" || !recovery.pending;
+  }
+
+  /** Keeps a socket open while there is no media. A push source may take it until the next status. */
+  private updateSocket({ push, state }: Live, wasLive: boolean): void {
+    if (push && state !== "live") this.channel.wait(this.player.servers.url(push.moq.url));
+    else if (!push || wasLive) this.channel.stopWaiting();
+  }
+
   private state(): PollState {
     const { servers, stalledSince, phase, phaseAt, mode, recovery } = this.player;
     const stalledAt = servers.failedOver ? stalledSince : undefined;
     return {
       phase,
+      pushed: this.reliesOnPush(),
       recovering: !!recovery.pending,
       rewound: mode.kind === "dvr",
       sinceNodeFailed: now() - Math.max(stalledAt ?? -Infinity, recovery.unansweredAt),
@@ -91,6 +127,7 @@ export class Updates extends Poller<Live> {
       location.reload();
       return;
     }
+    const wasLive = player.live?.state === "live";
     player.live = live;
     const uplinkChanged = player.uplink.update(now());
     if (uplinkChanged) player.report({ type: "uplinkChanged" });
@@ -113,6 +150,7 @@ export class Updates extends Poller<Live> {
         this.onReplay(live);
         break;
     }
+    this.updateSocket(live, wasLive);
     player.changed();
   }
 
@@ -154,6 +192,7 @@ export class Updates extends Poller<Live> {
 
   private failed(failure: unknown): void {
     const { player } = this;
+    this.channel.stopWaiting();
     if (failed(failure, 404)) player.finish("gone");
     else if (failure instanceof Shut) player.finish(failure.barrier);
     else player.report({ type: "unanswered" });

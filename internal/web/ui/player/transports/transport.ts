@@ -1,6 +1,7 @@
 // The contract between the player and its transports, which transports.ts lists.
 import type { Live } from "../../api/lives.ts";
 import type { Sharing } from "../../mesh/sharing.ts";
+import type { StateChannel } from "../../moq/state.ts";
 import type { Margin } from "../pacing/margin.ts";
 import type { Servers } from "../recovery/servers.ts";
 import type { Phase } from "../session/phase.ts";
@@ -20,6 +21,7 @@ export interface PlayerContext {
   readonly servers: Servers;
   readonly margin: Margin;
   readonly sharing: Sharing;
+  readonly updates: { channel: StateChannel };
   readonly proxy: ProxyStatus;
   /** The latest status, which can be newer than the request's. */
   readonly live: Live | undefined;

@@ -59,6 +59,7 @@ function push(name: "webtransport" | "websocket"): Transport {
       const patient = servers.failedOver && !udp;
       const options = {
         endpoint: udp ? { ...moq, url } : { url },
+        channel: live.push && player.updates.channel,
         // 700 and 1800 leave HLS time to start within 3 s. Browsers open several sockets one by one.
         timeout: (player.tiled ? 7000 : fallback ? 700 : patient ? 5000 : 1800) + startAllowance(),
         holdBack: pushHoldBack(request),

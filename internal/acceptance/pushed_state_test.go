@@ -1,0 +1,130 @@
+//go:build linux
+
+//shoal:test playback
+
+package acceptance
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+)
+
+// countSockets makes a page count its WebSockets, and their messages in both directions. Without
+// WebSocketStream, which only Chromium has, all of them use this class.
+const countSockets = `window.sockets = 0, window.socketMessages = 0;
+	delete window.WebSocketStream;
+	window.WebSocket = class extends WebSocket {
+		constructor(...args) {
+			super(...args);
+			sockets++;
+			this.addEventListener('message', () => socketMessages++);
+		}
+		send(data) {
+			socketMessages++;
+			super.send(data);
+		}
+	}`
+
+func playerPhaseIs(phase string) string {
+	return fmt.Sprintf(`!!document.querySelector('.player[data-phase=%s]')`, phase)
+}
+
+func elementShows(selector, text string) string {
+	return fmt.Sprintf(`!!document.querySelector(%q)?.innerText.includes(%q)`, selector, text)
+}
+
+// checkTraffic limits a page's requests and socket messages per minute. The short form watches for
+// 10 s, which can hold one of each periodic message.
+func checkTraffic(h *site, p *browser.Page, when string, limit int) {
+	h.Helper()
+	window := testenv.Scale(10*time.Second, time.Minute)
+	messages := func() int { return browser.Eval[int](p, `sockets + socketMessages`) }
+	h.waitFor("the page is quiet "+when, func() bool {
+		before := len(p.Requests()) + messages()
+		h.sleep(1500 * time.Millisecond)
+		return len(p.Requests())+messages() == before
+	})
+	earlierRequests, earlierMessages := len(p.Requests()), messages()
+	h.sleep(window)
+	requests, exchanged := p.Requests()[earlierRequests:], messages()-earlierMessages
+	h.Logf("%s, in %v: %d socket messages and %d requests %q", when, window, exchanged, len(requests), requests)
+	if rate := (len(requests) + exchanged) * int(time.Minute/window); rate > limit {
+		h.Errorf("%d requests and socket messages per minute %s, want at most %d", rate, when, limit)
+	}
+}
+
+// TestPushedState follows a guest with an access link from the countdown to the end.
+func TestPushedState(t *testing.T) {
+	parallelHeavy(t, 30*time.Second)
+	h := newSite(t, node.Options{Args: withMoQ()})
+	v, in := h.createLive("Main hall", map[string]any{
+		"rehearsal": true, "absenceTimeout": 900, "privacy": 5, "videoPasswords": []string{"sesame"},
+		"schedules": []any{map[string]any{"startAt": time.Now().Add(time.Hour)}},
+	})
+	route, studio := "/api/v1/shoal/lives/"+v.UUID, "/api/v1/shoal/studio/"+v.UUID
+	talks := h.saveTalks(v.UUID)
+	var link struct{ Fragment string }
+	h.mustCall(http.MethodGet, route+"/access-link", nil, &link)
+	runPublisher(t, &encoder.Publisher{URL: in.address(), Source: clip(t, "25 small").Loop()})
+	p := browser.StartLowCPU(t, "host-resolver-rules=MAP shoal.test 127.0.0.1").Open(t, browser.Emulation{Width: 390, Height: 700})
+	p.AddInitScript(countSockets)
+	p.Goto(insecure(h.node.URL("/w/"+v.UUID)) + link.Fragment)
+	p.Wait(waitTimeout, elementShows(".countdown-time", ":")+" && "+elementShows(".talk-current", "one"))
+	checkTraffic(h, p, "in the countdown", 12)
+
+	h.mustCall(http.MethodPost, studio+"/release", nil, nil)
+	p.Wait(waitTimeout, playsAnything)
+	if !browser.Eval[bool](p, playsOver("WebSocket")) {
+		t.Log("the player fell back, as it may on a busy machine")
+		openOver(t, p, insecure(h.node.URL("/w/"+v.UUID)), "WebSocket")
+	} else if n := browser.Eval[int](p, `sockets`); n != 1 {
+		t.Errorf("the page has opened %d sockets, want 1", n)
+	}
+	h.mustCall(http.MethodPut, talks+"/now", map[string]any{"talk": "one"}, nil)
+	p.Wait(waitTimeout, elementShows(".talk-current", "two")+" && "+elementShows("#viewers", "1"))
+
+	h.mustCall(http.MethodPut, route+"/break", map[string]any{"message": "Back after coffee"}, nil)
+	p.Wait(waitTimeout, playerPhaseIs("interrupted")+" && "+elementShows(".player", "Back after coffee"))
+	checkTraffic(h, p, "in the break", 40)
+	keepScreenshot(t, "pushed-break.png", p)
+	h.resume(v.UUID)
+	p.Wait(waitTimeout, playsAnything)
+
+	h.mustCall(http.MethodPost, studio+"/end", nil, nil)
+	p.Wait(waitTimeout, playerPhaseIs("ended")+" || "+playerPhaseIs("waiting"))
+	h.awaitMetricValue("shoal_moq_waiting_sessions", 1)
+	h.mustCall(http.MethodPut, "/api/v1/videos/"+v.UUID, map[string]any{"privacy": 3, "name": "Board meeting"}, nil)
+	p.Wait(waitTimeout, playerPhaseIs("login"))
+	h.awaitMetricValue("shoal_moq_waiting_sessions", 0)
+	if browser.Eval[bool](p, `document.documentElement.textContent.includes('Board meeting')`) {
+		t.Error("the guest has received the private stream's name")
+	}
+}
+
+// TestGuestWithoutSocketsChangesRooms checks that polling starts playback where WebSockets fail, and
+// that a guest stops counting in the room that they leave.
+func TestGuestWithoutSocketsChangesRooms(t *testing.T) {
+	parallelHeavy(t, 8*time.Second)
+	h := newSite(t, node.Options{Lives: []string{"stage", "workshop"}, Args: []string{"--moq.max-connections", "50"}})
+	p := browser.StartLowCPU(t).Open(t, smallWindow)
+	p.AddInitScript(`delete window.WebSocketStream;
+		window.WebSocket = class extends WebSocket { constructor() { super('ws://' + location.host + '/healthz') } }`)
+	p.Goto(h.node.URL("/w/stage"))
+	p.Wait(waitTimeout, playerPhaseIs("waiting"))
+	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "25 small").Loop()})
+	p.Wait(waitTimeout, playsAnything)
+	h.awaitMetricValue("shoal_audience_viewers", 1)
+	counted := time.Now()
+	p.Goto(h.node.URL("/w/workshop"))
+	h.awaitMetricValue("shoal_audience_viewers", 0)
+	if took := time.Since(counted); took > 10*time.Second {
+		t.Errorf("the guest counted for another %v, until their report expired", took)
+	}
+}
