@@ -421,6 +421,7 @@ export class Player implements PlayerContext {
       outdated: () => current() && this.updates.schedule(0),
       failed: (reason) => current() && this.report({ type: "transportFailed", reason }),
       health: (health) => current() && this.report({ type: "health", health }),
+      silent: () => current() && this.report({ type: "requestSilent" }),
       unsupported: () => current() && this.finish("unsupported"),
       flowing: (on) => current() && this.played && (on ? this.onPlaying() : this.onWaiting()),
       late: (seconds) => current() && this.played && !this.video.paused && !this.rewind.held && this.margin.late(seconds),

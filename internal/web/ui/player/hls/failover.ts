@@ -6,7 +6,8 @@ import { type Servers, silenceTimeout } from "../recovery/servers.ts";
 /** Bounds the repeats of one request, in case each node refuses it. */
 const maxMoves = 3;
 
-export function failoverLoader(Http: HlsConfig["loader"], servers: Servers): HlsConfig["loader"] {
+/** @param silent is called repeatedly while a request makes no progress */
+export function failoverLoader(Http: HlsConfig["loader"], servers: Servers, silent: () => void): HlsConfig["loader"] {
   return class implements Loader<LoaderContext> {
     context: LoaderContext | null = null;
     readonly stats: LoaderStats;
@@ -24,7 +25,7 @@ export function failoverLoader(Http: HlsConfig["loader"], servers: Servers): Hls
       let pending = true;
       let loaded = 0;
       const watchdog = setInterval(() => {
-        if (stats.loaded === loaded) void servers.check();
+        if (stats.loaded === loaded) silent();
         loaded = stats.loaded;
       }, silenceTimeout);
       const unsubscribe = servers.onMove(() => {

@@ -125,7 +125,7 @@ export class HlsSource implements Source {
     const fetchSetup: HlsConfig["fetchSetup"] = ({ url }, init) => new Request(url, { ...init, credentials: servers.credentials });
     const plain = mode.kind === "live" ? paddingLoader(Http, () => listener.changed()) : Http;
     const http = wrapLoader(plain);
-    const loader = failover ? failoverLoader(http, servers) : http;
+    const loader = failover ? failoverLoader(http, servers, () => listener.silent?.()) : http;
     this.movable = failover && (!mesh || !!mesh.movable);
     const hasParts = mode.kind === "live" && !url.includes("/classic");
     const venue = hasParts ? wish.venue : undefined;

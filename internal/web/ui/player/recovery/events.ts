@@ -14,6 +14,8 @@ export type Event =
   /** Sent several times a second, unless playback is paused. */
   | { type: "tick" }
   | { type: "mediaArrived" }
+  /** A request for media makes no progress. */
+  | { type: "requestSilent" }
   | { type: "progressed" }
   | { type: "stallEnded" }
   | { type: "health"; health: Health }

@@ -98,7 +98,9 @@ const cases: Case[] = [
     name: "a break causes no requests, and playback has time to resume",
     steps: [
       [tick, { ...stalled, ...cluster, phase: "interrupted", live: { ...live, onBreak: true }, now: 400 }, ""],
-      [confirmed, { live }, "buffering"],
+      [{ type: "requestSilent" }, {}, ""],
+      [{ type: "requestSilent" }, { live }, "probeNodes"],
+      [confirmed, {}, "buffering"],
       [tick, { phase: "buffering", now: 401 }, "probeNodes"],
     ],
   },

@@ -56,6 +56,8 @@ function handle(state: State, event: Event, facts: Facts): Action[] {
       if (now - state.mediaAt > longSilence) state.silenceEndedAt = now;
       state.mediaAt = now;
       return [];
+    case "requestSilent":
+      return onSilence(facts);
     case "progressed":
       state.progressAt = now;
       if (now - state.errorAt > recoveredAfter) state.attempts = 0;
@@ -138,12 +140,17 @@ function onHealth(state: State, facts: Facts, health: Health): Action[] {
   return health.advised ? [{ type: "rememberCongestion" }, { type: "moveToWebSocket" }] : [{ type: "moveToWebSocket" }];
 }
 
-function checkSilence(state: State, { now, live, phase, source, stalledSince }: Facts): Action[] {
-  if (live?.onBreak && phase === "interrupted") return []; // pings and status requests reveal a failure
-  // The HLS loader notices silence by itself, but only while it has requests pending.
+function onSilence({ live, phase }: Facts): Action[] {
+  // During a break, pings and status requests reveal a failure.
+  return live?.onBreak && phase === "interrupted" ? [] : [{ type: "probeNodes" }];
+}
+
+function checkSilence(state: State, facts: Facts): Action[] {
+  const { now, source, stalledSince } = facts;
+  // The HLS loader reports silence too, but only while it has requests pending.
   const continuous = source?.pushed || source?.way === "mesh";
   const silent = continuous ? now - state.mediaAt > shortSilence : stalledSince !== undefined;
-  return silent ? [{ type: "probeNodes" }] : [];
+  return silent ? onSilence(facts) : [];
 }
 
 function checkStuck(state: State, facts: Facts): Action[] {

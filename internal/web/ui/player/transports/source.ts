@@ -39,6 +39,8 @@ export interface SourceListener {
   failed(reason: string): void;
   /** A push source reports this several times a second. */
   health(health: Health): void;
+  /** A request for media makes no progress. */
+  silent?(): void;
   /** The browser cannot decode the stream, whatever the transport. */
   unsupported(): void;
   /** Media has stopped or started arriving at a realtime source. */
