@@ -146,8 +146,8 @@ func TestMobileLink(t *testing.T) {
 	}
 }
 
-// TestLinkBecomesLossy checks that the player moves to WebTransport on a clean link, and back in the
-// same buffer when packets are lost.
+// TestLinkBecomesLossy checks that the player starts on WebTransport on a link that has been steady,
+// and moves to WebSocket in the same buffer when packets are lost.
 //
 //shoal:test delivery
 func TestLinkBecomesLossy(t *testing.T) {
@@ -157,18 +157,18 @@ func TestLinkBecomesLossy(t *testing.T) {
 	s := newLinkSite(t, 2*time.Second)
 	p := s.viewer(t, cleanViewerLink).Open(t, smallWindow)
 	p.IgnoreRequests()
-	p.AddInitScript(recordEvents + `localStorage.clear()`)
+	p.AddInitScript(recordEvents + `localStorage.clear(); localStorage['shoal.link.any.margin'] = '0.1 ' + Date.now()`)
 	logged := func(text string) string { return fmt.Sprintf(`events.some(e => e.includes(%q))`, text) }
 
 	// A busy machine looks like a bad link, so the player may rightly avoid WebTransport for a while.
 	for deadline := time.Now().Add(time.Minute); ; {
 		if time.Now().After(deadline) {
-			t.Fatal("the player never moved there and back without a gap")
+			t.Fatal("the player never moved from WebTransport without a gap")
 		}
 		s.network.All(cleanViewerLink.rule)
 		p.Goto(s.shoal.page)
-		p.Wait(waitTimeout, logged("moved to webtransport")+` || performance.now() > 10000`)
-		if !browser.Eval[bool](p, logged("moved to webtransport")) {
+		p.Wait(waitTimeout, playsAnything)
+		if !browser.Eval[bool](p, playsOver("WebTransport")) {
 			t.Log(browser.Eval[[]string](p, `events`))
 			continue
 		}
@@ -178,7 +178,7 @@ func TestLinkBecomesLossy(t *testing.T) {
 		p.Wait(waitTimeout, logged("moved to websocket")+" || "+logged("failed"))
 		awaitProgress(p, 3)
 		t.Log(browser.Eval[[]string](p, `events`))
-		if browser.Eval[bool](p, logged(`"congested":true`)+" && !"+logged("failed")+` && document.querySelector('video').buffered.length === 1`) {
+		if browser.Eval[bool](p, logged("advice")+" && !"+logged("failed")+` && document.querySelector('video').buffered.length === 1`) {
 			break
 		}
 	}

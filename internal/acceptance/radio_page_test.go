@@ -84,6 +84,20 @@ func TestRadioPage(t *testing.T) {
 	leavePage(t, phone)
 }
 
+// TestAACRadioOnApple checks that a browser with Safari's vendor string plays from /listen.
+func TestAACRadioOnApple(t *testing.T) {
+	parallelHeavy(t, 6*time.Second)
+	h := newSite(t, radioOptions())
+	v, in := h.createLive("Harbour Radio", nil)
+	sendTone(t, h.node, in.Key, 400, "-content_type audio/aac -f adts")
+	h.awaitPlayable(v.UUID)
+	p := browser.Shared(t).Open(t, smallWindow)
+	p.AddInitScript(`Object.defineProperty(navigator, 'vendor', {value: 'Apple Computer, Inc.'})`)
+	p.Goto(h.node.URL("/w/" + v.UUID))
+	p.Wait(waitTimeout, radioPlays+` && document.querySelector('video').src.includes('/listen/')`)
+	leavePage(t, p)
+}
+
 // leavePage checks the page for errors and stops its playback. The tab must not be checked again:
 // Chromium may still request the media session's artwork, from the blank page, which may not load it.
 func leavePage(t *testing.T, p *browser.Page) {

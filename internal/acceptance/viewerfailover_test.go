@@ -195,6 +195,41 @@ func (tt failoverCase) run(t *testing.T, c *cluster, p *browser.Page) {
 	}
 }
 
+// TestViewerFailoverWithoutHLS stops the page's node before the player has downloaded hls.js.
+func TestViewerFailoverWithoutHLS(t *testing.T) {
+	parallelHeavy(t, 15*time.Second)
+	c := &cluster{t: t}
+	for i := range 3 {
+		args := []string{"--cluster.name", fmt.Sprint("n", i), "--moq.max-connections", "50"}
+		c.nodes = append(c.nodes, node.Start(t, node.Options{Args: args}))
+		c.data = append(c.data, c.nodes[i].Data)
+	}
+	c.joinAll()
+	c.awaitServers()
+	h, home := logInAsRoot(t, c.nodes[0]), c.nodes[2]
+	v, in := h.createLive("stage", nil)
+	c.awaitConverged()
+	runPublisher(t, &encoder.Publisher{URL: c.nodes[0].Server() + "/" + in.Key, Source: clip(t, "25 small").Loop()})
+	h.awaitPlayable(v.UUID)
+
+	p := browser.Start(t, peerFlags...).Open(t, smallWindow)
+	// The download is due as late as possible, and there is no native HLS, as in Firefox.
+	p.AddInitScript(`{
+		const random = Math.random;
+		Math.random = () => 0.99 + random() / 100;
+		HTMLMediaElement.prototype.canPlayType = () => '';
+	}`)
+	openOver(t, p, home.URL("/w/"+v.UUID), "WebSocket")
+	home.Signal(syscall.SIGSTOP)
+	defer home.Signal(syscall.SIGCONT)
+	awaitFrames(p, 4*paintedFrameRate) // more than the buffer holds
+
+	// Once WebSockets fail too, only a page from another node can play.
+	p.Do(`window.WebSocket = window.WebSocketStream = function () { throw new Error('blocked') }`)
+	p.Press("a")
+	p.Wait(waitTimeout, fmt.Sprintf(`location.host !== %q && %s`, home.HTTP, playsAnything))
+}
+
 // TestViewerFailoverOnLAN has nodes with the default listeners, and unplugs the one that served the page.
 func TestViewerFailoverOnLAN(t *testing.T) {
 	if !testenv.Bench() {
