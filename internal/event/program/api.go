@@ -1,5 +1,5 @@
-// Package program serves the program of a conference room, and imports it from iCalendar files and
-// from the schedule XML of frab and pretalx. Package talks stores it.
+// Package program serves the program of a conference room, and imports it from CSV, iCalendar and
+// the schedule XML of frab and pretalx. Package talks stores it.
 package program
 
 import (
@@ -102,7 +102,7 @@ func (r *Routes) Operations() []api.Operation {
 		start,
 		{
 			ID: "importTalks", Method: "POST", Path: path + "/import", Access: api.Owner, Status: http.StatusOK, Run: r.importFile,
-			Summary: "Read the rooms and talks in an iCalendar file or a schedule XML file. Nothing is saved.",
+			Summary: "Read the rooms and talks in a CSV, iCalendar or schedule XML file, which may be zipped. Nothing is saved.",
 			Query:   api.TypeOf[importQuery](), Body: api.TypeOf[api.FileBody](), BodyTypes: []string{api.TypeBinary},
 			Reply: api.TypeOf[importedProgram](), ReplyType: api.TypeJSON,
 		},
@@ -229,7 +229,9 @@ func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, er
 }
 
 type importQuery struct {
-	TimeZone string `json:"timeZone" rule:"max=64" default:"UTC" doc:"IANA name of the zone for times that have none."`
+	TimeZone   string `json:"timeZone" rule:"max=64" default:"UTC" doc:"IANA name of the zone for times that have none."`
+	Date       string `json:"date" rule:"max=10" doc:"YYYY-MM-DD. The day of a CSV file without dates. A date without a year is taken to be near it."`
+	MonthFirst bool   `json:"monthFirst" doc:"Read 05/06/2030 as May 6, unless the file's other dates show the order."`
 }
 
 func (r *Routes) importFile(c *api.Call) error {
@@ -240,6 +242,10 @@ func (r *Routes) importFile(c *api.Call) error {
 	zone := loadZone(q.TimeZone)
 	if zone == nil {
 		return api.Errorf(http.StatusBadRequest, "Unknown time zone %q. Use a name such as Europe/Berlin.", q.TimeZone)
+	}
+	date, err := time.Parse(time.DateOnly, q.Date)
+	if err != nil && q.Date != "" {
+		return api.Invalid("date", "must have the form 2030-05-17")
 	}
 	if c.Request.ContentLength > maxFileBytes {
 		return &http.MaxBytesError{Limit: maxFileBytes}
@@ -254,7 +260,7 @@ func (r *Routes) importFile(c *api.Call) error {
 	if err != nil {
 		return err
 	}
-	imported, err := parse(data, zone)
+	imported, err := parse(data, defaults{zone: zone, date: date, monthFirst: q.MonthFirst})
 	if err != nil {
 		return api.CodeErrorf(http.StatusBadRequest, "invalid_program", "The program could not be read: %v.", err)
 	}

@@ -1,7 +1,6 @@
 package program
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	ics "github.com/arran4/golang-ical"
 
 	"shoal/internal/event/talks"
+	"shoal/internal/media/charset"
 )
 
 // maxPropertyBytes limits a property that is parsed. Descriptions and attachments are skipped.
@@ -26,53 +26,95 @@ var (
 	calendarDuration = regexp.MustCompile(`^\+?P(?:(\d{1,2})W)?(?:(\d{1,3})D)?(?:T(?:(\d{1,4})H)?(?:(\d{1,5})M)?(?:(\d{1,7})S)?)?$`)
 )
 
-const calendarLayout = "20060102T150405"
+const calendarLayout, calendarDateLayout = "20060102T150405", "20060102"
 
-var usedProperties = []string{"UID", "SUMMARY", "LOCATION", "DTSTART", "DTEND", "DURATION", "STATUS", "RRULE", "RDATE", "TZID", "TZOFFSETTO"}
+const outlookAllDay = "X-MICROSOFT-CDO-ALLDAYEVENT"
+
+var usedProperties = []string{
+	"UID", "SUMMARY", "LOCATION", "DTSTART", "DTEND", "DURATION", "STATUS", outlookAllDay,
+	"RRULE", "RDATE", "EXDATE", "RECURRENCE-ID", "TZID", "TZOFFSETTO",
+}
 
 // component holds the properties of a VEVENT or another component by name.
 type component map[string]property
 
-type property struct{ value, zone string }
+type property struct {
+	value, zone string
+	onward      bool       // RANGE=THISANDFUTURE
+	repeats     []property // the further lines of RDATE and EXDATE
+}
 
 func (c component) text(name string) string { return c[name].value }
 
-// set parses the text after a property's name, and reports whether it is valid. The first value wins.
+// set parses the text after a property's name, and reports whether it is valid. The first value wins,
+// except in lists of dates.
 func (c component) set(name, rest string) bool {
-	if _, repeated := c[name]; repeated {
+	first, repeated := c[name]
+	if repeated && !isDateList(name) {
 		return true
 	}
-	parsed, err := ics.ParseProperty(ics.ContentLine(name + rest[:min(len(rest), maxPropertyBytes)]))
-	if err != nil || parsed == nil {
-		return false
+	p, ok := parseProperty(rest)
+	if !isDateList(name) {
+		p.value = ics.FromText(p.value[:min(len(p.value), maxPropertyBytes)])
 	}
-	p := property{value: strings.TrimSpace(parsed.Value)}
-	for parameter, values := range parsed.ICalParameters {
-		if strings.EqualFold(parameter, "TZID") {
-			p.zone = cmp.Or(values...)
-		}
+	if repeated {
+		first.repeats = append(first.repeats, p)
+		p = first
 	}
 	c[name] = p
-	return true
+	return ok
+}
+
+func isDateList(name string) bool { return name == "RDATE" || name == "EXDATE" }
+
+// parseProperty parses parameters and a value (RFC 5545, section 3.1). ics.ParseProperty would take
+// quadratic time in the number of parameters.
+func parseProperty(text string) (p property, ok bool) {
+	start, quoted := 0, false
+	for i := range min(len(text), maxPropertyBytes) {
+		if text[i] == '"' {
+			quoted = !quoted
+		}
+		if quoted || text[i] != ';' && text[i] != ':' {
+			continue
+		}
+		name, value, _ := strings.Cut(text[start:i], "=")
+		if strings.EqualFold(name, "TZID") {
+			p.zone = ics.FromText(strings.Trim(value, `"`))
+		} else if strings.EqualFold(name, "RANGE") {
+			p.onward = true
+		}
+		start = i + 1
+		if text[i] == ':' {
+			p.value = strings.TrimSpace(text[start:])
+			return p, true
+		}
+	}
+	return p, false
+}
+
+// calendarReader holds what the events of one file share.
+type calendarReader struct {
+	*importer
+	zoneName    string          // X-WR-TIMEZONE
+	replaced    map[string]bool // occurrences that have an event of their own, by occurrenceID
+	rescheduled map[string]bool // UIDs of series that change from some occurrence onward
+	spare       int             // how many talks series may still add
 }
 
 // readCalendar reads iCalendar (RFC 5545). It parses one property at a time instead of the whole
 // calendar, which bounds the memory and ignores faults in properties that a program does not need.
 func (im *importer) readCalendar(data []byte) error {
-	const header = "BEGIN:VCALENDAR"
-	if !bytes.EqualFold(data[:min(len(data), len(header))], []byte(header)) {
-		return errFormat
-	}
 	im.note(noteNoOptOut)
 	var open, events []component
 	var zone string
 	// Unfold before decoding, because a fold can split a character.
-	for line := range bytes.Lines(toUTF8([]byte(unfolder.Replace(string(data))))) {
-		i := bytes.IndexAny(line, ":;")
+	for line := range strings.Lines(charset.Decode([]byte(unfolder.Replace(string(data))))) {
+		i := strings.IndexAny(line, ":;")
 		if i < 0 {
 			continue
 		}
-		switch name, rest := strings.ToUpper(string(line[:i])), string(bytes.TrimSpace(line[i:])); {
+		switch name, rest := strings.ToUpper(line[:i]), strings.TrimSpace(line[i:]); {
 		case len(events) > maxFileTalks:
 			return errTooMany
 		case name == "BEGIN":
@@ -94,52 +136,76 @@ func (im *importer) readCalendar(data []byte) error {
 		case name == "X-WR-TIMEZONE":
 			zone = rest[1:]
 		case slices.Contains(usedProperties, name):
+			if isDateList(name) {
+				im.listedDates += 1 + strings.Count(rest, ",")
+			}
+			if im.listedDates > maxListedDates {
+				return errTooManyDates
+			}
 			if !open[len(open)-1].set(name, rest) {
-				return fmt.Errorf("the line %q is not valid iCalendar", cleanText(string(line)))
+				return fmt.Errorf("the line %q is not valid iCalendar", cleanText(line))
 			}
 		}
 	}
 	if len(open) > 0 {
 		return errors.New("the calendar is incomplete; download it again")
 	}
-	for _, e := range events { // time zones may follow the events
-		if err := im.addCalendarEvent(e, zone); err != nil {
+	// Time zones and changes to a series may follow the events.
+	c := calendarReader{importer: im, zoneName: zone, spare: maxFileTalks - im.count - len(events)}
+	c.findChanges(events)
+	for _, e := range events {
+		if err := c.addEvent(e); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (im *importer) addCalendarEvent(e component, zone string) (err error) {
+func (c *calendarReader) addEvent(e component) (err error) {
+	// frab and pretalx append " - " and the speakers, even if there are none.
+	t := talks.Talk{ID: e.text("UID"), Title: strings.TrimSuffix(cleanText(e.text("SUMMARY")), " -")}
 	switch {
 	case strings.EqualFold(e.text("STATUS"), "CANCELLED"):
 		return nil
-	case len(e.text("DTSTART")) == len("20060102"):
-		im.note(noteAllDay)
+	case len(e.text("DTSTART")) == len(calendarDateLayout), strings.EqualFold(e.text(outlookAllDay), "TRUE"):
+		c.note(noteAllDay)
 		return nil
-	case e.text("RRULE") != "" || e.text("RDATE") != "":
-		im.note(noteRecurring)
+	case t.Title == "":
+		c.note(noteUntitled)
+		return nil
 	}
-	// frab and pretalx append " - " and the speakers, even if there are none.
-	t := talks.Talk{ID: e.text("UID"), Title: strings.TrimSuffix(cleanText(e.text("SUMMARY")), " -")}
-	t.Start, err = im.calendarTime(e, "DTSTART", zone)
+	t.Start, err = c.time("DTSTART", e["DTSTART"])
 	switch t.End = t.Start; {
 	case err != nil:
 	case e.text("DTEND") != "":
-		t.End, err = im.calendarTime(e, "DTEND", zone)
+		t.End, err = c.time("DTEND", e["DTEND"])
 	case e.text("DURATION") != "":
 		var length time.Duration
 		length, err = parseDuration(e.text("DURATION"), calendarDuration, 7*day, day, time.Hour, time.Minute, time.Second)
 		t.End = t.Start.Add(length)
 	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return fmt.Errorf("%q has an %w", t.Title, err)
+	case isAllDay(t.Start, t.End), isAllDay(t.Start.In(c.defaults.zone), t.End.In(c.defaults.zone)):
+		c.note(noteAllDay)
+		return nil
+	case e.text("RECURRENCE-ID") != "":
+		t.ID = occurrenceID(e, c.dateKey(e["RECURRENCE-ID"]))
+	case e.text("RRULE") != "" || e.text("RDATE") != "":
+		return c.addSeries(e, t)
 	}
-	return im.add(e.text("LOCATION"), t)
+	return c.add(e.text("LOCATION"), t)
 }
 
-func (im *importer) calendarTime(e component, name, zone string) (time.Time, error) {
-	value := strings.ToUpper(e.text(name))
+// isAllDay reports whether an event lasts from midnight to a later midnight, or to 23:59.
+func isAllDay(start, end time.Time) bool {
+	return timeOfDay(start) == 0 && end.Sub(start) > day/2 && (timeOfDay(end) == 0 || timeOfDay(end) == day-time.Minute)
+}
+
+// time returns the time in a property. The name is for the error.
+func (c *calendarReader) time(name string, p property) (time.Time, error) {
+	value := strings.ToUpper(p.value)
 	if t, err := time.Parse(calendarLayout+"Z0700", value); err == nil {
 		return t, nil
 	}
@@ -148,13 +214,13 @@ func (im *importer) calendarTime(e component, name, zone string) (time.Time, err
 		return local, fmt.Errorf("invalid %s %q", name, cleanText(value))
 	}
 	// For a name such as Europe/Berlin, the database is more complete than most files.
-	zone = cmp.Or(e[name].zone, zone)
+	zone := cmp.Or(p.zone, c.zoneName)
 	if !strings.Contains(zone, "/") {
-		if offset, ok := offsetAt(im.observances, zone, local); ok {
-			return local.Add(-time.Duration(offset) * time.Second), nil
+		if offset, ok := offsetAt(c.observances, zone, local); ok {
+			return time.ParseInLocation(calendarLayout, value, time.FixedZone("", offset))
 		}
 	}
-	return time.ParseInLocation(calendarLayout, value, im.zone(zone))
+	return time.ParseInLocation(calendarLayout, value, c.zone(zone))
 }
 
 const day = 24 * time.Hour

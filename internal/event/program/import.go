@@ -12,15 +12,12 @@ import (
 	_ "time/tzdata" // an appliance or a container may have no time zone database
 	"unicode"
 	"unicode/utf16"
-	"unicode/utf8"
 
 	ics "github.com/arran4/golang-ical"
-	"golang.org/x/text/encoding/charmap"
-	xunicode "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 	"golang.org/x/text/unicode/norm"
 
 	"shoal/internal/event/talks"
+	"shoal/internal/media/charset"
 )
 
 // Limits of an imported file, which holds all rooms of a conference.
@@ -36,16 +33,22 @@ const (
 	noteAllDay      = "all_day"
 	noteRecurring   = "recurring"
 	noteNoOptOut    = "no_opt_out"
+	noteUntitled    = "untitled"
+	noteNoTime      = "no_time"
+	noteTwoTimes    = "two_times"
+	noteDateOrder   = "date_order"
+	noteAssumedDate = "assumed_date"
+	noteNight       = "night"
 )
 
 var (
-	errFormat  = errors.New("the file is neither iCalendar (.ics) nor the schedule XML of frab or pretalx")
+	errFormat  = errors.New("the file is neither iCalendar (.ics), nor the schedule XML of frab or pretalx, nor CSV with headings such as Date, Start and Title")
 	errTooMany = fmt.Errorf("the file has more than %d talks", maxFileTalks)
 )
 
 type importedProgram struct {
 	Rooms []importedRoom `json:"rooms"`
-	Notes []string       `json:"notes" doc:"assumed_zone: some times had no known zone. all_day: all-day events were left out. recurring: repeating events appear once. no_opt_out: the file does not say which talks must not be recorded."`
+	Notes []string       `json:"notes" doc:"assumed_zone: some times had no known zone. all_day: all-day events were left out. recurring: long or irregular series appear at most once. no_opt_out: the file does not say which talks must not be recorded. untitled, no_time: entries without a title or a time were left out. two_times: a talk has two different starts. date_order: day and month could be swapped; see monthFirst. assumed_date: a date or a year was missing; see date. night: a talk in a table starts before 6:00."`
 }
 
 type importedRoom struct {
@@ -53,33 +56,40 @@ type importedRoom struct {
 	Talks []talks.Talk `json:"talks"`
 }
 
+// defaults holds the user's choices for what a file leaves open.
+type defaults struct {
+	zone       *time.Location
+	date       time.Time // midnight in UTC; zero if the file must have complete dates
+	monthFirst bool
+}
+
 // importer collects the talks of a file.
 type importer struct {
 	importedProgram
-	defaultZone *time.Location
-	zones       map[string]*time.Location // by name; nil if unknown
-	ids         map[string]int            // how often each of the file's IDs has occurred
-	observances []observance
-	count       int
+	defaults     defaults
+	zones        map[string]*time.Location // by name; nil if unknown
+	ids          map[string]int            // how often each of the file's IDs has occurred
+	observances  []observance
+	count        int
+	listedDates  int // in RDATE and EXDATE
+	skippedDates int // occurrences that were left out
 }
 
 // parse reads a program in any supported format. Its errors can be shown to the user.
-func parse(data []byte, defaultZone *time.Location) (importedProgram, error) {
-	im := importer{defaultZone: defaultZone, zones: map[string]*time.Location{}, ids: map[string]int{}}
+func parse(data []byte, d defaults) (importedProgram, error) {
+	im := importer{defaults: d, zones: map[string]*time.Location{}, ids: map[string]int{}}
 	im.Notes = []string{}
-	data, _, err := transform.Bytes(xunicode.BOMOverride(transform.Nop), data)
-	data = bytes.Trim(data, " \t\r\n\x00\x1a\ufeff")
+	var err error
 	switch {
-	case err != nil:
-	case len(data) == 0:
-		err = errors.New("the file is empty")
-	case data[0] == '<':
-		err = im.readSchedule(data)
+	case bytes.HasPrefix(data, []byte(zipSignature)):
+		err = im.readArchive(data)
+	case bytes.HasPrefix(data, []byte(xlsSignature)):
+		err = errWorkbook
 	default:
-		err = im.readCalendar(data)
+		err = im.readText(data)
 	}
-	if err == nil && im.count == 0 {
-		err = errors.New("the file has no talks with a start time")
+	if err == nil && len(im.Rooms) == 0 {
+		err = errors.New("the file has no talks with a title and a start time")
 	}
 	for _, room := range im.Rooms {
 		sortTalks(room.Talks)
@@ -87,12 +97,20 @@ func parse(data []byte, defaultZone *time.Location) (importedProgram, error) {
 	return im.importedProgram, err
 }
 
-// toUTF8 reads text that is not UTF-8 as Windows-1252, in which Windows editors save it.
-func toUTF8(data []byte) []byte {
-	if !utf8.Valid(data) {
-		data, _ = charmap.Windows1252.NewDecoder().Bytes(data) // every byte can be decoded
+// readText recognizes a file's format by its content, and reads it.
+func (im *importer) readText(data []byte) error {
+	const calendarHeader = "BEGIN:VCALENDAR"
+	data = bytes.Trim(charset.DecodeUnicode(data), "\x00\x1a\ufeff")
+	trimmed := bytes.Trim(data, " \t\r\n\x00\x1a\ufeff")
+	switch {
+	case len(trimmed) == 0:
+		return errors.New("the file is empty")
+	case trimmed[0] == '<':
+		return im.readSchedule(trimmed)
+	case bytes.EqualFold(trimmed[:min(len(trimmed), len(calendarHeader))], []byte(calendarHeader)):
+		return im.readCalendar(trimmed)
 	}
-	return data
+	return im.readTable(charset.Decode(data))
 }
 
 // add adds a talk. Its ID is derived from the file's, so that it survives another import.
@@ -105,7 +123,8 @@ func (im *importer) add(room string, t talks.Talk) error {
 	t.Start, t.End = t.Start.UTC(), t.End.UTC()
 	switch {
 	case t.Title == "":
-		return fmt.Errorf("the talk at %s has no title", t.Start.Format("2006-01-02 15:04 UTC"))
+		im.note(noteUntitled)
+		return nil
 	case !plausible(t.Start) || !plausible(t.End):
 		return fmt.Errorf("the date of %q is not between 1970 and 2200", t.Title)
 	case t.End.Before(t.Start):
@@ -130,16 +149,22 @@ func (im *importer) note(note string) {
 
 // zone returns the named time zone, or else the user's.
 func (im *importer) zone(name string) *time.Location {
+	if zone := im.knownZone(name); zone != nil {
+		return zone
+	}
+	im.note(noteAssumedZone)
+	return im.defaults.zone
+}
+
+// knownZone returns the named time zone, or nil.
+func (im *importer) knownZone(name string) *time.Location {
 	const maxZones = 50 // each lookup reads the time zone database
 	zone, known := im.zones[name]
 	if !known && len(im.zones) < maxZones {
 		zone = loadZone(name)
 		im.zones[name] = zone
 	}
-	if zone == nil {
-		im.note(noteAssumedZone)
-	}
-	return cmp.Or(zone, im.defaultZone)
+	return zone
 }
 
 // loadZone returns the zone with an IANA or Windows name, or nil. It ignores a vendor's prefix, as in

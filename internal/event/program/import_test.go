@@ -15,7 +15,7 @@ import (
 
 // describe parses a file for a user who is an hour behind UTC.
 func describe(file string) string {
-	p, err := parse([]byte(file), time.FixedZone("", -3600))
+	p, err := parse([]byte(file), defaults{zone: time.FixedZone("", -3600)})
 	if err != nil {
 		return err.Error()
 	}
@@ -46,13 +46,14 @@ Workshop|17 08:00|1560|Hackathon||false
 `,
 		"frab.xml":    "Großer Saal|18 00:30|45|Später Vortrag||false\nGroßer Saal|18 01:30|60|Quiz||true\nassumed_zone",
 		"pretalx.ics": "Main hall|17 07:30|30|Opening; welcome - Programme committee, Équipe vidéo||false\nno_opt_out",
+		"program.csv": "Hall|17 15:00|60|Tides, maps and cafés|Harbor office, Équipe vidéo|false\nHall|17 17:00|30|Closing||true\nFoyer|18 10:15|45|Posters|Students|false\nassumed_zone",
 		"frab.ics":    "Saal 1|17 07:30|30|Eröffnung - Orga||false\nSaal 1|17 15:00|60|Closing||false\nno_opt_out",
 	} {
 		text := sample(t, name)
 		utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
 		ansi, _ := charmap.Windows1252.NewEncoder().String(text)
 		for variant, file := range map[string]string{
-			"original": text, "BOM": "\ufeff\n" + text, "UTF-16": utf16, "Windows-1252": ansi, "CRLF": strings.ReplaceAll(text, "\n", "\r\n"),
+			"original": text, "BOM": "\ufeff\n" + text, "UTF-16": utf16, "Windows-1252": ansi, "ZIP": zipped(t, "._"+name, "<", "export/"+name, text), "CRLF": strings.ReplaceAll(text, "\n", "\r\n"),
 		} {
 			if got := describe(file); got != want {
 				t.Errorf("%s, %s:\n%s\nwant:\n%s", name, variant, got, want)
@@ -61,10 +62,11 @@ Workshop|17 08:00|1560|Hackathon||false
 	}
 }
 
+func calendar(events ...string) string {
+	return "BEGIN:VCALENDAR\nBEGIN:VEVENT\n" + strings.Join(events, "\nEND:VEVENT\nBEGIN:VEVENT\n") + "\nEND:VEVENT\nEND:VCALENDAR\n"
+}
+
 func TestUnusualFiles(t *testing.T) {
-	calendar := func(events ...string) string {
-		return "BEGIN:VCALENDAR\nBEGIN:VEVENT\n" + strings.Join(events, "\nEND:VEVENT\nBEGIN:VEVENT\n") + "\nEND:VEVENT\nEND:VCALENDAR\n"
-	}
 	const talk = "SUMMARY:A\nDTSTART:20300517T090000Z"
 	schedule := sample(t, "pretalx.xml")
 	for _, tt := range []struct{ file, want string }{
@@ -96,6 +98,16 @@ func TestUnusualFiles(t *testing.T) {
 		{"<!DOCTYPE html><html>", "neither"},
 		{`{"schedule": {}}`, "neither"},
 		{" ", "empty"},
+		{calendar("SUMMARY:Café für alle\nDESCRIPTION:cut \xc3\n" + talk), "|Café für alle|"},
+		{strings.Replace(schedule, "Hackathon", "Hackathon \xc3", 1), "Équipe vidéo"},
+		{calendar(talk, "DTSTART:20300517T100000Z"), "|A||false\nno_opt_out untitled"},
+		{strings.Replace(schedule, ">Hackathon<", "><", 1), "board||false\nuntitled"},
+		{calendar(talk, talk+"\nX-MICROSOFT-CDO-ALLDAYEVENT:TRUE"), "all_day"},
+		{calendar(talk, "SUMMARY:B\nDTSTART;TZID=Asia/Tokyo:20300517T000000\nDURATION:P2D"), "all_day"},
+		{calendar(talk, "SUMMARY:B\nDTSTART:20300517T010000Z\nDTEND:20300518T005900Z"), "all_day"},
+		{calendar("SUMMARY;ALTREP=\"cid:a;b\":B: C\n" + talk), "|B: C|"},
+		{strings.Replace(schedule, "<start>09:30", "<start>07:30", 1), "two_times"},
+		{"Date,Start,Title\n2030-05-17,9:00,\xc4\xee\xf0\xee\xe3\xe0 \xe4\xee\xec\xee\xe9", "|Дорога домой|"},
 	} {
 		if got := describe(tt.file); !strings.Contains(got, tt.want) {
 			t.Errorf("%.150q: got %q, want %q", tt.file, got, tt.want)
@@ -124,7 +136,21 @@ func TestCalendarZoneMatchesDatabase(t *testing.T) {
 	}
 }
 
-func FuzzCalendar(f *testing.F) { fuzzImport(f, "pretalx.ics", "frab.ics") }
+func FuzzCalendar(f *testing.F) {
+	f.Add([]byte(calendar(series+"RRULE:FREQ=WEEKLY;BYDAY=MO;UNTIL=20300601\nEXDATE:20300520\nRDATE:20300521", series+"RECURRENCE-ID:20300517T090000")))
+	fuzzImport(f, "pretalx.ics", "frab.ics")
+}
+
+func FuzzArchive(f *testing.F) {
+	f.Add([]byte(zipped(f, "a.ics", sample(f, "frab.ics"))))
+	fuzzImport(f)
+}
+
+func FuzzTable(f *testing.F) {
+	f.Add([]byte("17 May\nTime;Length;Title\n2-3pm;;A\n2030-05-17T09:00:00-04:00;1h30;B"))
+	fuzzImport(f, "program.csv")
+}
+
 func FuzzSchedule(f *testing.F) { fuzzImport(f, "pretalx.xml", "frab.xml") }
 
 // fuzzImport checks that whatever is imported can be saved.
@@ -133,7 +159,7 @@ func fuzzImport(f *testing.F, seeds ...string) {
 		f.Add([]byte(sample(f, name)))
 	}
 	f.Fuzz(func(t *testing.T, file []byte) {
-		p, err := parse(file, time.UTC)
+		p, err := parse(file, defaults{zone: time.UTC, date: time.Date(2030, 5, 17, 0, 0, 0, 0, time.UTC)})
 		if err != nil {
 			return
 		}

@@ -10,11 +10,9 @@ import (
 	"regexp"
 	"strings"
 	"time"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding/htmlindex"
 
 	"shoal/internal/event/talks"
+	"shoal/internal/media/charset"
 )
 
 // These limits bound the memory that encoding/xml uses.
@@ -51,7 +49,7 @@ func (im *importer) readSchedule(data []byte) error {
 			return fmt.Errorf("an XML element is larger than %d KiB", maxTagBytes>>10)
 		}
 	}
-	decoder := xml.NewDecoder(bytes.NewReader(decodeXML(data)))
+	decoder := xml.NewDecoder(strings.NewReader(decodeXML(data)))
 	decoder.Entity = xml.HTMLEntity
 	decoder.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
 	r := scheduleReader{importer: im}
@@ -89,21 +87,21 @@ func (im *importer) readSchedule(data []byte) error {
 
 // decodeXML converts a file to UTF-8. Editors do not update the declaration, so it counts only if the
 // file is not UTF-8. Characters that XML forbids, which speakers paste into abstracts, become spaces.
-func decodeXML(data []byte) []byte {
-	if m := declaredEncoding.FindSubmatch(data); m != nil && !utf8.Valid(data) && !bytes.HasPrefix(bytes.ToLower(m[1]), []byte("utf")) {
-		if encoding, err := htmlindex.Get(string(m[1])); err == nil {
-			data, _ = encoding.NewDecoder().Bytes(data) // invalid bytes are replaced
-		}
+func decodeXML(data []byte) string {
+	var declared string
+	if m := declaredEncoding.FindSubmatch(data); m != nil {
+		declared = string(m[1])
 	}
-	if escapedNoncharacter.Match(data) { // replacing always copies the file
-		data = escapedNoncharacter.ReplaceAll(data, []byte(" "))
+	text := charset.DecodeDeclared(data, declared)
+	if escapedNoncharacter.MatchString(text) { // replacing always copies the file
+		text = escapedNoncharacter.ReplaceAllString(text, " ")
 	}
-	return bytes.Map(func(r rune) rune {
+	return strings.Map(func(r rune) rune {
 		if r < ' ' && r != '\n' || r == 0xfffe || r == 0xffff {
 			return ' '
 		}
 		return r
-	}, toUTF8(data))
+	}, text)
 }
 
 func (r *scheduleReader) begin(path string, attributes []xml.Attr) {
@@ -153,6 +151,9 @@ func (r *scheduleReader) addEvent() error {
 		return fmt.Errorf("%q has an %w", t.Title, err)
 	}
 	t.Start, t.End = start, start.Add(length)
+	if r.contradicts(start) {
+		r.note(noteTwoTimes)
+	}
 	optOut, stated := r.fields["recording/optout"]
 	if !stated {
 		r.note(noteNoOptOut)
@@ -185,4 +186,18 @@ func (r *scheduleReader) start() (time.Time, error) {
 		}
 	}
 	return time.Time{}, fmt.Errorf("invalid start %q; expected a form such as 2030-05-17T09:30:00+02:00", text)
+}
+
+// contradicts reports whether the current event's <start> is another time of day than its <date>. The
+// date may be in UTC, while <start> is the time at the venue.
+func (r *scheduleReader) contradicts(date time.Time) bool {
+	stated, ok := parseClock(r.fields["start"])
+	if !ok || stated == timeOfDay(date) {
+		return false
+	}
+	if zone := r.knownZone(r.zoneName); zone != nil {
+		return stated != timeOfDay(date.In(zone))
+	}
+	_, offset := date.Zone()
+	return offset != 0
 }

@@ -1,6 +1,6 @@
 // A room's program of talks, and the cuts between their replays.
 import { call, path, query } from "./call.ts";
-import type { Reply } from "./types.ts";
+import type { Query, Reply } from "./types.ts";
 
 export type Program = Reply<"getTalks">;
 export type Talk = Program["talks"][number];
@@ -29,10 +29,10 @@ export function startTalk(stream: string, talk: string): Promise<Program> {
   return call("PUT", `${base(stream)}/now`, { json: { talk } });
 }
 
-export function readProgramFile(stream: string, file: Blob): Promise<ImportedProgram> {
+export function readProgramFile(stream: string, file: Blob, dates: Query<"importTalks">): Promise<ImportedProgram> {
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   const body = new Blob([file], { type: "application/octet-stream" });
-  return call("POST", `${base(stream)}/import${query({ timeZone })}`, { body, patience: 60_000 });
+  return call("POST", `${base(stream)}/import${query({ ...dates, timeZone })}`, { body, patience: 60_000 });
 }
 
 export function getCut(replay: string): Promise<Cut> {

@@ -1,0 +1,78 @@
+package program
+
+import (
+	"archive/zip"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+)
+
+const (
+	zipSignature      = "PK\x03\x04"
+	zipEntrySignature = "PK\x01\x02"
+	xlsSignature      = "\xd0\xcf\x11\xe0"
+	maxArchiveFiles   = 1000
+)
+
+var (
+	errWorkbook = errors.New("the file is a workbook; in Excel, LibreOffice or Numbers, choose File > Save As or Export, select CSV, and import that file")
+	errArchive  = errors.New("the ZIP file is damaged or has a password; unzip it and import the program inside")
+)
+
+// workbookFiles identify the formats of Excel, LibreOffice and Numbers, which are ZIP files too.
+var workbookFiles = []string{"xl/workbook.xml", "xl/workbook.bin", "content.xml", "Index/Document.iwa"}
+
+// readArchive reads the programs in a ZIP file, such as Google Calendar's export. An archive may hold
+// the same program in several formats, so only the most informative one counts.
+func (im *importer) readArchive(data []byte) error {
+	// archive/zip reads the whole directory into memory, whatever count the file declares.
+	if bytes.Count(data, []byte(zipEntrySignature)) > maxArchiveFiles {
+		return fmt.Errorf("the ZIP file holds more than %d files", maxArchiveFiles)
+	}
+	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+	if err != nil {
+		return errArchive
+	}
+	if slices.ContainsFunc(archive.File, func(f *zip.File) bool { return slices.Contains(workbookFiles, f.Name) }) {
+		return errWorkbook
+	}
+	remaining := uint64(maxFileBytes)
+	for _, extension := range []string{".xml", ".csv", ".tsv", ".ics"} {
+		for _, f := range archive.File {
+			name := path.Base(f.Name)
+			if strings.HasPrefix(name, ".") || !strings.EqualFold(path.Ext(name), extension) || f.UncompressedSize64 == 0 {
+				continue
+			}
+			// Entries can share their compressed data, so that counts too.
+			size := max(f.UncompressedSize64, f.CompressedSize64)
+			if size > remaining {
+				return fmt.Errorf("the unzipped files are larger than %d MiB", maxFileBytes>>20)
+			}
+			remaining -= size
+			if err := im.readArchived(f); err != nil && !errors.Is(err, errFormat) {
+				return fmt.Errorf("%s: %w", cleanText(name), err)
+			}
+		}
+		if len(im.Rooms) > 0 {
+			return nil
+		}
+	}
+	return errors.New("the ZIP file has no .csv, .ics or schedule XML file with talks")
+}
+
+func (im *importer) readArchived(f *zip.File) error {
+	r, err := f.Open()
+	if err != nil {
+		return errArchive
+	}
+	defer r.Close()
+	data, err := io.ReadAll(r) // fails beyond the declared size
+	if err != nil {
+		return errArchive
+	}
+	return im.readText(data)
+}

@@ -1,0 +1,183 @@
+package program
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// maxDateBytes limits a cell that is read as a date or a time.
+const maxDateBytes = 80
+
+// These patterns describe dates and times as people type them.
+var (
+	dateToken    = regexp.MustCompile(`\d+|\pL+`)
+	numericDate  = regexp.MustCompile(`\d ?[-./年] ?\d`)
+	fullDate     = regexp.MustCompile(`\d[-./]\d+[-./]\d`)
+	dottedDate   = regexp.MustCompile(`\d\. ?\d`)
+	dayRange     = regexp.MustCompile(`\d\.? ?[-–/&] ?\d`) // beside a month's name, as in "17-18 May"
+	dayPrefix    = regexp.MustCompile(`(?i)^(day|tag|jour|d[ií]a|giorno) \d\b`)
+	dateAndClock = regexp.MustCompile(`(?i)^(.*?)[T ,]+(\d\d?(?:[:h]|\.\d\d(?: |$)|(?:\.\d\d)? ?(?:[ap]\.? ?m\b|uhr)).*)$`)
+	clockPattern = regexp.MustCompile(`(?i)^'?(\d\d?)(?:(?:[:.]| ?h ?)?([0-5]\d)(?:[:.][0-5]\d(?:\.\d+)?)?)? ?(?:([ap])\.? ?m?|uhr|h|hrs?)?\.?$`)
+	clockRange   = regexp.MustCompile(`(?i)^(.+?)(?: ?[-–—−] ?| (?:to|bis|à|a|às) )(.+)$`)
+	// A negative offset must follow seconds. Otherwise it is the end of a range, as in 09:00-10:00.
+	clockOffset   = regexp.MustCompile(`^(?:(.+?) ?(?:Z|UTC|GMT)|(.+?) ?(\+[01]\d):?(\d\d)?|(.+:.+:.+?) ?(-[01]\d):?(\d\d)?)$`)
+	hoursLength   = regexp.MustCompile(`(?i)^(\d\d?(?:[.,]\d\d?)?) ?(?::|h\pL*|std\.?|stunden?|or[ae]) ?(?:(\d\d?)(?::\d\d| ?m\pL*\.?)?)?$`)
+	minutesLength = regexp.MustCompile(`(?i)^(\d{1,4})(?:[.,]0+)? ?(?:m|min\pL*\.?|')?$`)
+)
+
+// monthNames holds each month's names in the UI's languages, each after a space.
+var monthNames = []string{
+	" january janner janvier enero gennaio janeiro",
+	" february fevrier febrero febbraio fevereiro",
+	" march marz mrz mars marzo marco",
+	" april avril abril aprile",
+	" may mai mayo maggio maio",
+	" june juni juin junio giugno junho",
+	" july juli juillet julio luglio julho",
+	" august aout agosto",
+	" september septembre septiembre settembre setembro",
+	" october oktober octobre octubre ottobre outubro",
+	" november novembre noviembre novembro",
+	" december dezember decembre diciembre dicembre dezembro",
+}
+
+// writtenDate is a date that has not been validated.
+type writtenDate struct {
+	year, month, day int  // the year is 0 if it is missing
+	swappable        bool // it was read with the day first, but may have the month first
+}
+
+// parseDate reads a date in numbers or with the month's name. It ignores other words, such as weekdays.
+func parseDate(text string) (d writtenDate, ok bool) {
+	if len(text) > maxDateBytes {
+		return d, false
+	}
+	var numbers []int
+	for _, token := range dateToken.FindAllString(dayPrefix.ReplaceAllString(text, ""), -1) {
+		if n, err := strconv.Atoi(token); err == nil {
+			numbers = append(numbers, n)
+		} else if month := monthOf(token); month > 0 {
+			d.month = month // the last one, because "mar." is also a Tuesday
+		}
+	}
+	switch count := len(numbers); {
+	case count == 1 && numbers[0] > 1000_00_00:
+		return writtenDate{year: numbers[0] / 10000, month: numbers[0] / 100 % 100, day: numbers[0] % 100}, true
+	case count == 1 && d.month > 0:
+		d.day = numbers[0]
+	case count == 2 && d.month > 0 && numbers[0] > 31:
+		d.year, d.day = numbers[0], numbers[1]
+	case count == 2 && d.month > 0 && !dayRange.MatchString(text):
+		d.day, d.year = numbers[0], numbers[1]
+	case !numericDate.MatchString(text), d.month > 0 && !fullDate.MatchString(text):
+		return d, false
+	case count == 3 && numbers[0] > 31:
+		d.year, d.month, d.day = numbers[0], numbers[1], numbers[2]
+	case count == 2, count == 3:
+		d.day, d.month = numbers[0], numbers[1]
+		d.swappable = d.month > 12 || !dottedDate.MatchString(text)
+		if count == 3 {
+			d.year = numbers[2]
+		}
+	}
+	if 0 < d.year && d.year < 100 {
+		d.year += 2000
+	}
+	return d, min(d.day, d.month) > 0 && max(d.day, d.month) <= 31 && d.year <= 9999
+}
+
+// monthOf returns the number of the month with a name or an abbreviation, or 0.
+func monthOf(word string) int {
+	prefix := " " + plainWord(word)
+	if len(prefix) <= 3 {
+		return 0
+	}
+	return 1 + slices.IndexFunc(monthNames, func(names string) bool { return strings.Contains(names, prefix) })
+}
+
+// cutDate splits a cell that has a date and then a time.
+func cutDate(text string) (date, clock string, ok bool) {
+	if len(text) > maxDateBytes {
+		return "", "", false
+	}
+	m := dateAndClock.FindStringSubmatch(text)
+	if m == nil {
+		return "", "", false
+	}
+	if _, _, isRange := cutRange(text); isRange {
+		return "", "", false
+	}
+	_, ok = parseDate(m[1])
+	return m[1], m[2], ok
+}
+
+// parseClock returns a time of day in whole minutes, up to 24:00.
+func parseClock(text string) (time.Duration, bool) {
+	if word := plainWord(text); word == "noon" || word == "12noon" || word == "midi" {
+		return day / 2, true
+	}
+	m := clockPattern.FindStringSubmatch(text)
+	if m == nil {
+		return 0, false
+	}
+	hour, _ := strconv.Atoi(m[1]) // digits, or empty
+	minute, _ := strconv.Atoi(m[2])
+	switch half := strings.ToLower(m[3]); {
+	case half == "a" && hour > 12:
+		return 0, false
+	case half == "a":
+		hour %= 12
+	case half == "p" && hour < 12:
+		hour += 12
+	}
+	clock := time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute
+	return clock, clock <= day
+}
+
+func timeOfDay(t time.Time) time.Duration {
+	return time.Duration(t.Hour())*time.Hour + time.Duration(t.Minute())*time.Minute
+}
+
+// cutRange splits a cell such as "2:00-3:30 PM" into two complete times.
+func cutRange(text string) (start, end string, ok bool) {
+	m := clockRange.FindStringSubmatch(text)
+	if _, zone := cutOffset(text); m == nil || zone != nil {
+		return "", "", false
+	}
+	start, end = m[1], m[2]
+	_, startOK := parseClock(start)
+	last, endOK := parseClock(end)
+	if afternoon, ok := parseClock(start + " PM"); ok && afternoon < last && strings.ContainsAny(end, "pP") {
+		start += " PM"
+	}
+	return start, end, startOK && endOK
+}
+
+// cutOffset splits the offset from UTC off a time. The zone is nil if there is none.
+func cutOffset(text string) (clock string, zone *time.Location) {
+	m := clockOffset.FindStringSubmatch(text)
+	if m == nil {
+		return text, nil
+	}
+	// Only one of the pattern's alternatives has matched. An offset without digits is 0.
+	offset, _ := time.ParseDuration(m[3] + m[6] + "h0" + m[4] + m[7] + "m")
+	return m[1] + m[2] + m[5], time.FixedZone("", int(offset.Seconds()))
+}
+
+// parseLength reads a duration such as 45, "45 min", 1:30 or "1.5 h".
+func parseLength(text string) (time.Duration, error) {
+	if m := minutesLength.FindStringSubmatch(text); m != nil {
+		return time.ParseDuration(m[1] + "m")
+	}
+	if m := hoursLength.FindStringSubmatch(text); m != nil {
+		length, err := time.ParseDuration(strings.Replace(m[1], ",", ".", 1) + "h0" + m[2] + "m")
+		if length < 10*time.Hour || !strings.Contains(text, ":") { // 45:00 may be minutes and seconds
+			return length, err
+		}
+	}
+	return 0, fmt.Errorf("invalid duration %q; expected minutes, or a form such as 1:30", text)
+}
