@@ -6,18 +6,8 @@ import { explain } from "../failure.ts";
 import { hush, say } from "../i18n.ts";
 import { playlistNamed, uploadAll } from "../upload/batch.ts";
 import "../words/library.ts";
-
-const extensions = "mp3 mp2 m4a m4b aac aif aiff aifc wma ogg oga opus flac wav mka".split(" ").map((e) => `.${e}`);
-
-/** Leaves out covers, playlists and the "._" files of macOS, and puts each album's tracks in order. */
-function audioFiles(files: File[]): File[] {
-  // compat: File.webkitRelativePath is undefined where folders cannot be chosen
-  const pathOf = (file: File) => file.webkitRelativePath || file.name;
-  const { compare } = new Intl.Collator(undefined, { numeric: true });
-  return files
-    .filter(({ name }) => !name.startsWith("._") && extensions.some((e) => name.toLowerCase().endsWith(e)))
-    .sort((a, b) => compare(pathOf(a), pathOf(b)));
-}
+import { audioExtensions, filesOfKind, playlistExtensions, playlistName } from "./folder.ts";
+import { importPlaylists } from "./playlists.ts";
 
 export function showUploadForm(shown: boolean): void {
   find("#library-upload").hidden = !shown;
@@ -32,15 +22,23 @@ export function startUploads(me: Me, onReady: () => void): void {
 
   async function send(chosen: File[]): Promise<void> {
     if (sending) return;
-    const files = audioFiles(chosen);
-    if (files.length === 0) return say(outcome, "library.upload.empty");
+    const files = filesOfKind(chosen, audioExtensions);
+    const playlists = filesOfKind(chosen, playlistExtensions);
+    if (files.length === 0) return say(outcome, playlists.length > 0 ? "library.import.none" : "library.upload.empty");
     hush(outcome);
     sending = toggle.disabled = true;
     try {
-      const playlist = await playlistNamed(me.username, find<HTMLInputElement>("#upload-playlist").value.trim());
+      const name = find<HTMLInputElement>("#upload-playlist").value.trim();
+      // A playlist file with the same name decides the tracks and their order.
+      const isImported = playlists.some((file) => playlistName(file, playlists) === name);
+      const playlist = isImported ? undefined : await playlistNamed(me.username, name);
       const details = { channelId: me.channels[0]?.id ?? 0, privacy: privacy.private, storeAsMp3: true };
       showUploadForm(false);
-      await uploadAll(files, details, playlist, onReady);
+      await uploadAll(files, details, playlist, onReady, async (uuids, stop) => {
+        if (playlists.length === 0) return;
+        await importPlaylists(me.username, playlists, uuids, stop);
+        onReady();
+      });
     } catch (error) {
       const { key, args } = explain(error);
       say(outcome, key, args);
@@ -57,7 +55,7 @@ export function startUploads(me: Me, onReady: () => void): void {
     });
   }
 
-  find<HTMLInputElement>("#upload-file").accept = extensions.join(",");
+  find<HTMLInputElement>("#upload-file").accept = [...audioExtensions, ...playlistExtensions].join(",");
   connect(find("#choose-files"), find<HTMLInputElement>("#upload-file"));
   connect(find("#choose-folder"), find<HTMLInputElement>("#upload-folder"));
   toggle.hidden = false;

@@ -98,13 +98,15 @@ let latestBatch: Row[] | undefined;
 
 /**
  * Resolves when all files are sent. Their processing is shown until it ends. With onReady, the page
- * lists the finished files itself.
+ * lists the finished files itself. Unless the batch is stopped, onSent gets the files' UUIDs before
+ * the page says that it can be closed.
  */
 export async function uploadAll(
   files: File[],
   details: UploadDetails,
   playlist: number | undefined,
   onReady?: () => void,
+  onSent?: (uuids: Map<File, string | undefined>, stop: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const rows: Row[] = []; // only of the files whose turn has come, because a folder may have thousands
   const stop = new AbortController();
@@ -151,6 +153,7 @@ export async function uploadAll(
     }
     summarize();
   }
+  if (!stop.signal.aborted) await onSent?.(new Map(rows.map((row) => [row.file, row.uuid])), stop.signal);
   sending = false;
   find("#batch-stop").hidden = true;
   find("#batch-done").hidden = stop.signal.aborted || !rows.some((row) => row.uuid);

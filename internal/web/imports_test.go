@@ -1,0 +1,74 @@
+package web_test
+
+import (
+	"fmt"
+	"testing"
+
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/clips"
+)
+
+// chooseFiles fills a file input. The files are a JavaScript list of [path, content].
+func chooseFiles(p *browser.Page, selector, files string) {
+	p.Do(`{
+		const chosen = new DataTransfer(), input = document.querySelector(` + quote(selector) + `);
+		for (const [path, data] of [` + files + `]) {
+			const file = new File([data], path.split('/').pop(), {lastModified: 1});
+			chosen.items.add(Object.defineProperty(file, 'webkitRelativePath', {value: path}));
+		}
+		input.files = chosen.files;
+		input.dispatchEvent(new Event('change'));
+	}`)
+}
+
+// TestImportSpreadsheet reads the template, and then a file whose dates the organizer has to complete.
+func TestImportSpreadsheet(t *testing.T) {
+	t.Parallel()
+	s := sharedSite(t)
+	me := s.newUser(roleUser)
+	room := me.newStream("Main hall", object{})
+	p := s.openAs(me, browser.Emulation{Width: 390, Height: 900, Phone: true})
+	p.Goto(s.URL + "/studio/" + room.uuid)
+	for _, button := range []string{"#tab-talks", "#import-talks"} {
+		p.Wait(waitTimeout, visible(button))
+		p.Click(button)
+	}
+	const form = "#import-form"
+	p.Wait(waitTimeout, visible(form))
+	chooseFiles(p, form+" [name=file]", `['a.csv', decodeURIComponent(document.querySelector('#import-form [download]').href.split(',')[1])]`)
+	p.Wait(waitTimeout, contains(form, "Organizing team"))
+
+	chooseFiles(p, form+" [name=file]", `['a.csv', 'Title;Date;Time\n<b>Tides</b>;03/04;12:00Z']`)
+	p.Wait(waitTimeout, contains(form, "<b>Tides</b>")+" && "+contains(form, "could be swapped"))
+	auditPage(t, p, "import-spreadsheet")
+	p.Do(`document.querySelector('#import-form [name=date]').value = '2031-04-01'; document.querySelector('[name=monthFirst]').checked = true`)
+	p.Click(form + " [name=monthFirst]")
+	p.Wait(waitTimeout, visible(form+" [type=submit]:enabled"))
+	p.Click(form + " [type=submit]")
+	p.Wait(waitTimeout, contains("#talk-program", "<b>Tides</b>"))
+	me.get("/shoal/lives/" + room.uuid + "/talks").expect(object{"talks.0.start": "2031-04-03T12:00:00Z"})
+}
+
+// TestImportPlaylist uploads a folder with a playlist from Windows twice.
+func TestImportPlaylist(t *testing.T) {
+	t.Parallel()
+	s := ownSite(t) // the tracks would hold up other tests' uploads
+	me := s.newUser(roleUser)
+	files := `['Music/Album/.AppleDouble/Alpha.mp3', 'Attributes'],
+		['Music/Morning.m3u', '#EXTM3U\r\nAlbum\\Charlie.mp3\r\n<i>Lost</i>.mp3\r\nAlbum\\Alpha.mp3\r\n']`
+	song := bytesInJS(clips.Encode(t, "-f lavfi -i sine=d=3 -ac 2 song.mp3"))
+	for _, name := range []string{"Alpha", "Charlie"} {
+		files += fmt.Sprintf(", ['Music/Album/%s.mp3', %s]", name, song)
+	}
+	p := s.openAs(me, browser.Emulation{Width: 390, Height: 900, Phone: true})
+	for range 2 {
+		p.Goto(s.URL + "/my/library?upload")
+		p.Wait(waitTimeout, visible("#choose-folder"))
+		chooseFiles(p, "#upload-folder", files)
+		p.Wait(3*waitTimeout, contains("#batch-status", "Uploaded: 2 of 2.")+" && "+visible("#batch-done"))
+		p.Wait(waitTimeout, contains("#batch-files", "“Morning”. Tracks: 2.")+" && "+contains("#batch-files", "<i>Lost</i>.mp3"))
+	}
+	auditPage(t, p, "import-playlist")
+	playlist := me.get("/accounts/" + me.name + "/video-playlists?search=Morning").text("data.0.uuid")
+	me.get("/video-playlists/" + playlist + "/videos").expect(object{"total": 2, "data.0.video.name": "Charlie", "data.1.video.name": "Alpha"})
+}
