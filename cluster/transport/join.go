@@ -98,7 +98,7 @@ func (t *Transport) serveJoin(ctx context.Context, conn carrier.Conn, serve func
 
 // DialJoin connects to a member without a client certificate. The verify function receives the
 // member's DER certificates, leaf first, and is the only check on them. If addr resolves to several
-// addresses, they are tried in turn. If none answers, the host's web port is tried. The context
+// addresses, they are tried in turn. If all of them fail, the host's web port is tried. The context
 // applies only to dialing. The member closes the connection after 30 s.
 //
 // The socket pc must not be in use by a Transport. It stays open when the connection is closed.
@@ -151,7 +151,8 @@ func dialNonMember(ctx context.Context, pc net.PacketConn, addr, alpn string, ve
 	return c, nil
 }
 
-// dialEitherCarrier tries each address over QUIC and then, if no node has answered, the URLs.
+// dialEitherCarrier tries each address over QUIC and then the URLs. A failed QUIC handshake does not
+// prove that the node has refused, because a proxy such as Caddy serves HTTP/3 on its HTTPS port.
 func dialEitherCarrier(ctx context.Context, transport *quic.Transport, addrs []net.Addr, urls []string, conf *tls.Config) (carrier.Conn, error) {
 	quicCtx := ctx
 	if len(urls) > 0 { // leave time for TCP
@@ -170,7 +171,7 @@ func dialEitherCarrier(ctx context.Context, transport *quic.Transport, addrs []n
 		}
 		failure = errors.Join(failure, err)
 	}
-	if refused, ok := errors.AsType[*quic.TransportError](failure); ok && refused.ErrorCode.IsCryptoError() || len(urls) == 0 {
+	if len(urls) == 0 {
 		return nil, failure
 	}
 	conn, err := carrier.Dial(ctx, urls, conf, carrier.Limits{})

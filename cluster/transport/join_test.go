@@ -3,14 +3,20 @@ package transport
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"io"
 	"net"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/quic-go/quic-go"
+
+	"shoal/internal/network/carrier"
 )
 
 func TestJoin(t *testing.T) {
@@ -158,3 +164,36 @@ func TestNoJoin(t *testing.T) {
 }
 
 var _ net.Conn = JoinConn(nil)
+
+func TestJoinThroughProxyWithHTTP3(t *testing.T) {
+	t.Parallel()
+	home := prepare(t, newAuthority(t), "home", func(o *Options) { o.Join = func(JoinConn) {} })
+	home.run(t)
+	web := httptest.NewTLSServer(home)
+	defer web.Close()
+	proxy := &quic.Transport{Conn: socket(t, "127.0.0.1:0")}
+	defer proxy.Conn.Close()
+	defer proxy.Close()
+	h3, err := proxy.Listen(&tls.Config{Certificates: web.TLS.Certificates, NextProtos: []string{"h3"}}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer h3.Close()
+	client := &quic.Transport{Conn: socket(t, "127.0.0.1:0")}
+	defer client.Conn.Close()
+	defer client.Close()
+	dial := func(alpn string) (carrier.Conn, error) {
+		urls := []string{"wss://" + web.Listener.Addr().String() + carrier.Path}
+		conf := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{alpn}}
+		return dialEitherCarrier(t.Context(), client, []net.Addr{h3.Addr()}, urls, conf)
+	}
+
+	conn, err := dial(ALPNJoin)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = conn.CloseWithError(codeBye, "")
+	if _, err := dial(ALPNPair); !errors.Is(err, carrier.ErrHandshake) {
+		t.Errorf("pairing with a node that is not waiting: %v, want the node's own refusal", err)
+	}
+}
