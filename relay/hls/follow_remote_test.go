@@ -5,11 +5,15 @@ import (
 	"errors"
 	"net/http"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/network/httpd"
+	"shoal/internal/sys/retry"
 )
 
 // relayingHub relays streams from another node on demand.
@@ -75,3 +79,31 @@ func TestPrivateStreamIsNotFollowed(t *testing.T) {
 type closedGate struct{}
 
 func (closedGate) Admit(media.LiveID, string) Verdict { return Forbidden }
+
+// cutOffHub cannot reach the ingest node. Like peer.Relay, it gives up after 3 s.
+type cutOffHub struct{ *live.Hub }
+
+func (cutOffHub) Follow(ctx context.Context, _ media.LiveID) (*live.Stream, error) {
+	return nil, errors.Join(errors.New("no answer"), retry.Sleep(ctx, 3*time.Second))
+}
+
+func TestWaitForUnreachableIngestNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := New(cutOffHub{live.NewHub(live.DefaultConfig())}, publishedGate{}, http.NotFoundHandler(), DefaultConfig(), prometheus.NewRegistry())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, file := range []string{"master.m3u8", "classic.m3u8", "classic-main.m3u8", "main.m3u8"} {
+			for _, query := range []string{"", "rewind=1"} {
+				start := time.Now()
+				var response httpd.RawResponse
+				if !s.AnswerDirect(t.Context(), &httpd.Head{Method: http.MethodGet, Path: base + file, Query: query}, &response) {
+					response.Status = get(s, base+file+"?"+query).Code
+				}
+				if waited := time.Since(start); waited > HoldFor || response.Status != http.StatusNotFound {
+					t.Errorf("%s?%s: status %d after %v", file, query, response.Status, waited)
+				}
+			}
+		}
+	})
+}

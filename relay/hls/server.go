@@ -100,12 +100,10 @@ func (s *Server) answer(ctx context.Context, req *Request) Answer {
 	if t.kind == steeringKind {
 		return s.answerSteering(&t)
 	}
-	s.follow(ctx, t.live)
-	if s.awaitStart(ctx, &t) && s.gate != nil {
-		// The stream may have been made private meanwhile.
-		if t.token, refused = s.admit(t.live, req.Query); refused != nil {
-			return refused.answer(t.kind)
-		}
+	if !s.awaitStart(ctx, &t) {
+		s.follow(ctx, t.live)
+	} else if refused = s.checkAfterWait(&t, req.Query); refused != nil {
+		return refused.answer(t.kind)
 	}
 	switch {
 	case t.kind == hashesKind && t.rewind && s.archive != nil:

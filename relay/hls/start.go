@@ -38,12 +38,26 @@ func (s *Server) awaitStart(ctx context.Context, t *target) bool {
 	ctx, cancel := context.WithTimeout(ctx, HoldFor)
 	defer cancel()
 	defer context.AfterFunc(s.stopping, cancel)()
+	s.follow(ctx, t.live)
 	for ctx.Err() == nil && s.isStarting(t) {
 		if retry.Sleep(ctx, startPollInterval) == nil {
 			s.follow(ctx, t.live)
 		}
 	}
 	return true
+}
+
+// checkAfterWait refuses a request if the stream was made private during awaitStart, or has not
+// arrived. The archive is not tried then: the fast path would hand the request to net/http, where
+// it would wait again.
+func (s *Server) checkAfterWait(t *target, query string) (refused *refusal) {
+	if s.gate != nil {
+		t.token, refused = s.admit(t.live, query)
+	}
+	if _, arrived := s.hub.Stream(t.live); refused == nil && !arrived {
+		return noStream
+	}
+	return refused
 }
 
 // isStarting reports whether the stream is published, but the target's rendition has no media yet.
