@@ -18,15 +18,19 @@ import (
 	"shoal/internal/media/charset"
 )
 
-// Input limits. A three-hour film has about 3,000 cues in 200 KB.
+// Input limits. A three-hour film has about 3,000 cues in 200 KB, but the live captions of a
+// 48-hour replay, with up to one cue a second, must fit too, so that they can be corrected.
 const (
-	MaxFileSize = 2 << 20 // bytes
-	maxCues     = 50000
+	MaxFileSize = MaxTrackSize // bytes
+	maxCues     = 200_000
+	// These two bound the memory that parsing takes.
+	maxLines    = 5 * maxCues
+	maxLineSize = 1 << 20 // bytes
 	maxTime     = 100 * time.Hour
 )
 
 // MaxTrackSize limits stored WebVTT before compression, in bytes.
-const MaxTrackSize = 4 * MaxFileSize
+const MaxTrackSize = 8 << 20
 
 // ErrFormat reports an invalid caption file. Its text can be shown to the user.
 var ErrFormat = errors.New("invalid caption file: upload a WebVTT (.vtt) or SubRip (.srt) file")
@@ -41,7 +45,7 @@ func lineError(line int, reason string) error {
 	return formatError(fmt.Sprintf("line %d: %s", line, reason))
 }
 
-const errTooLarge = formatError("the file exceeds 2 MiB or 50,000 cues")
+const errTooLarge = formatError("the file exceeds 8 MiB, 200,000 cues or a million lines")
 
 // Convert converts an uploaded file to WebVTT. The language is a BCP 47 tag, and selects the
 // encoding of text that is not Unicode. If a cue would be lost or garbled, Convert returns an error
@@ -67,7 +71,8 @@ func ConvertLenient(text []byte) ([]byte, error) {
 // convert returns the usable cues as WebVTT, or nil if there are none. It also returns the first
 // error, so both results can be non-nil.
 func convert(text []byte, lang string) ([]byte, error) {
-	if len(text) > MaxFileSize {
+	lineCount := max(bytes.Count(text, []byte("\n")), bytes.Count(text, []byte("\r")))
+	if len(text) > MaxFileSize || lineCount > maxLines {
 		return nil, errTooLarge
 	}
 	lines, badLine := charset.DecodeLines(text, lang)
@@ -80,7 +85,7 @@ func convert(text []byte, lang string) ([]byte, error) {
 		header := append([]string{formatTimestamp(c.start), "-->", formatTimestamp(c.end)}, c.settings...)
 		fmt.Fprintf(out, "\n%s\n%s\n", strings.Join(header, " "), strings.Join(c.text, "\n"))
 	}
-	if len(cues) > maxCues || out.Len() > MaxTrackSize {
+	if out.Len() > MaxTrackSize {
 		return nil, errTooLarge
 	}
 	if badLine > 0 {

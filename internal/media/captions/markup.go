@@ -35,7 +35,11 @@ var (
 func cueText(line string) (lines []string) {
 	var out strings.Builder
 	at := 0
-	for _, m := range markup.FindAllStringSubmatchIndex(line, -1) {
+	var tags [][]int
+	if strings.ContainsAny(line, "<{") { // the pattern is slow, and few lines have markup
+		tags = markup.FindAllStringSubmatchIndex(line, -1)
+	}
+	for _, m := range tags {
 		out.WriteString(escape(line[at:m[0]]))
 		tag := markup.ExpandString(nil, "$1$2", line, m)
 		out.WriteString(replacements[strings.ToLower(string(tag))])

@@ -44,6 +44,7 @@ func parse(lines []string) (cues []*cue, err error) {
 		isVTT     bool
 		numbered  bool // a cue number has been seen
 		inComment bool
+		textSize  int // escaping can make text several times larger
 	)
 	fail := func(i int, reason string) {
 		if current = nil; err == nil {
@@ -54,6 +55,9 @@ func parse(lines []string) (cues []*cue, err error) {
 		if line = strings.TrimSpace(line); line == "" {
 			inComment = false
 			continue
+		}
+		if len(line) > maxLineSize {
+			return nil, lineError(i+1, "the line is longer than 1 MiB")
 		}
 		startsBlock := i == 0 || strings.TrimSpace(lines[i-1]) == ""
 		awaitsText := current != nil && len(current.text) == 0
@@ -89,7 +93,13 @@ func parse(lines []string) (cues []*cue, err error) {
 		case (current == nil || startsBlock && !awaitsText) && strayTiming.MatchString(line):
 			fail(i, badTiming)
 		case current != nil: // also after a blank line, which people leave inside cues
-			current.text = append(current.text, cueText(line)...)
+			for _, text := range cueText(line) {
+				current.text = append(current.text, text)
+				textSize += len(text)
+			}
+		}
+		if len(cues) > maxCues || textSize > MaxTrackSize {
+			return nil, errTooLarge
 		}
 	}
 	return slices.DeleteFunc(cues, func(c *cue) bool { return len(c.text) == 0 }), err
