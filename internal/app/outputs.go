@@ -87,6 +87,7 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 	replays.Steer(n.delays.pathways)
 	server.Limit(n.source.Capacity)
 	replays.Limit(n.source.Capacity, min(n.cfg.Limits.MemoryBytes()/64, 64<<20))
+	replays.PaceDownloads(n.capacity.PaceDownload)
 	n.mux.Handle(hls.Prefix, server)
 	n.mux.Handle(vod.DownloadPrefix, replays)
 	return replays, server, nil

@@ -1,6 +1,7 @@
 package vod
 
 import (
+	"context"
 	"net/http"
 	"strings"
 
@@ -45,4 +46,18 @@ func (s *Server) admitNewViewer(r *http.Request, res *resource) error {
 		}
 	}
 	return nil
+}
+
+// DownloadPacer slows a download so that it yields to viewers. The bit rate is that of the video,
+// or 0 if it is unknown. The server calls done at the end of the response.
+type DownloadPacer func(ctx context.Context, w http.ResponseWriter, bitRate int64) (paced http.ResponseWriter, done func())
+
+// PaceDownloads sets the pacer of downloads. It must be called before the server is used.
+func (s *Server) PaceDownloads(p DownloadPacer) { s.pacer = p }
+
+// isPaced reports whether a request is a download that this node must pace. Players request a
+// replay's media file by range, whereas mirrors fetch all of it.
+func (s *Server) isPaced(r *http.Request, res *resource) bool {
+	isDownload := res.kind == downloadKind || res.kind == fileKind && r.Header.Get("Range") == ""
+	return isDownload && s.pacer != nil && !forward.IsForwarded(r)
 }

@@ -31,6 +31,7 @@ type Server struct {
 
 	capacity relay.Capacity
 	captions CaptionLister // may be nil
+	pacer    DownloadPacer // may be nil
 
 	deriver *hls.Deriver
 	cache   *playlistCache
@@ -143,6 +144,11 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, res *resource) er
 		return err
 	}
 	ex := &exchange{w: w, r: r, token: token}
+	if s.isPaced(r, res) {
+		paced, done := s.pacer(r.Context(), w, s.BitRate(res.uuid))
+		defer done()
+		ex.w = paced
+	}
 	if res.classic {
 		return s.serveClassic(ex, res)
 	}

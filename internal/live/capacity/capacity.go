@@ -61,6 +61,7 @@ type Limiter struct {
 	o           Options
 	refused     *prometheus.CounterVec
 	warnLimiter rate.Sometimes
+	downloads   downloads
 	firstSeen   map[media.LiveID]time.Time // when each running stream was first seen; owned by Run
 
 	mu         sync.Mutex
@@ -83,6 +84,7 @@ func New(o Options) *Limiter {
 		firstSeen: map[media.LiveID]time.Time{}, shedStreams: map[media.LiveID]shedStream{},
 		status: Status{MemoryBudget: o.Memory, Window: o.Window.Window}, cpu: newCPUBudget(),
 	}
+	l.downloads.pacer = rate.NewLimiter(rate.Inf, downloadBurstBytes)
 	l.registerMetrics()
 	return l
 }
@@ -114,10 +116,13 @@ func (l *Limiter) sample(ctx context.Context) {
 	for _, s := range streams.running {
 		l.maxBitRate = max(l.maxBitRate, s.MainBitRate)
 	}
-	l.uplink.sample(l.Sent.Load(), time.Now())
-	l.cpu.sample(ProcessCPU(), time.Now())
+	now := time.Now()
+	l.uplink.sample(l.Sent.Load(), now)
+	l.downloads.meter.sample(l.downloads.sent.Load(), now)
+	l.cpu.sample(ProcessCPU(), now)
 	l.status.MemoryUsed, l.status.Window = used, window
 	l.status.UplinkBudget, l.status.UplinkUsed = uplink, l.uplink.rate
+	l.updateDownloadRate()
 }
 
 // Status returns the latest sample.
@@ -157,7 +162,7 @@ func (l *Limiter) exhaustedBudget(bitRate int64) string {
 	switch s := &l.status; {
 	case s.MemoryUsed >= s.MemoryBudget/100*fullPercent:
 		return "memory"
-	case s.UplinkBudget > 0 && l.uplink.expectedRate()+bitRate > s.UplinkBudget:
+	case s.UplinkBudget > 0 && l.committedRate()+bitRate > s.UplinkBudget:
 		return "uplink"
 	}
 	return ""
