@@ -12,13 +12,15 @@ import (
 )
 
 // boardService handles the node's calls for sensors, power, logs and the clock. It also saves the
-// current time periodically, for restoreClock.
+// current time periodically, for restoreClock, and the last warnings.
 func boardService(*flag.FlagSet) func(*server) error {
 	return func(s *server) error {
 		clock := newClock(s.stateDir, s.run, s.log)
 		machine := board.Machine{Root: os.DirFS("/"), Synchronized: board.ClockSynchronized}
-		board.Service{Machine: machine, Clock: clock, Run: s.run, Log: s.log}.Register(s.mux)
+		warnings := &board.SavedLog{File: filepath.Join(s.stateDir, "warnings.log"), Run: s.run, Log: s.log}
+		board.Service{Machine: machine, Clock: clock, Run: s.run, Log: s.log, SavedLogFile: warnings.File}.Register(s.mux)
 		s.start(clock.Keep)
+		s.start(warnings.Keep)
 		return nil
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"os"
 	"regexp"
 	"time"
 
@@ -34,6 +35,8 @@ type Service struct {
 	Clock   *Clock
 	Run     helper.Runner
 	Log     *slog.Logger
+	// SavedLogFile is the file of a SavedLog. It is optional.
+	SavedLogFile string
 }
 
 // Register adds the service's calls to mux.
@@ -65,16 +68,21 @@ func (s Service) power(verb string) func(context.Context, struct{}) (struct{}, e
 // admin account.
 var generatedPassword = regexp.MustCompile(`(?m)(\]: +password  )\S+$`)
 
-// logs writes the end of the system journal to w, with the generated admin password redacted.
+// logs writes the saved warnings and the end of the system journal to w, with the generated admin
+// password redacted.
 func (s Service) logs(ctx context.Context, _ io.Reader, w io.Writer) error {
 	out, err := s.Run(ctx, "journalctl", "--no-pager", "--quiet", "--utc", "--output=short-iso-precise", "--lines=20000")
 	if err != nil {
 		return fmt.Errorf("read the journal: %w", err)
 	}
 	out = generatedPassword.ReplaceAll(out, []byte("${1}[redacted]"))
-	if len(out) > MaxLogBytes {
-		_, out, _ = bytes.Cut(out[len(out)-MaxLogBytes:], []byte("\n"))
+	saved, _ := os.ReadFile(s.SavedLogFile) // the journal is useful without it
+	if len(saved) > 0 {
+		saved = fmt.Appendf(nil, "-- Last warnings and errors, including earlier boots --\n%s\n-- This boot --\n", saved)
 	}
-	_, err = w.Write(out)
+	if room := max(0, MaxLogBytes-len(saved)); len(out) > room {
+		_, out, _ = bytes.Cut(out[len(out)-room:], []byte("\n"))
+	}
+	_, err = w.Write(append(saved, out...))
 	return err
 }
