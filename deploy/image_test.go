@@ -19,6 +19,7 @@ const pi5Tree = `/dts-v1/;
 / {
 	compatible = %s;
 	soc@107c000000 { pinctrl { compatible = %q; }; };
+	ethernet { ethernet-phy@1 { reg = <1>; }; };
 };`
 
 // imageParts holds small stand-ins for the directories that kernel.sh makes from Debian's packages.
@@ -81,6 +82,16 @@ func TestPi5CardSupportsBothChips(t *testing.T) {
 	pins := run(t, "fdtget", p.card+"/bcm2712d0-rpi-5-b.dtb", "/soc@107c000000/pinctrl", "compatible")
 	if strings.TrimSpace(pins) != "brcm,bcm2712d0-pinctrl" {
 		t.Errorf("the D0 tree has the pin controller %q", pins)
+	}
+}
+
+func TestPi5CardDisablesEnergyEfficientEthernet(t *testing.T) {
+	p := newPi5Card(t)
+	for _, tree := range []string{"/bcm2712-rpi-5-b.dtb", "/bcm2712d0-rpi-5-b.dtb"} {
+		names := run(t, "fdtget", "-p", p.card+tree, "/ethernet/ethernet-phy@1")
+		if !strings.Contains(names, "eee-broken-100tx") || !strings.Contains(names, "eee-broken-1000t") {
+			t.Errorf("the PHY in %s has the properties %q", tree, names)
+		}
 	}
 }
 

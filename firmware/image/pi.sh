@@ -55,6 +55,19 @@ overlay() {
 	}
 }
 
+# disable_eee TREE turns off Energy-Efficient Ethernet, with which a Pi 5 loses packets or its link
+# on some routers and switches.
+disable_eee() {
+	local phy
+	phy=$(properties "$1" | awk '$1 ~ /\/ethernet-phy@[0-9a-f]+$/ && $2 == "reg" { print $1 }')
+	[ -n "$phy" ] || {
+		echo "image: ${1##*/} has no Ethernet PHY" >&2
+		return 1
+	}
+	fdtput "$1" "$phy" eee-broken-100tx
+	fdtput "$1" "$phy" eee-broken-1000t
+}
+
 cp boot/config.txt "$card"
 cp "$loader/usr/share/doc/raspi-firmware/copyright" "$card/firmware-license.txt"
 u_boot >"$card/u-boot.bin"
@@ -69,4 +82,5 @@ mkdir "$card/overlays"
 overlay "$loader"/dtb/bcm2712{,-d}-rpi-5-b.dtb "$card/overlays/bcm2712d0.dtbo"
 dtc -q -O dtb -o "$work/thermal.dtbo" boot/pi5-thermal.dts
 fdtoverlay -i "$loader/dtb/bcm2712-rpi-5-b.dtb" -o "$card/bcm2712-rpi-5-b.dtb" "$work/thermal.dtbo"
+disable_eee "$card/bcm2712-rpi-5-b.dtb"
 fdtoverlay -i "$card/bcm2712-rpi-5-b.dtb" -o "$card/bcm2712d0-rpi-5-b.dtb" "$card/overlays/bcm2712d0.dtbo"
