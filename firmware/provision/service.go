@@ -48,6 +48,9 @@ type Service struct {
 	joinFailed      bool     // the current attempt to join Wi-Fi has timed out
 	lastError       string
 
+	gateway         gatewayState
+	gatewayDeadline time.Time
+
 	dns       io.Closer // nil unless the access point is open
 	dnsConfig dnsConfig
 }
@@ -88,6 +91,7 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 	defer s.stopDNS()
 	s.radio.restartSearch()
+	s.startGatewayTest()
 	s.reconcile(ctx)
 	timer := time.NewTimer(pollInterval)
 	defer timer.Stop()
@@ -126,6 +130,7 @@ func (s *Service) reconcile(ctx context.Context) {
 		}
 		s.joinFailed = joinFailed
 		if !changed { // otherwise the interfaces were listed under the old settings
+			s.testGateway(ctx, interfaces)
 			err = errors.Join(err, s.confirmOrRevert(interfaces))
 		}
 	}
@@ -192,13 +197,19 @@ func (s *Service) applyHost(ctx context.Context) error {
 }
 
 // confirmOrRevert undoes a change that has left the board with neither a network nor an access
-// point.
+// point, or that has set a static address whose gateway does not answer.
 func (s *Service) confirmOrRevert(interfaces []Interface) error {
+	if s.previousNetwork == nil || s.gateway == gatewayPending {
+		return nil
+	}
+	current := s.state.Network
+	isNewAddress := current.Address != s.previousNetwork.Address || current.Gateway != s.previousNetwork.Gateway
+	isWrongAddress := isNewAddress && s.gateway == gatewaySilent
+	isOnline := slices.ContainsFunc(interfaces, Interface.online) && !isWrongAddress
 	switch {
-	case s.previousNetwork == nil:
-	case s.wifiState == WiFiAccessPoint || slices.ContainsFunc(interfaces, Interface.online):
+	case s.wifiState == WiFiAccessPoint, isOnline:
 		s.previousNetwork = nil
-	case s.radio.offlineTooLong():
+	case isWrongAddress, s.radio.offlineTooLong():
 		if err := s.storeNetwork(*s.previousNetwork); err != nil {
 			return err
 		}
@@ -222,6 +233,7 @@ func (s *Service) storeNetwork(n Network) error {
 	}
 	s.state = next
 	s.revision++
+	s.startGatewayTest()
 	return nil
 }
 

@@ -267,3 +267,32 @@ func TestRadioRecovers(t *testing.T) {
 		b.wantFile(supplicantEnvFile, "INTERFACE=wlan1")
 	})
 }
+
+func TestWrongStaticAddress(t *testing.T) {
+	static := Network{Address: wired.Addresses[0], Gateway: "192.168.1.1"}
+	for name, tc := range map[string]struct {
+		before       Network
+		neighbor     string
+		kept, logged bool
+	}{
+		"right":             {neighbor: "192.168.1.1 lladdr 02:00:00:00:00:01 REACHABLE", kept: true},
+		"wrong":             {neighbor: "192.168.1.1 FAILED", logged: true},
+		"cannot be tested":  {kept: true},
+		"unchanged address": {before: static, neighbor: "192.168.1.1 INCOMPLETE", kept: true, logged: true},
+	} {
+		withService(t, tc.before, []Interface{wired}, func(b runningBoard) {
+			b.answer("ip neighbor show 192.168.1.1 dev eth0", tc.neighbor, nil)
+			next := static
+			next.Name = "studio"
+			_, err := b.set(NetworkChange{Network: next})
+			b.ok(err)
+			b.after(time.Minute, WiFiAbsent, "ip neighbor replace 192.168.1.1")
+			kept := strings.Contains(b.read(stateFile), "studio")
+			logged := strings.Contains(b.read(logPath), "gateway 192.168.1.1 did not answer")
+			if kept != tc.kept || logged != tc.logged {
+				b.t.Errorf("%s: kept %v, logged %v", name, kept, logged)
+			}
+			b.staysQuiet(WiFiAbsent)
+		})
+	}
+}

@@ -1,0 +1,53 @@
+package provision
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"time"
+)
+
+// gatewayState is the result of testing a static address. An interface accepts any address, so only
+// an answer from the gateway shows that the address suits the network.
+type gatewayState int
+
+const (
+	gatewayAccepted gatewayState = iota // it has answered, or cannot be tested
+	gatewayPending
+	gatewaySilent
+)
+
+// startGatewayTest starts testing the current settings, if they have a gateway.
+func (s *Service) startGatewayTest() {
+	s.gateway = gatewayAccepted
+	if s.state.Network.Gateway != "" {
+		s.gateway = gatewayPending
+		s.gatewayDeadline = time.Now().Add(s.radio.timing.AccessPointDelay)
+	}
+}
+
+// testGateway continues a pending test. It uses ARP or neighbor discovery, which a router answers
+// even if it ignores pings.
+func (s *Service) testGateway(ctx context.Context, interfaces []Interface) {
+	if s.gateway != gatewayPending {
+		return
+	}
+	n := s.state.Network
+	var neighbor []byte
+	i := slices.IndexFunc(interfaces, func(i Interface) bool { return i.Connected && slices.Contains(i.Addresses, n.Address) })
+	if i >= 0 {
+		// A failed command proves nothing about the gateway. "use" starts a probe for the next call.
+		neighbor, _ = s.sys.runWithTimeout(ctx, "ip", "neighbor", "show", n.Gateway, "dev", interfaces[i].Name)
+		_, _ = s.sys.runWithTimeout(ctx, "ip", "neighbor", "replace", n.Gateway, "dev", interfaces[i].Name, "use", "nud", "none")
+	}
+	switch {
+	case bytes.Contains(neighbor, []byte("REACHABLE")):
+		s.gateway = gatewayAccepted
+	case time.Now().Before(s.gatewayDeadline):
+	case bytes.Contains(neighbor, []byte("FAILED")), bytes.Contains(neighbor, []byte("INCOMPLETE")):
+		s.gateway = gatewaySilent
+		s.sys.logToCard("The gateway %s did not answer. Check that it and the address %s belong to this network.", n.Gateway, n.Address)
+	default:
+		s.gateway = gatewayAccepted
+	}
+}
