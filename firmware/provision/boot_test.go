@@ -105,12 +105,13 @@ func TestBootAppliesFileOnce(t *testing.T) {
 func TestBootWithMistake(t *testing.T) {
 	b := newBoard(t)
 	b.write(setupPath, "wifi_name: Hall\nwifi_pasword: wifi-secret\nadmin_password: admin-secret\nusb_disk: format\n")
+	want := state{Tasks: Tasks{AdminPassword: "admin-secret"}, HeldSecrets: map[string]string{"wifi_password": "wifi-secret"}}
 	for range 2 {
-		if got := b.boot(); !reflect.DeepEqual(got, state{Tasks: Tasks{AdminPassword: "admin-secret"}}) {
+		if got := b.boot(); !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, want only the admin password", got)
 		}
 		b.wantFile(errorsPath, "shoal-setup.yaml, line 2: unknown setting wifi_pasword; did you mean wifi_password?\r\n")
-		b.wantFile(setupPath, "Hall", "wifi-secret", "admin_password:  ")
+		b.wantFile(setupPath, "Hall", "wifi_pasword: ***********\n", "admin_password:  ")
 		b.wantFile(wiredNetworkFile, "DHCP=yes")
 		b.wantMissing(diskRequestFile)
 	}
@@ -123,10 +124,13 @@ func TestBootWithMistake(t *testing.T) {
 
 func TestBootKeepsFileThatWasNotApplied(t *testing.T) {
 	for want, prepare := range map[string]func(*board){
-		"both shoal-setup.txt and shoal-setup.yaml": func(b *board) { b.write(cardDir+"/shoal-setup.txt", "name: other") },
-		"larger than 64 KiB":                        func(b *board) { b.write(setupPath, fullFile+strings.Repeat("#", maxCardFileBytes)) },
-		"was not applied: write":                    func(b *board) { b.ok(os.Mkdir(b.path(stateFile), 0o700)) },
-		"line 2: name must":                         func(b *board) { b.write(setupPath, "factory_reset: yes\nname: a b\nadmin_password: admin-secret") },
+		"both shoal-setup.txt and shoal-setup.yaml": func(b *board) {
+			b.write(setupPath, "usb_disk: format\naddress: 192.168.1.10/24")
+			b.write(cardDir+"/shoal-setup.txt", "name: other")
+		},
+		"larger than 64 KiB":     func(b *board) { b.write(setupPath, fullFile+strings.Repeat("#", maxCardFileBytes)) },
+		"was not applied: write": func(b *board) { b.ok(os.Mkdir(b.path(stateFile), 0o700)) },
+		"line 2: name must":      func(b *board) { b.write(setupPath, "factory_reset: yes\nname: a b") },
 	} {
 		b := newBoard(t)
 		b.write(nodeDataDir+"/video", "kept")

@@ -83,6 +83,15 @@ func (s *System) eraseCardFile(name string) error {
 	return os.Remove(s.path(cardDir, name))
 }
 
+// discardCardFile erases a file that could not be applied and may contain secrets.
+func (s *System) discardCardFile(name string) error {
+	if err := s.eraseCardFile(name); err != nil {
+		return fmt.Errorf("%s may contain passwords, and is still on the card: %w", name, err)
+	}
+	s.logToCard("%s was not applied, and was erased because it may contain passwords.", name)
+	return nil
+}
+
 // reportErrors writes the errors file, or removes it if err is nil.
 func (s *System) reportErrors(err error) error {
 	old, readErr := os.ReadFile(s.path(cardDir, errorsFile))

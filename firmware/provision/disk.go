@@ -139,7 +139,13 @@ func (s *System) formatDisk(ctx context.Context, timeout time.Duration) (string,
 }
 
 // mountDisk checks the device's file system, and mounts its recordings directory over the node's.
-func (s *System) mountDisk(ctx context.Context, device string) (err error) {
+func (s *System) mountDisk(ctx context.Context, device string) error {
+	// The bind mount keeps the file system mounted afterwards.
+	return s.withDisk(ctx, device, func() error { return s.bindRecordings(ctx) })
+}
+
+// withDisk checks the device's file system, and mounts it at diskMount while use runs.
+func (s *System) withDisk(ctx context.Context, device string, use func() error) error {
 	// e2fsck exits with 1 or 2 after it has repaired the file system.
 	if _, err := s.Run(ctx, "e2fsck", "-p", device); err != nil {
 		if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 1 && exit.ExitCode() != 2 {
@@ -152,13 +158,16 @@ func (s *System) mountDisk(ctx context.Context, device string) (err error) {
 	if _, err := s.runWithTimeout(ctx, "mount", "-t", "ext4", "-o", "noatime,nodev,nosuid,noexec,errors=remount-ro", device, s.path(diskMount)); err != nil {
 		return err
 	}
-	// The temporary mount can be removed at the end, because the bind mount keeps the file system
-	// mounted.
 	defer func() {
 		if _, err := s.runWithTimeout(context.WithoutCancel(ctx), "umount", s.path(diskMount)); err != nil {
 			s.Log.Warn("failed to unmount the USB disk's root", "error", err)
 		}
 	}()
+	return use()
+}
+
+// bindRecordings mounts the recordings directory under diskMount over the node's.
+func (s *System) bindRecordings(ctx context.Context) error {
 	onCard, onDisk := s.path(recordingsDir), s.path(diskMount, "recordings")
 	for _, dir := range []string{onCard, s.path(spoolDir), onDisk} {
 		if err := os.Mkdir(dir, 0o750); err != nil && !errors.Is(err, fs.ErrExist) {

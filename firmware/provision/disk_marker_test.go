@@ -30,6 +30,7 @@ func TestNodeExpectsRequestedDisk(t *testing.T) {
 	b.ok(boot("", blob.ErrDiskMissing).ForgetDisk())
 	boot("name: studio", nil)
 	boot("usb_disk: use", blob.ErrDiskMissing)
+	b.connect("", func() string { return prepared })
 	boot("factory_reset: yes\nusb_disk: use", blob.ErrDiskMissing)
 	boot("usb_disk: none", nil)
 

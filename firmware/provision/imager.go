@@ -35,7 +35,7 @@ var imagerParsers = map[string]func(*imagerSettings, []byte) error{
 }
 
 // applyImagerFiles moves the settings in Imager's files into st and erases the files, which also
-// hold the hash of an account password. A file that cannot be parsed stays on the card.
+// hold the hash of an account password. A file that cannot be parsed is erased too.
 func (s *System) applyImagerFiles(st *state) error {
 	names, _ := s.cardFiles(imagerFileName) // applySetupFile reports an unreadable card
 	if len(names) == 0 {
@@ -54,8 +54,8 @@ func (s *System) applyImagerFiles(st *state) error {
 			err = imagerParsers[strings.ToLower(name)](&next, bytes.Trim(doc.raw, "\x00"))
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("%s from Raspberry Pi Imager was not applied and may contain passwords: %w; "+
-				"enter the settings in shoal-setup.yaml and delete %[1]s", name, err))
+			errs = append(errs, fmt.Errorf("%s from Raspberry Pi Imager was not applied: %w; "+
+				"enter the settings in shoal-setup.yaml", name, err), s.discardCardFile(name))
 			continue
 		}
 		settings, parsed = next, append(parsed, name)

@@ -102,9 +102,9 @@ func TestImagerFilesWithMistakes(t *testing.T) {
 		},
 		"short password":  {path: script, content: imagerCustom + "set_wlan 'Hall' 'short' ''", report: "wifi_password must"},
 		"SSH by password": {path: script, content: imagerCustom + "enable_ssh\n"},
-		"cut short":       {path: script, content: openNetwork[:len(openNetwork)-2], report: "no closing quote", stays: true},
-		"old script":      {path: script, content: "cat >/etc/wpa_supplicant/wpa_supplicant.conf", report: "old version", stays: true},
-		"not YAML":        {path: cardDir + "/network-config", content: `"a"b": c`, report: "and delete network-config", stays: true},
+		"cut short":       {path: script, content: openNetwork[:len(openNetwork)-2], report: "no closing quote"},
+		"old script":      {path: script, content: "cat >/etc/wpa_supplicant/wpa_supplicant.conf", report: "old version"},
+		"not YAML":        {path: cardDir + "/network-config", content: `"a"b": c`, report: "not valid YAML"},
 		"only cmdline":    {path: cardDir + "/cmdline.txt", content: imagerCmdline, stays: true},
 	} {
 		t.Run(name, func(t *testing.T) {

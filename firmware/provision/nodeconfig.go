@@ -2,6 +2,7 @@ package provision
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -15,6 +16,9 @@ import (
 const stagedConfig = runDir + "/shoal.yaml"
 
 var httpKeyPattern = regexp.MustCompile(`(?m)^["']?http["']?\s*:`)
+
+// configSecret matches a setting that may hold a secret, unless it is commented out.
+var configSecret = regexp.MustCompile(`(?im)^[^#\n]*(key|secret|pass|token|invitation)`)
 
 // importNodeConfig moves a shoal.yaml from the card to the data partition if the node accepts it.
 func (s *System) importNodeConfig(ctx context.Context) error {
@@ -39,7 +43,11 @@ func (s *System) importNodeConfig(ctx context.Context) error {
 	// file.
 	if strings.TrimSpace(content) != "" {
 		if err := s.installNodeConfig(ctx, []byte(content), true); err != nil {
-			return fmt.Errorf("%s was not applied: %w", name, err)
+			err = fmt.Errorf("%s was not applied: %w", name, err)
+			if configSecret.MatchString(content) {
+				return errors.Join(err, s.discardCardFile(name))
+			}
+			return err
 		}
 		if !httpKeyPattern.MatchString(content) {
 			s.logToCard(`%s does not set http, so Shoal listens on port 8080. Add http: ":80" for the usual address.`, name)

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"shoal/internal/sys/spelling"
 )
 
 // The setup file is read line by line instead of with a YAML library. YAML would reject or change
@@ -141,10 +139,10 @@ func isKey(s string) bool {
 func parseValue(key, value string, source []char) (entry, error) {
 	kind, ok := setupKeys[key]
 	if !ok {
-		keys := slices.Sorted(maps.Keys(setupKeys))
-		if suggestion := spelling.Nearest(key, keys); suggestion != "" {
+		if suggestion := nearestKey(key); suggestion != "" {
 			return entry{}, fmt.Errorf("unknown setting %s; did you mean %s?", key, suggestion)
 		}
+		keys := slices.Sorted(maps.Keys(setupKeys))
 		return entry{}, errors.New("unknown setting; use one of " + strings.Join(keys, ", "))
 	}
 	e := entry{key: key}

@@ -34,6 +34,11 @@ func (s *System) factoryReset(ctx context.Context, st state) error {
 	if err == nil {
 		err = s.installNodeConfig(ctx, fresh, false)
 	}
+	if st.ResetDisk {
+		diskErr := s.resetDisk(ctx)
+		st.ResetDisk = diskErr != nil
+		errs = append(errs, diskErr)
+	}
 	syscall.Sync()
 	// The flag is cleared even after an error. Otherwise the next boot would erase new data.
 	st.Resetting, st.ResetSlot = false, ""

@@ -1,6 +1,10 @@
 package provision
 
-import "testing"
+import (
+	"os"
+	"testing"
+	"testing/synctest"
+)
 
 func TestFactoryResetDuringTrial(t *testing.T) {
 	const data = nodeDataDir + "/cluster/state.db"
@@ -56,5 +60,33 @@ func TestFactoryResetDuringTrial(t *testing.T) {
 		s.reconcile(t.Context())
 		bootSlot(b, "rauc.slot=A shoal.trial=1")
 		b.wantFile(data, "new schema")
+	})
+}
+
+func TestFactoryResetErasesBackups(t *testing.T) {
+	const backup = diskMount + "/" + diskBackupsDir + "/1.backup"
+	const video = diskMount + "/recordings/" + firstRecording + "/media"
+	synctest.Test(t, func(t *testing.T) {
+		b := newBoard(t)
+		b.write(backup, "secret")
+		b.write(video, "media")
+		b.ok(os.Link(b.path(backup), b.path("/blocks"))) // shows what remains after the unlink
+		reset := func(disks, more string) {
+			b.connect("", func() string { return disks })
+			b.write(setupPath, "factory_reset: yes\n"+more)
+			b.ok(b.Boot(t.Context()))
+		}
+
+		reset(prepared, "usb_disk: use") // the disk comes from another board, for a restore
+		b.wantFile(backup, "secret")
+
+		reset("", "")
+		b.wantFile(errorsPath, "erase the backups on the USB disk: found 0 disks")
+		b.wantFile(logPath, "still hold the old passwords")
+
+		reset(prepared, "")
+		b.wantMissing(backup, errorsPath)
+		b.wantFile("/blocks", "\x00\x00\x00\x00\x00\x00")
+		b.wantFile(video, "media")
 	})
 }

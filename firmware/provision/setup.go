@@ -50,7 +50,7 @@ func applyEntries(old state, entries []entry) (setup, []lineError) {
 	if v := values["factory_reset"]; v != nil {
 		switch strings.ToLower(v[0]) {
 		case "yes", "true":
-			s.state = state{Resetting: true}
+			s.state = state{Resetting: true, ResetDisk: old.USBDisk || old.ResetDisk}
 		case "no", "false", "":
 		default:
 			lineErrors = append(lineErrors, lineError{lines["factory_reset"], "factory_reset must be yes or no"})

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -28,7 +29,7 @@ func (s *System) findSetupFile() (*setupFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	var found *setupFile
+	var found []*setupFile
 	for _, name := range names {
 		f := &setupFile{name: name}
 		if f.doc, err = s.readCardFile(name); err != nil {
@@ -37,12 +38,17 @@ func (s *System) findSetupFile() (*setupFile, error) {
 		if f.entries, f.lineErrors = parse(f.doc); f.entries == nil && f.lineErrors == nil {
 			continue
 		}
-		if found != nil {
-			return nil, fmt.Errorf("both %s and %s contain settings, so neither was applied; delete one of them", found.name, name)
-		}
-		found = f
+		found = append(found, f)
 	}
-	return found, nil
+	switch len(found) {
+	case 0:
+		return nil, nil
+	case 1:
+		return found[0], nil
+	}
+	err = fmt.Errorf("both %s and %s contain settings, so neither was applied; delete one of them, "+
+		"and type the passwords again in place of any asterisks", found[0].name, found[1].name)
+	return nil, errors.Join(err, s.maskFiles(found))
 }
 
 // applySetupFile moves the values of the setup file into the stored state. It returns the setup
@@ -51,17 +57,23 @@ func (s *System) applySetupFile(old state) (setup, error) {
 	current := setup{state: old}
 	f, err := s.findSetupFile()
 	if err != nil {
-		return current, err
+		return current, errors.Join(err, s.forgetSecrets(&current.state))
 	}
 	if f == nil {
-		return current, s.markCleared(&current.state)
+		return current, s.markCleared(&current.state, nil)
 	}
+	f.unmask(old.HeldSecrets)
 	next, entries, lineErrors := f.plan(old)
-	if len(entries) == 0 {
-		return current, lineErrors
+	exposed, held := f.secrets(entries, old.HeldSecrets)
+	if len(entries) == 0 && len(exposed) == 0 {
+		return current, errors.Join(lineErrors, s.markCleared(&current.state, held))
 	}
 	if sum := fmt.Sprintf("%x", sha256.Sum256(f.doc.raw)); sum != old.Uncleared {
 		next.Uncleared = sum
+		// After a power cut, the file may still refer to the secrets that were held before.
+		next.HeldSecrets = map[string]string{}
+		maps.Copy(next.HeldSecrets, old.HeldSecrets)
+		maps.Copy(next.HeldSecrets, held)
 		if err := s.saveState(next.state); err != nil {
 			return current, errors.Join(lineErrors, fmt.Errorf("%s was not applied: %w", f.name, err))
 		}
@@ -72,19 +84,21 @@ func (s *System) applySetupFile(old state) (setup, error) {
 	for _, e := range entries {
 		values = append(values, e.source...)
 	}
-	if err := s.writeCardFile(f.name, f.doc.blankOut(values), 0); err != nil {
-		return current, errors.Join(lineErrors, fmt.Errorf("%s was applied, but its secrets are still on the card: %w", f.name, err))
+	cleared := f.doc.blankOut(values)
+	f.doc.maskOut(cleared, exposed)
+	if err := s.writeCardFile(f.name, cleared, 0); err != nil {
+		return current, errors.Join(lineErrors, fmt.Errorf("%s was read, but its secrets are still on the card: %w", f.name, err))
 	}
-	return current, errors.Join(lineErrors, s.markCleared(&current.state))
+	return current, errors.Join(lineErrors, s.markCleared(&current.state, held))
 }
 
 // markCleared forgets the checksum of the last setup file once its values are erased, so that the
-// next file takes effect even if it is identical.
-func (s *System) markCleared(st *state) error {
-	if st.Uncleared == "" {
+// next file takes effect even if it is identical. It keeps only the given secrets.
+func (s *System) markCleared(st *state, held map[string]string) error {
+	if st.Uncleared == "" && maps.Equal(st.HeldSecrets, held) {
 		return nil
 	}
-	st.Uncleared = ""
+	st.Uncleared, st.HeldSecrets = "", held
 	return s.saveState(*st)
 }
 
@@ -104,18 +118,22 @@ func (f *setupFile) plan(old state) (setup, []entry, error) {
 	for _, lineErr := range lineErrors[:min(len(lineErrors), maxLineErrors)] {
 		fmt.Fprintf(&report, "%s, line %d: %s\n", f.name, lineErr.line, lineErr.text)
 	}
-	report.WriteString("\nThe values that are still in the file, including any passwords, were not applied.")
+	report.WriteString("\nThe values that are still in the file were not applied. " +
+		"Asterisks hide the passwords; leave them as they are unless their line is listed above.")
 
 	entries := slices.DeleteFunc(slices.Clone(f.entries), func(e entry) bool { return e.key != "admin_password" })
 	partial, invalid := applyEntries(old, entries)
 	if next.Resetting || len(invalid) > 0 {
-		entries = nil
+		partial, entries = setup{state: old}, nil
 	}
 	return partial, entries, errors.New(report.String())
 }
 
 // logApplied lists the applied settings in the card's log, without the values of secrets.
 func (s *System) logApplied(name string, entries []entry) {
+	if len(entries) == 0 {
+		return
+	}
 	var settings []string
 	for _, e := range entries {
 		if setupKeys[e.key] == secretValue || e.key == "ssh_key" && e.value != "" {

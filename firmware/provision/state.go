@@ -24,6 +24,11 @@ type state struct {
 	// release creates after the reset. Resetting therefore stays set in the file until the update
 	// is committed, so that the previous release repeats the reset after a rollback.
 	ResetSlot string `json:"resetSlot,omitempty"`
+	// ResetDisk is set from the request for a factory reset until the backups on the USB disk are
+	// erased. If the disk is missing, the next reset tries again.
+	ResetDisk bool `json:"resetDisk,omitempty"`
+	// HeldSecrets holds, by key, the values that are masked in a setup file with a mistake.
+	HeldSecrets map[string]string `json:"heldSecrets,omitempty"`
 	// Uncleared is the checksum of a setup file that has been applied but still holds its values,
 	// after a power cut or on a write-protected card. That file is not applied again.
 	Uncleared string `json:"uncleared,omitempty"`

@@ -46,5 +46,6 @@ ssh_key:
 # "use" takes a disk that Shoal has formatted before.
 usb_disk:
 
-# "yes" ERASES all accounts, videos and settings on the card, then applies the values above.
+# "yes" ERASES all accounts, videos and settings on the card, and the backups on its USB disk.
+# It then applies the values above.
 factory_reset:

@@ -1,0 +1,69 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+)
+
+const (
+	// diskBackupsDir is where package recovery keeps the automatic backups on the USB disk.
+	diskBackupsDir   = "recordings/.backups"
+	resetDiskTimeout = 30 * time.Second
+)
+
+// resetDisk erases the backups on the USB disk, which hold every account and key. It runs only
+// during the reset, because a disk that is connected later may have been brought for a restore.
+func (s *System) resetDisk(ctx context.Context) error {
+	device, err := s.findDisk(ctx, resetDiskTimeout)
+	if err == nil {
+		err = s.withDisk(ctx, device, s.eraseBackups)
+	}
+	if err != nil {
+		s.logToCard("The backups on the USB disk still hold the old passwords and keys. Connect the disk and reset again.")
+		return fmt.Errorf("erase the backups on the USB disk: %w", err)
+	}
+	return nil
+}
+
+func (s *System) eraseBackups() error {
+	// The unprivileged node owns these files, so a symbolic link must not lead off the disk.
+	disk, err := os.OpenRoot(s.path(diskMount))
+	if err != nil {
+		return err
+	}
+	defer disk.Close()
+	err = fs.WalkDir(disk.FS(), diskBackupsDir, func(name string, file fs.DirEntry, err error) error {
+		if err != nil || !file.Type().IsRegular() {
+			return err
+		}
+		return fillWithZeros(disk, name)
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return errors.Join(err, disk.RemoveAll(diskBackupsDir))
+}
+
+// fillWithZeros overwrites a file in place, because removing it would leave its content recoverable.
+func fillWithZeros(root *os.Root, name string) error {
+	f, err := root.OpenFile(name, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	zeros := make([]byte, 64<<10)
+	for left := info.Size(); left > 0; left -= int64(len(zeros)) {
+		if _, err := f.Write(zeros[:min(left, int64(len(zeros)))]); err != nil {
+			return err
+		}
+	}
+	return f.Sync()
+}

@@ -1,0 +1,159 @@
+package provision
+
+import (
+	"bytes"
+	"errors"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"shoal/internal/sys/spelling"
+)
+
+// mask overwrites the secrets in a setup file that has a mistake. The values wait in the stored
+// state until the file is corrected. Spaces would not do: an empty value is valid, so a secret that
+// could not be kept would go unnoticed, and could leave the access point open.
+const mask = '*'
+
+// maxKeyLength is how many characters of an invalid line are searched for the end of its key.
+const maxKeyLength = 40
+
+// passwordKey matches an unknown key that names a password, whichever key it resembles most.
+var passwordKey = regexp.MustCompile(`pas|pw|psk`)
+
+// maskOut replaces characters with the mask in the file's bytes.
+func (d document) maskOut(file []byte, chars []char) {
+	encoded := bytes.ReplaceAll(d.space, []byte{' '}, []byte{mask})
+	for _, c := range chars {
+		copy(file[c.start:c.end], bytes.Repeat(encoded, c.end-c.start))
+	}
+}
+
+func isMasked(source []char) bool {
+	text := charsToString(trimSpace(source))
+	return text != "" && strings.Trim(text, string(mask)) == ""
+}
+
+func trimSpace(chars []char) []char {
+	for len(chars) > 0 && unicode.IsSpace(chars[0].r) {
+		chars = chars[1:]
+	}
+	for len(chars) > 0 && unicode.IsSpace(chars[len(chars)-1].r) {
+		chars = chars[:len(chars)-1]
+	}
+	return chars
+}
+
+// unmask replaces masked values with the held ones. A masked value that is not held is a mistake.
+func (f *setupFile) unmask(held map[string]string) {
+	var entries []entry
+	for _, e := range f.entries {
+		if isMasked(e.source) {
+			e.value = held[e.key]
+			if e.value == "" {
+				f.lineErrors = append(f.lineErrors, lineError{e.line, e.key + " was erased after a mistake; replace the asterisks with its value"})
+				continue
+			}
+		}
+		entries = append(entries, e)
+	}
+	f.entries = entries
+}
+
+// secrets returns the characters to mask in a file that has a mistake, and the values to hold by
+// key. It skips the entries that are applied in spite of the mistake.
+func (f *setupFile) secrets(applied []entry, heldBefore map[string]string) (exposed []char, held map[string]string) {
+	var found []entry
+	for _, e := range f.entries {
+		isApplied := slices.ContainsFunc(applied, func(other entry) bool { return other.line == e.line })
+		if setupKeys[e.key] == secretValue && e.value != "" && !isApplied {
+			found = append(found, e)
+		}
+	}
+	lines := f.doc.lines()
+	for _, mistake := range f.lineErrors {
+		if e, ok := possibleSecret(lines[mistake.line-1]); ok {
+			found = append(found, e)
+		}
+	}
+	held = map[string]string{}
+	for _, e := range found {
+		if isMasked(e.source) {
+			e.value = heldBefore[e.key]
+		} else {
+			exposed = append(exposed, trimSpace(e.source)...)
+		}
+		if other, repeated := held[e.key]; repeated && other != e.value {
+			e.value = "" // the user may keep either line
+		}
+		held[e.key] = e.value
+	}
+	maps.DeleteFunc(held, func(_, value string) bool { return value == "" })
+	return exposed, held
+}
+
+// maskFiles masks the secrets of files that contradict each other. It holds none of them.
+func (s *System) maskFiles(files []*setupFile) error {
+	var errs []error
+	for _, f := range files {
+		if exposed, _ := f.secrets(nil, nil); len(exposed) > 0 {
+			f.doc.maskOut(f.doc.raw, exposed)
+			errs = append(errs, s.writeCardFile(f.name, f.doc.raw, 0))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// forgetSecrets drops the held secrets, so that they cannot stand in for those of another file.
+func (s *System) forgetSecrets(st *state) error {
+	if len(st.HeldSecrets) == 0 {
+		return nil
+	}
+	st.HeldSecrets = nil
+	return s.saveState(*st)
+}
+
+// possibleSecret returns the part of an invalid line that may be a secret. The entry has a value
+// only if it is clear what the user meant.
+func possibleSecret(line []char) (entry, bool) {
+	name, source := splitInvalidLine(trimSpace(line))
+	key := nearestKey(name)
+	isHarmless := key != "" && setupKeys[key] != secretValue && !passwordKey.MatchString(name)
+	if isHarmless || len(source) == 0 {
+		return entry{}, false
+	}
+	e, err := parseValue(key, charsToString(source), source)
+	if err != nil || setupKeys[key] != secretValue {
+		return entry{key: key, source: source}, true
+	}
+	return e, e.value != ""
+}
+
+// splitInvalidLine splits a line into a canonical key, which may be unknown, and a value. A line
+// without a separator may be a password on a line of its own, so all of it is the value.
+func splitInvalidLine(line []char) (key string, value []char) {
+	isSeparator := func(c char) bool { return strings.ContainsRune(":=;", c.r) }
+	for i, c := range line {
+		key = canonicalKey(charsToString(line[:i]))
+		value = trimSpace(line[i+1:])
+		separatorFollows := len(value) > 0 && isSeparator(value[0])
+		lacksColon := unicode.IsSpace(c.r) && !separatorFollows && setupKeys[nearestKey(key)] == secretValue
+		if isSeparator(c) || lacksColon {
+			return key, value
+		}
+		if i == maxKeyLength {
+			break
+		}
+	}
+	return "", line
+}
+
+// nearestKey returns the key that a name is or resembles, or "".
+func nearestKey(name string) string {
+	if name == "" || isKey(name) {
+		return name
+	}
+	return spelling.Nearest(name, slices.Sorted(maps.Keys(setupKeys)))
+}
