@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -85,13 +86,27 @@ func (b bucketLocation) open(ctx context.Context, e entry) (io.ReadCloser, error
 func (b bucketLocation) put(ctx context.Context, e entry, staged *os.File) error {
 	err := b.bucket.Put(ctx, bucketPrefix+e.name(), staged, e.size, nil)
 	if err != nil {
-		_ = b.remove(ctx, e) // the next attempt has another name, and cannot resume this upload
+		_ = b.bucket.Remove(ctx, bucketPrefix+e.name()) // the next attempt has another name, and cannot resume this upload
 	}
 	return err
 }
 
+// remove also retries the node's earlier backups whose versions the bucket refused to delete.
 func (b bucketLocation) remove(ctx context.Context, e entry) error {
-	return b.bucket.Remove(ctx, bucketPrefix+e.name())
+	if err := b.bucket.Remove(ctx, bucketPrefix+e.name()); err != nil && !errors.Is(err, objects.ErrVersionsKept) {
+		return err
+	}
+	var kept []string
+	err := b.bucket.ListHidden(ctx, bucketPrefix, func(name string) {
+		old, ok := parseName(strings.TrimPrefix(name, bucketPrefix))
+		if ok && old.node == e.node && old.sequence <= e.sequence {
+			kept = append(kept, name)
+		}
+	})
+	for _, name := range kept {
+		err = cmp.Or(b.bucket.Remove(ctx, name), err)
+	}
+	return err
 }
 
 // objectReader downloads an object in ranges, because a backup may not fit into memory.

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/minio/minio-go/v7"
 )
@@ -49,4 +50,22 @@ func (b *Bucket) versionError(reqCtx *stallContext, err error) error {
 		return fmt.Errorf("delete S3 object versions: %w", b.translateError(reqCtx, err))
 	}
 	return fmt.Errorf("%w: %w", ErrVersionsKept, b.translateError(reqCtx, err))
+}
+
+// ListHidden calls visit for every object under a prefix that has been deleted, but whose versions
+// or delete marker remain. It returns ErrVersionsKept if the server refuses to list them.
+func (b *Bucket) ListHidden(ctx context.Context, prefix string, visit func(name string)) error {
+	reqCtx := newStallContext(ctx)
+	defer reqCtx.end()
+	options := minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true, WithVersions: true}
+	for v := range b.core.ListObjectsIter(reqCtx, b.bucket, options) {
+		if v.Err != nil {
+			return b.versionError(reqCtx, v.Err)
+		}
+		reqCtx.recordProgress()
+		if v.IsDeleteMarker && v.IsLatest {
+			visit(strings.TrimPrefix(v.Key, b.prefix))
+		}
+	}
+	return context.Cause(reqCtx)
 }

@@ -35,6 +35,8 @@ type Bucket interface {
 	Read(ctx context.Context, name string, limit int64) ([]byte, error)
 	// List calls the function for every object whose name starts with prefix.
 	List(ctx context.Context, prefix string, each func(name string, size int64) error) error
+	// ListHidden is like List for the deleted objects that a versioned bucket still keeps.
+	ListHidden(ctx context.Context, prefix string, each func(name string)) error
 	// Remove deletes all objects whose names start with prefix.
 	Remove(ctx context.Context, prefix string) error
 }
@@ -167,7 +169,7 @@ func (a *archive) remove(ctx context.Context, prefix string) error {
 	return a.do(ctx, opDelete, func(ctx context.Context) error {
 		err := a.bucket.Remove(ctx, prefix)
 		if errors.Is(err, objects.ErrVersionsKept) {
-			a.versionsWarning.Do(func() { a.log.Warn("deleted videos may remain in S3 as old versions", "error", err) })
+			a.versionsWarning.Do(func() { a.log.Warn("deleted videos may remain in S3 as old versions; retrying daily", "error", err) })
 			return nil
 		}
 		return err

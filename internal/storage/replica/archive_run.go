@@ -325,6 +325,9 @@ func (m *Manager) audit(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := m.removeKeptVersions(ctx, thumbnails); err != nil {
+		return err
+	}
 	if err := m.queueMissingThumbnails(ctx, thumbnails); err != nil {
 		return err
 	}
