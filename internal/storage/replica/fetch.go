@@ -56,7 +56,7 @@ func (m *Manager) syncReplica(ctx context.Context, input *planInput, planned *st
 		requiredCount-- // a response from the bucket is optional if a node has a complete replica
 	}
 	remotes, fetchErr := m.queryHolders(ctx, input.session, local, holders, requiredCount)
-	if copies := fullCopies(input, local, remotes); len(copies) >= input.targetCount {
+	if copies := fullCopies(input, local, remotes); len(copies) >= input.targetCount && !input.mustHold() {
 		if err := m.removeSurplus(input.session, copies, nil); !errors.Is(err, lifecycle.ErrNoCopy) {
 			return err
 		}

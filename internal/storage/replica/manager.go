@@ -28,6 +28,8 @@ type Node struct {
 	ID       string
 	Media    bool // the node stores recordings; false for a witness, which only votes
 	Draining bool // the node is handing over its recordings before it leaves the cluster
+
+	publicServer bool // set only for this node; see Manager.IsPublicServer
 }
 
 // Network connects to the other nodes. The cluster's transport implements it.
@@ -92,6 +94,9 @@ type Manager struct {
 	// Running lists the nodes that are recording a live broadcast, best first. It is optional, and
 	// must be set before the Manager is used.
 	Running func(session string) []string
+	// IsPublicServer, if set before the Manager is used, reports whether this node must be able to
+	// play every recording while the venue's nodes are off.
+	IsPublicServer func() bool
 	// Uplink, if set before the Manager is used, makes uploads to the bucket yield to live media.
 	Uplink *uplink.Scheduler
 	// Lifecycle deletes and recovers the local recordings. Run drives its sweeps.

@@ -93,6 +93,8 @@ func (in *planInput) plan() step {
 		s.action = actionSync
 	case in.hasFiles:
 		in.planRemoval(&s)
+	case in.mustHold() && len(s.sourceNodes) > 0:
+		s.action = actionFetch
 	case s.missingReplicas > 0 && len(s.sourceNodes) > 0 && !selfNode.Draining:
 		s.action = actionFetch
 		for _, n := range in.ranked(func(n *nodeStatus) bool {
@@ -106,6 +108,14 @@ func (in *planInput) plan() step {
 		}
 	}
 	return s
+}
+
+// mustHold reports whether this node needs a replica however many there are, because it is a public
+// server and cannot play the recording from the bucket. That does not change its rank: nodes that
+// disagreed about ranks could each remove their replica in favor of the other's.
+func (in *planInput) mustHold() bool {
+	self := in.node(in.self)
+	return self.publicServer && !self.Draining && !in.archived()
 }
 
 // archived reports whether the bucket has a complete replica.
@@ -176,7 +186,7 @@ func (in *planInput) planRemoval(s *step) {
 	if in.archived() {
 		keepCount = max(1, keepCount-1) // the bucket counts, but one replica always stays on a node
 	}
-	if len(holders) <= keepCount || !slices.Contains(holders[keepCount:], in.self) {
+	if in.mustHold() || len(holders) <= keepCount || !slices.Contains(holders[keepCount:], in.self) {
 		return
 	}
 	s.action, s.keep = actionRemove, slices.Clone(holders[:keepCount])

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/network/rendezvous"
 )
 
 // TestPlan checks the decision for one recording on nodes a to e.
@@ -153,4 +155,29 @@ func TestSpread(t *testing.T) {
 	if moved != count["e"] {
 		t.Errorf("%d recordings moved, but the removed node had %d", moved, count["e"])
 	}
+}
+
+func TestPublicServerGetsEveryRecording(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	b := c.begin()
+	order := rendezvous.Rank(b.session, []string{"a", "b", "c"})
+	board, server := c.nodes[order[0]], order[2]
+	c.record(board, b.session, 7, 0, length)
+	c.record(c.nodes[order[1]], b.session, 7, 0, length)
+	c.end(b, 2*length*time.Second)
+	expect := func(arrived bool) {
+		t.Helper()
+		for range 4 {
+			c.now = c.now.Add(replicateDelay)
+			c.round()
+		}
+		transfer, needed := board.TransferTo(t.Context(), b.session, server, false)
+		if !needed || transfer.SeemsDone != arrived {
+			t.Fatalf("needed: %v, %+v; the replicas are %s", needed, transfer, c.registeredCopies(b.session))
+		}
+	}
+	expect(false)
+	c.nodes[server].IsPublicServer = func() bool { return true }
+	expect(true)
+	expect(true) // it ranks last, but does not remove its replica
 }

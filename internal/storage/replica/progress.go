@@ -43,9 +43,9 @@ type Transfer struct {
 // sizeTolerance allows for the headers of the further runs in which a repaired replica is stored.
 const sizeTolerance = 16 << 10
 
-// TransferTo describes a recording's way to a node. It returns false if the node does not need the
-// recording, because it belongs to no video or has enough replicas elsewhere. A recording is
-// uncommitted if its broadcast has ended, and the catalog does not know that yet.
+// TransferTo describes a recording's way to a public server. It returns false if the server does not
+// need the recording, because it belongs to no video, or is in the bucket and has enough replicas.
+// A recording is uncommitted if its broadcast has ended, and the catalog does not know that yet.
 func (m *Manager) TransferTo(ctx context.Context, session, node string, uncommitted bool) (t Transfer, ok bool) {
 	cataloged, err := m.catalog.Recording(ctx, session)
 	if err != nil && !uncommitted {
@@ -55,7 +55,7 @@ func (m *Manager) TransferTo(ctx context.Context, session, node string, uncommit
 	if local := m.Stored(session); local.Duration > t.whole.Duration {
 		t.whole = local
 	}
-	elsewhere := 0
+	elsewhere, archived := 0, false
 	for _, r := range m.cachedReplicas(session) {
 		switch {
 		case !r.Complete:
@@ -63,9 +63,10 @@ func (m *Manager) TransferTo(ctx context.Context, session, node string, uncommit
 			t.Registered, t.SeemsDone = true, r.Bytes+sizeTolerance >= t.whole.Bytes
 		default:
 			elsewhere++
+			archived = archived || r.Node == ArchiveNodeID
 		}
 	}
-	return t, t.whole.Bytes > 0 && (t.Registered || elsewhere < m.cfg.Copies)
+	return t, t.whole.Bytes > 0 && (t.Registered || !archived || elsewhere < m.cfg.Copies)
 }
 
 // Bytes returns the size of the whole recording.

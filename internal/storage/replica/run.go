@@ -136,6 +136,7 @@ func (m *Manager) nodeStatuses(members []Node) ([]nodeStatus, string) {
 		if _, ok := m.lastAlive[n.ID]; alive || !ok {
 			m.lastAlive[n.ID] = now
 		}
+		n.publicServer = n.ID == m.self && m.IsPublicServer != nil && m.IsPublicServer()
 		nodes[i] = nodeStatus{n, alive, alive || now.Sub(m.lastAlive[n.ID]) < offlineGrace}
 		fmt.Fprintf(&text, "%+v ", nodes[i])
 	}
@@ -324,7 +325,7 @@ func (m *Manager) runSteps(ctx context.Context, steps []plannedStep) (runAgain b
 		planned := &steps[i]
 		// If enough nodes rank higher than this node, leave the fetch to them unless they lack
 		// space.
-		if planned.action == actionFetch && len(planned.preferredNodes) >= planned.missingReplicas {
+		if planned.action == actionFetch && !planned.mustHold() && len(planned.preferredNodes) >= planned.missingReplicas {
 			if checksLeft--; checksLeft < 0 {
 				continue
 			}
