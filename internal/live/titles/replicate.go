@@ -122,6 +122,7 @@ func (s *Store) Serve(_ string, c net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if u.History != nil && u.History.Version > s.streams[u.Stream].Version {
+		u.History.markReceived(s.streams[u.Stream])
 		s.streams[u.Stream] = *u.History
 	}
 }

@@ -29,6 +29,8 @@ const (
 type Title struct {
 	Text string    `json:"text"`
 	At   time.Time `json:"at"`
+
+	received time.Time // by this node, whose clock may differ from the ingest node's
 }
 
 // history is the state of one stream. It is replaced, never modified.
@@ -39,7 +41,7 @@ type history struct {
 	Recent    []Title `json:"recent"` // newest first
 }
 
-// Options holds the dependencies of a Store. All but OnSet, Paused and Delayed are required.
+// Options holds the dependencies of a Store. All but OnSet, Paused, Delayed and Lag are required.
 type Options struct {
 	Self string // this node's ID
 	// Owner returns the ingest node of a stream, and whether the stream is live.
@@ -49,6 +51,9 @@ type Options struct {
 	Paused func(media.LiveID) bool
 	// Delayed returns the title that is playing, if this node delays the stream.
 	Delayed func(media.LiveID) (title string, ok bool)
+	// Lag returns how far a stream is behind its ingest node if Delayed does not know the title, as
+	// when another node delays the stream for this one.
+	Lag func(media.LiveID) time.Duration
 	// Peers returns the other nodes that are online.
 	Peers func() []string
 	// Open opens a stream to a service of another node.
@@ -113,6 +118,8 @@ func (s *Store) Get(id media.LiveID) (current string, recent []Title) {
 	if title, ok := s.opts.Delayed(id); ok {
 		h.Recent = h.Recent[max(0, slices.IndexFunc(h.Recent, func(t Title) bool { return t.Text == title })):]
 		h = h.withCurrent(title)
+	} else if s.opts.Lag != nil {
+		h = h.before(s.opts.Lag(id))
 	}
 	return h.Current, h.Recent
 }
@@ -137,9 +144,32 @@ func (h history) withCurrent(text string) history {
 	h.Current = text
 	// Sources repeat the title when they reconnect, and some do so every few seconds.
 	if text != "" && (len(h.Recent) == 0 || h.Recent[0].Text != text) {
-		h.Recent = append([]Title{{text, time.Now().UTC()}}, h.Recent[:min(len(h.Recent), maxRecent-1)]...)
+		h.Recent = append([]Title{{Text: text, At: time.Now().UTC()}}, h.Recent[:min(len(h.Recent), maxRecent-1)]...)
 	}
 	return h
+}
+
+// before returns h without the titles that this node has had for less than the given time.
+func (h history) before(lag time.Duration) history {
+	for len(h.Recent) > 0 && time.Since(h.Recent[0].received) < lag {
+		h.Current, h.Recent = "", h.Recent[1:]
+		if len(h.Recent) > 0 {
+			h.Current = h.Recent[0].Text
+		}
+	}
+	return h
+}
+
+// markReceived dates the titles of a history that has just arrived and replaces the old one.
+func (h history) markReceived(old history) {
+	for i, title := range h.Recent {
+		h.Recent[i].received = time.Now()
+		for _, known := range old.Recent {
+			if known.Text == title.Text && known.At.Equal(title.At) {
+				h.Recent[i].received = known.received
+			}
+		}
+	}
 }
 
 // withNextVersion raises the version. The version follows the clock, so that it keeps increasing

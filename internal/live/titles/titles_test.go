@@ -162,3 +162,20 @@ func TestBounds(t *testing.T) {
 		}
 	})
 }
+
+func TestTitlesWaitForDelayedMedia(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPair(t)
+		synctest.Wait()
+		p.b.opts.Delayed = func(media.LiveID) (string, bool) { return "", false }
+		p.b.opts.Lag = func(media.LiveID) time.Duration { return time.Minute }
+		p.a.Begin(stream, "first", false)
+		for i, step := range []struct{ sent, want string }{{"One", ""}, {"Two", "One"}, {"Two", "Two"}} {
+			p.a.Set(stream, step.sent)
+			time.Sleep(40 * time.Second)
+			if got, recent := p.b.Get(stream); got != step.want || len(recent) != i {
+				t.Errorf("step %d: got %q and %v, want %q", i, got, recent, step.want)
+			}
+		}
+	})
+}
