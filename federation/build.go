@@ -121,7 +121,7 @@ func (s *Service) buildInbound() {
 	opts, sources := s.o, followSources{s.follows, s.subscriptions}
 	s.intake = intake.New(intake.Options{
 		World: s.actors, Shelf: opts.Catalog, Follows: sources, Finger: s.actors.Finger, Rounds: s.crawlTargets(opts.State),
-		Rules: s.rules, Admits: s.moderation.Admits, Now: time.Now, Log: opts.Log,
+		Comments: s.comments, Rules: s.rules, Admits: s.moderation.Admits, Now: time.Now, Log: opts.Log,
 		Crawled: func(ctx context.Context, account *activitypub.Actor) error {
 			return s.selections.Backfill(ctx, account)
 		},

@@ -12,6 +12,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/comments"
 	"shoal/internal/network/fetch"
 )
 
@@ -59,6 +60,8 @@ type Options struct {
 	World   Fetcher    // fetches remote objects
 	Shelf   VideoStore // stores remote videos
 	Follows Follows
+	// Comments, if not nil, keeps unfollowed videos on which a local user has commented.
+	Comments *comments.Store
 	// Rounds returns the IDs of the followed actors to crawl daily, to recover activities missed
 	// during downtime. It returns an empty list unless this node is the leader. It may be nil.
 	Rounds func(ctx context.Context) ([]string, error)
@@ -157,7 +160,7 @@ func (i *Intake) importVideo(ctx context.Context, id string, keepUnfollowed bool
 
 // acceptVideo validates a video received from sourceURL and adds it to the write buffer. It buffers
 // a deletion instead if the video is not public or is blocked. It also buffers a deletion if the
-// video's owner is not followed, unless keepUnfollowed is set.
+// video's owner is not followed, unless keepUnfollowed is set or a local user has commented.
 func (i *Intake) acceptVideo(ctx context.Context, sourceURL string, object *activitypub.Video, keepUnfollowed bool) error {
 	if err := i.o.Rules.Video(object, sourceURL); err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
@@ -173,14 +176,20 @@ func (i *Intake) acceptVideo(ctx context.Context, sourceURL string, object *acti
 	if err != nil {
 		return err
 	}
-	if !followed && !keepUnfollowed {
+	isWanted := followed
+	if !isWanted {
+		if isWanted, err = i.hasLocalComment(ctx, object.ID); err != nil {
+			return err
+		}
+	}
+	if !isWanted && !keepUnfollowed {
 		return i.buffer.drop(ctx, object.ID)
 	}
 	v, err := i.toCatalogVideo(object, channel, account)
 	if err != nil {
 		return err
 	}
-	v.Remote.Found = !followed // kept only because a user looked it up
+	v.Remote.Found = !isWanted // kept only because a user looked it up
 	if ok, err := i.admits(ctx, v.Remote.Host, v.Channel.Account.Name, v.Channel.Name); err != nil {
 		return err
 	} else if !ok {
@@ -284,7 +293,7 @@ func (i *Intake) Followed(_ context.Context, actor *activitypub.Actor) error {
 }
 
 // Forgotten removes the videos of a host that was unfollowed or blocked. Unless the host is
-// blocked, the videos of its followed channels and accounts are kept.
+// blocked, the videos of its followed channels and accounts are kept, as are those with local comments.
 func (i *Intake) Forgotten(ctx context.Context, host string) error {
 	keep, keepAll, err := i.actorsToKeep(ctx, host)
 	if err != nil || keepAll {
@@ -295,18 +304,24 @@ func (i *Intake) Forgotten(ctx context.Context, host string) error {
 	}); err != nil {
 		return err
 	}
+	if done, err := i.dropUncommented(ctx, host, "", keep); done || err != nil {
+		return err
+	}
 	_, err = i.o.Shelf.ForgetElsewhere(ctx, host, keep...)
 	return err
 }
 
 // ForgottenActor removes the videos of an unfollowed account or channel, except for the videos that
-// another follow still covers.
+// another follow still covers or that have local comments.
 func (i *Intake) ForgottenActor(ctx context.Context, id string) error {
 	keep, keepAll, err := i.actorsToKeep(ctx, activitypub.HostOf(id))
 	if err != nil || keepAll || slices.Contains(keep, id) {
 		return err
 	}
 	if err := i.buffer.discard(ctx, func(_ string, v *catalog.Video) bool { return belongsTo(v, id) && !belongsTo(v, keep...) }); err != nil {
+		return err
+	}
+	if done, err := i.dropUncommented(ctx, activitypub.HostOf(id), id, keep); done || err != nil {
 		return err
 	}
 	_, err = i.o.Shelf.ForgetActorElsewhere(ctx, id, keep...)
