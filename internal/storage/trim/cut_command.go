@@ -15,10 +15,11 @@ import (
 
 var errCutChanged = &state.Refusal{Code: "constraint", Text: "One of the replays has changed. Reload the page and try again."}
 
-// RegisterCuts adds the command that moves a cut, and its table. Register must be called too.
+// RegisterCuts adds the current commands that move a cut and split a replay, and their table.
+// Register must be called too.
 func RegisterCuts(reg *state.Registry) {
 	catalog.RegisterReplacements(reg)
-	reg.AddSince(9, moveCutV2{})
+	reg.AddSince(9, moveCutV2{}, splitReplayV2{})
 }
 
 // moveCutV2 is like moveCut, and also records where the media of the old recordings belongs. Package

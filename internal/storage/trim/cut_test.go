@@ -26,7 +26,8 @@ func TestMoveCutCommand(t *testing.T) {
 }
 
 func TestCorpusOfCuts(t *testing.T) {
-	fsmtest.CorpusOf(t, "testdata/cuts", *update, registerWithCuts, RegisterCuts, fsmtest.Script{Name: "cut-9", Run: cutScriptV2})
+	fsmtest.CorpusOf(t, "testdata/cuts", *update, registerWithCuts, RegisterCuts,
+		fsmtest.Script{Name: "cut-9", Run: cutScriptV2}, fsmtest.Script{Name: "split-9", Run: splitScriptV2})
 }
 
 func cutScript(t *testing.T, db *fsmtest.State) {

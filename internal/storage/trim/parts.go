@@ -2,8 +2,10 @@ package trim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
+	"shoal/cluster/state"
 	"shoal/internal/storage/recording"
 )
 
@@ -16,7 +18,13 @@ func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, cmd spl
 		_, err := s.proposer.Propose(ctx, cmd)
 		return err
 	}
-	return s.copyParts(ctx, rec, cmd.Parts, func() error { return s.propose(ctx, cmd, cmd.Parts[0].Session) })
+	return s.copyParts(ctx, rec, cmd.Parts, func() error {
+		err := s.propose(ctx, splitReplayV2{cmd}, cmd.Parts[0].Session)
+		if errors.Is(err, state.ErrNotYet) {
+			return s.propose(ctx, cmd, cmd.Parts[0].Session)
+		}
+		return err
+	})
 }
 
 // restorePart recreates a part of a split replay from the original recording if no node has the

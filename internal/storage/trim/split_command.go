@@ -95,3 +95,22 @@ func (c splitReplay) Apply(tx *state.Tx) (any, error) {
 	}
 	return c.Trim.Apply(tx)
 }
+
+// splitReplayV2 is like splitReplay, but the original recording keeps its size. Its files still
+// hold the parts' media, so quotas and the storage limit must count both.
+type splitReplayV2 struct{ splitReplay }
+
+func (splitReplayV2) Kind() string { return "trim.split/2" }
+
+func (c splitReplayV2) Apply(tx *state.Tx) (any, error) {
+	var bytes int64
+	err := tx.QueryRow(`SELECT bytes FROM recording WHERE session = ?`, c.Trim.Session).Scan(&bytes)
+	if err != nil {
+		return nil, state.RowError(err, "recording", catalog.ErrNotFound)
+	}
+	if _, err := c.splitReplay.Apply(tx); err != nil {
+		return nil, err
+	}
+	_, err = tx.Exec(`UPDATE recording SET bytes = ? WHERE session = ?`, bytes, c.Trim.Session)
+	return nil, err
+}

@@ -13,6 +13,15 @@ import (
 func TestSplitCommand(t *testing.T) { splitScript(t, fsmtest.New(t, register)) }
 
 func splitScript(t *testing.T, db *fsmtest.State) {
+	splitTwice(t, db, "400", func(c splitReplay) state.Command { return c })
+}
+
+func splitScriptV2(t *testing.T, db *fsmtest.State) {
+	splitTwice(t, db, "1000", func(c splitReplay) state.Command { return splitReplayV2{c} })
+}
+
+// splitTwice takes two parts of 300 bytes from a replay of 1000.
+func splitTwice(t *testing.T, db *fsmtest.State, wantBytes string, command func(splitReplay) state.Command) {
 	const uuid = "00000000-0000-4000-8000-00000000000"
 	propose := func(c state.Command, want error) {
 		t.Helper()
@@ -25,29 +34,29 @@ func splitScript(t *testing.T, db *fsmtest.State) {
 	propose(catalogtest.SQLCommand{SQL: `INSERT INTO recording VALUES ('s', 100, 1, 0, 77, 100, 1000, 1280, 720, 30, 1, 1);
 		UPDATE video SET privacy = 5;
 		INSERT INTO video_password VALUES (100, 0, 'secret')`}, nil)
-	propose(splitReplay{}, catalog.ErrNotFound)
+	propose(command(splitReplay{}), catalog.ErrNotFound)
 
 	c := splitReplay{
 		Trim: setTrim{Session: "s", Section: `{"format":{"video":"avc1"}}`, Duration: 70}, Kept: trackInfo{640, 360, 30, true, true},
 		Parts: []replayPart{{Video: uuid + "2", Session: "p", Label: "AV1", Duration: 30, Bytes: 300, Tracks: trackInfo{1280, 720, 30, true, true}}},
 	}
-	propose(c, nil)
+	propose(command(c), nil)
 	c.Parts[0].Video, c.Parts[0].Session = uuid+"3", "q"
-	propose(c, errTrimChanged) // another node was slower
+	propose(command(c), errTrimChanged) // another node was slower
 
 	section, err := NewStore(db, db).Section("s")
 	if err != nil || section.Format.Video != "avc1" {
 		t.Errorf("Section = %+v, %v", section, err)
 	}
 	c.Modified, c.Private = section.Modified, true
-	propose(c, nil)
+	propose(command(c), nil)
 
 	var got string
 	err = db.Read(t.Context(), func(q state.Querier) error {
 		return q.QueryRowContext(t.Context(), `SELECT group_concat(concat_ws(' ', v.name, v.privacy, p.hash, v.duration, r.made, r.bytes, r.height), '; ' ORDER BY v.uuid)
 			FROM video v JOIN recording r ON r.video_id = v.id LEFT JOIN video_password p ON p.video_id = v.id`).Scan(&got)
 	})
-	if want := "Video 5 secret 70 77 400 360; Video (AV1) 5 secret 30 77 300 720; Video (AV1) 3 30 77 300 720"; err != nil || got != want {
+	if want := "Video 5 secret 70 77 " + wantBytes + " 360; Video (AV1) 5 secret 30 77 300 720; Video (AV1) 3 30 77 300 720"; err != nil || got != want {
 		t.Errorf("got %q (%v), want %q", got, err, want)
 	}
 }

@@ -54,7 +54,16 @@ type checkedVersion struct{ modified, size int64 }
 type failedCheck struct {
 	until time.Time
 	delay time.Duration
+	cause *splitError // nil if the split only has to wait, or may not be needed
 }
+
+// splitError is a failure to split a replay that does have a codec change.
+type splitError struct {
+	video string
+	error
+}
+
+func (e *splitError) Unwrap() error { return e.error }
 
 // Run splits replays and moves cuts until ctx ends.
 func (s *Splitter) Run(ctx context.Context) error {
@@ -111,6 +120,7 @@ func (s *Splitter) check(ctx context.Context, session string) {
 	if time.Now().Before(s.failed[session].until) {
 		return
 	}
+	defer s.publishFailures()
 	t, err := s.Get(ctx, session)
 	current := checkedVersion{modified: t.Section.Modified, size: s.Files.Size(session)}
 	seen, ok := s.checked[session]
@@ -129,12 +139,27 @@ func (s *Splitter) check(ctx context.Context, session string) {
 		return
 	}
 	delay := min(max(2*s.failed[session].delay, minRetryDelay), maxRetryDelay)
-	s.failed[session] = failedCheck{until: time.Now().Add(delay), delay: delay}
+	failure := failedCheck{until: time.Now().Add(delay), delay: delay}
 	if errors.Is(err, replica.ErrIncomplete) || errors.Is(err, state.ErrNotYet) || errors.Is(err, errTrimChanged) {
 		s.Log.Info("replay split postponed", "session", session, "retry_in", delay, "reason", err)
 	} else {
 		s.Log.Warn("failed to split replay at codec changes", "session", session, "retry_in", delay, "error", err)
+		failure.cause, _ = errors.AsType[*splitError](err)
 	}
+	s.failed[session] = failure
+}
+
+// publishFailures updates Store.FailedSplits.
+func (s *Splitter) publishFailures() {
+	byVideo := map[string]error{}
+	for _, failure := range s.failed {
+		if failure.cause != nil {
+			byVideo[failure.cause.video] = failure.cause
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failedSplits = byVideo
 }
 
 // split splits a session's replay by format, if the range that viewers see has a codec change.
@@ -169,11 +194,11 @@ func (s *Splitter) split(ctx context.Context, session string, current Trim) erro
 		return fmt.Errorf("cluster is not ready: %w", err)
 	}
 	cmd, err := planSplit(&v, rec, current)
-	if err != nil {
-		return err
+	if err == nil {
+		err = s.commit(ctx, rec, cmd)
 	}
-	if err := s.commit(ctx, rec, cmd); err != nil {
-		return err
+	if err != nil {
+		return &splitError{video: v.UUID, error: err}
 	}
 	for _, p := range cmd.Parts {
 		s.Thumbnails.Want(p.Video)

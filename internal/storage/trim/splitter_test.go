@@ -2,6 +2,7 @@ package trim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -57,6 +58,7 @@ type siteNode struct {
 
 func registerSite(reg *state.Registry) {
 	register(reg)
+	RegisterCuts(reg)
 	replica.Register(reg)
 }
 
@@ -82,8 +84,8 @@ func (s *site) apply(c state.Command) {
 }
 
 func (s *site) Propose(ctx context.Context, c state.Command) (any, error) {
-	if c, ok := c.(splitReplay); ok && len(c.Parts) > 0 && s.onSplit != nil {
-		return nil, s.onSplit(c)
+	if c, ok := c.(splitReplayV2); ok && len(c.Parts) > 0 && s.onSplit != nil {
+		return nil, s.onSplit(c.splitReplay)
 	}
 	if c, ok := c.(moveCutV2); ok && s.onMove != nil {
 		return nil, s.onMove(c)
@@ -344,10 +346,34 @@ func TestSplitLeavesRoomForBroadcasts(t *testing.T) {
 		freeSpace := smalldisk.Fill(t, data)
 		s.expect(s.start("a", data), unsplit, 1)
 		s.check(os.Remove(room))
-		s.expect(s.start("a", data), unsplit, 1)
+		n := s.start("a", data)
+		s.expect(n, unsplit, 1)
+		if err := n.FailedSplits()[showVideo]; !errors.Is(err, errNoSpace) {
+			t.Errorf("the reported failure is %v", err)
+		}
 		freeSpace()
-		s.expect(s.start("a", data), twoParts, 2)
+		restarted := s.start("a", data) // measures the free space again
+		restarted.Editor = n.Editor
+		s.expect(restarted, twoParts, 2)
+		if failed := n.FailedSplits(); len(failed) > 0 {
+			t.Errorf("still reported: %v", failed)
+		}
 	})
+}
+
+func TestSplitCountsTowardLimits(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, fsmtest.New(t, registerSite))
+	n := s.record(s.start("a", t.TempDir()), "oao")
+	before, _, err := n.Catalog.ReplayUsage(t.Context())
+	s.check(err)
+	s.expect(n, twoParts, 2)
+	after, replays, err := n.Catalog.ReplayUsage(t.Context())
+	s.check(err)
+	part := min(replays[0].Recordings[0].Bytes, replays[1].Recordings[0].Bytes)
+	if part == 0 || after != before+part {
+		t.Errorf("a copy of %d bytes took the usage from %d to %d", part, before, after)
+	}
 }
 
 //shoal:test ci

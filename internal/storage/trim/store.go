@@ -89,6 +89,8 @@ type Store struct {
 	mu       sync.Mutex
 	index    uint64 // Raft index at which the cached sections were read
 	sections map[string]recording.Section
+
+	failedSplits map[string]error // by video; replaced, never modified
 }
 
 // NewStore returns a Store for the replicated state.
@@ -121,6 +123,14 @@ func (s *Store) Get(ctx context.Context, session string) (t Trim, err error) {
 		return err
 	})
 	return t, state.RowError(err, "trim", nil)
+}
+
+// FailedSplits returns, by video UUID, why this node cannot split a replay at its codec changes.
+// The caller must not modify the map.
+func (s *Store) FailedSplits() map[string]error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.failedSplits
 }
 
 // partSessions returns the sessions of all parts that a Splitter has created.
