@@ -37,6 +37,8 @@ var ErrTooMany = errors.New("too many connections")
 // Limiter tracks the connections of one protocol. It is safe for concurrent use.
 type Limiter struct {
 	Metrics *Metrics
+	// Mistakes may be replaced before the Limiter is used, to share it between protocols.
+	Mistakes *Mistakes
 
 	protocol       string
 	cfg            Config
@@ -55,7 +57,7 @@ type Limiter struct {
 // which may be nil, so a node can have only one Limiter per protocol name.
 func New(protocol string, cfg Config, open ingest.Open, log *slog.Logger, reg prometheus.Registerer) *Limiter {
 	return &Limiter{
-		Metrics: NewMetrics(protocol, reg), protocol: protocol, cfg: cfg, open: open,
+		Metrics: NewMetrics(protocol, reg), Mistakes: new(Mistakes), protocol: protocol, cfg: cfg, open: open,
 		log: log.With("protocol", protocol), logRate: rate.NewLimiter(1, logBurst),
 		wrongGuesses: keyed.NewLimiter[netip.Prefix](wrongKeyBurst, wrongKeyInterval, maxThrottledNetworks),
 	}
@@ -183,12 +185,14 @@ func (p *Peer) Refuse(reason string, err error) {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		err = op.Err
 	}
+	p.limiter.Mistakes.record(p, reason, false)
 	p.limiter.refuse("connection rejected", reason, "why", err)
 }
 
 // RefuseEncoder is like Refuse for a client that cannot be a viewer, such as one that has presented
 // a stream key. It logs the address and attrs too.
 func (p *Peer) RefuseEncoder(reason string, err error, attrs ...any) {
+	p.limiter.Mistakes.record(p, reason, true)
 	p.limiter.refuse("encoder rejected", reason, append([]any{"why", err, "remote", p.remote}, attrs...)...)
 }
 

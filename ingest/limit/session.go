@@ -29,6 +29,7 @@ func (p *Peer) Authorize(ctx context.Context, r broadcast.Request) (s ingest.Ses
 	})
 	if err == nil {
 		p.Authenticated()
+		l.Mistakes.forget(p)
 	}
 	return s, err
 }

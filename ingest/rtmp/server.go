@@ -53,6 +53,9 @@ func New(cfg Config, open Open, log *slog.Logger, reg prometheus.Registerer) *Se
 	return s
 }
 
+// ReportMistakes records wrong keys and URLs in m. It must be called before Serve.
+func (s *Server) ReportMistakes(m *limit.Mistakes) { s.limiter.Mistakes = m }
+
 // Serve accepts connections from l until Shutdown, then closes l and returns nil. It retries
 // temporary Accept errors, such as too many open files, and returns an error if l is closed
 // elsewhere. It may be called for several listeners, including TLS listeners.

@@ -45,7 +45,9 @@ func closeBroadcastsOnStop(n *site) error {
 
 // limiter returns n.publish wrapped in a protocol's connection limits and metrics.
 func (n *streams) limiter(protocol string) *limit.Limiter {
-	return limit.New(protocol, n.cfg.Ingest, n.publish, n.log, n.metrics)
+	l := limit.New(protocol, n.cfg.Ingest, n.publish, n.log, n.metrics)
+	l.Mistakes = &n.mistakes
+	return l
 }
 
 // advertise lists a protocol's connection details on the studio page, where users set up their

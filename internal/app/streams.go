@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
+	"slices"
 	"sync"
+	"time"
 
 	"shoal/cluster/agent"
 	"shoal/ingest"
 	"shoal/ingest/convert"
 	"shoal/ingest/ladder"
+	"shoal/ingest/limit"
 	"shoal/ingest/normalize"
 	"shoal/ingest/pipeline"
 	"shoal/ingest/station"
@@ -63,6 +66,7 @@ type streams struct {
 	encoders        *ffmpeg.Encoders
 	ladder          *ladder.Ladder // transcodes to lower qualities
 	publish         ingest.Open    // called by a source to start publishing
+	mistakes        limit.Mistakes // encoders with a wrong key or URL
 	source          relay.Source   // where outputs find a stream and check access to it
 }
 
@@ -82,6 +86,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	}
 	n.statusBoard = n.newStatusBoard()
 	n.statusBoard.AtVenue = n.agent.AtVenue
+	n.replicas.IsPublicServer = n.isPublicServer
 	n.delays = &safetyDelays{n: n}
 	if err := n.delays.Load(ctx, n.settings); err != nil {
 		return nil, err
@@ -144,7 +149,13 @@ func (n *streams) buildBroadcasts() {
 	n.titles = titles.New(titles.Options{
 		Self: n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log, OnSet: n.playLog.TitleSet,
 		Delayed: n.delays.title,
-		Paused:  func(id media.LiveID) bool { return n.lives.IsPaused(id) },
+		Lag: func(id media.LiveID) time.Duration {
+			if playout, ok := n.delays.unfilteredPlayout(id); ok {
+				return playout.Delay
+			}
+			return 0
+		},
+		Paused: func(id media.LiveID) bool { return n.lives.IsPaused(id) },
 		Owner: func(id media.LiveID) (string, bool) {
 			s, ok := n.lives.Get(id)
 			return cmp.Or(s.Node, n.agent.ID()), ok && s.State.IsOpen()
@@ -285,4 +296,17 @@ func (c jobCluster) NodeName(id string) string {
 		return m.Name
 	}
 	return ""
+}
+
+// isPublicServer reports whether another node is at a venue that this node serves. The choice of
+// voter is enough, because it is known before the links have been measured.
+func (n *streams) isPublicServer() bool {
+	if !n.agent.Several() {
+		return false
+	}
+	self := n.agent.ID()
+	return slices.ContainsFunc(n.agent.Reachable(), func(other string) bool {
+		outside, _ := n.statusBoard.Outside(self, other)
+		return outside || n.agent.AtVenue(other) && !n.agent.AtVenue(self)
+	})
 }

@@ -29,7 +29,7 @@ func (m *Monitor) Operations() []api.Operation {
 		}, m.listHandler(query{Findings: true, Recheck: true})),
 		api.Handle(api.Operation{
 			ID: "listStudioProblems", Method: "GET", Path: "/problems/studio", Access: api.User,
-			Summary: "List the problems that the studio shows. Other users than admins see only unavailable disks and their streams' recordings.",
+			Summary: "List the problems that the studio shows. Other users than admins see only unavailable disks, rejected encoders and their streams' recordings.",
 		}, m.listForStudio),
 		api.Handle(api.Operation{
 			ID: "dismissProblem", Method: "POST", Path: "/problems/dismiss", Access: api.Admin,
@@ -68,7 +68,7 @@ func (m *Monitor) listForStudio(c *api.Call, _, _ *api.None) (studioProblems, er
 		case audience != nobody && c.User.Role == catalog.Admin:
 			visible = append(visible, p)
 		case audience == allUsers:
-			visible = append(visible, Problem{Kind: p.Kind, Seconds: p.Seconds})
+			visible = append(visible, Problem{Kind: p.Kind, Warning: p.Warning, Seconds: p.Seconds})
 		case audience == owners:
 			if v, ok := m.opts.Video(p.Subject); ok && c.CanManage(v) {
 				p.Detail = ""

@@ -2,6 +2,7 @@ package alerts
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"shoal/cluster/agent"
 	"shoal/firmware/board"
+	"shoal/ingest/limit"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/library"
 	"shoal/internal/catalog/offline"
@@ -21,6 +23,7 @@ import (
 	"shoal/internal/network/acme"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/retention"
+	"shoal/internal/storage/trim"
 )
 
 // lowDiskBytes is the threshold for the low-disk warning, measured as free space above the reserve.
@@ -37,6 +40,8 @@ type Detector struct {
 	Store     *blob.Store
 	Capacity  *capacity.Limiter
 	Retention *retention.Enforcer
+	Mistakes  *limit.Mistakes
+	Trims     *trim.Store
 	// NetworkFailures explains which network settings failed to start. It is "" if none did.
 	NetworkFailures string
 	Catalog         *catalog.Catalog
@@ -53,7 +58,20 @@ type Detector struct {
 
 // Detect returns what is wrong now with the node's streams, its machine and its cluster.
 func (d *Detector) Detect(ctx context.Context) []Problem {
-	return slices.Concat(d.streamProblems(), d.machineProblems(), d.storageProblems(), d.certificateProblems(), d.clusterProblems(ctx), d.events(ctx))
+	return slices.Concat(d.streamProblems(), d.encoderMistakes(), d.machineProblems(), d.storageProblems(), d.certificateProblems(), d.clusterProblems(ctx), d.events(ctx))
+}
+
+// encoderMistakes reports the last encoder that was rejected for a wrong key or URL.
+func (d *Detector) encoderMistakes() []Problem {
+	m, ok := d.Mistakes.Latest()
+	if !ok {
+		return nil
+	}
+	detail := fmt.Sprintf("Incorrect %s over %s", m.Cause, m.Protocol)
+	if m.IsEncoder {
+		detail += " from " + m.From.String()
+	}
+	return []Problem{{Kind: WrongKey, Warning: true, Detail: detail}}
 }
 
 // certificateProblems reports the hosts whose certificate cannot be obtained or renewed.

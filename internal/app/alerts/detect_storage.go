@@ -37,7 +37,7 @@ func (d *Detector) storageProblems() (all []Problem) {
 			all = append(all, Problem{Kind: RecordingStopped, Subject: v.UUID, Name: v.Name, Detail: s.Recording.Err.Error()})
 		}
 	}
-	return slices.Concat(all, d.quotaProblems(), d.episodesAtRisk(), d.backupProblems())
+	return slices.Concat(all, d.quotaProblems(), d.episodesAtRisk(), d.failedSplits(), d.backupProblems())
 }
 
 // quotaProblems reports the live streams that get no replay because of their owner's quota.
@@ -59,6 +59,16 @@ func (d *Detector) episodesAtRisk() (all []Problem) {
 	for _, w := range d.Retention.Warnings() {
 		if v, ok := d.Library.Video(string(w.Stream)); ok {
 			all = append(all, Problem{Kind: EpisodesAtRisk, Warning: true, Subject: v.UUID, Name: v.Name, Event: w.Limits})
+		}
+	}
+	return all
+}
+
+// failedSplits reports the replays that could not be split at their codec changes.
+func (d *Detector) failedSplits() (all []Problem) {
+	for video, cause := range d.Trims.FailedSplits() {
+		if v, ok := d.Library.Video(video); ok {
+			all = append(all, Problem{Kind: SplitFailed, Subject: v.UUID, Name: v.Name, Detail: cause.Error()})
 		}
 	}
 	return all
