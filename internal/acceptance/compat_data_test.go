@@ -169,6 +169,9 @@ func (f *fixtureNode) request(method string, r fixtureRequest) (*http.Response, 
 // machine's addresses and the status of jobs.
 var volatileFields = regexp.MustCompile(`"(lastLoginDate|label|rtmpUrls|status)":("[^"]*"|\[("[^"]*",?|\{[^{}]*\},?)*\]|null)`)
 
+// subtitleEntries matches what a replay's multivariant playlist has gained since 0.4.0.
+var subtitleEntries = regexp.MustCompile(`#EXT-X-MEDIA:TYPE=SUBTITLES,.*\n|,SUBTITLES="subtitles"`)
+
 // fetch returns a response without the parts that differ between runs.
 func (f *fixtureNode) fetch(r fixtureRequest) fixtureResponse {
 	f.Helper()
@@ -181,6 +184,9 @@ func (f *fixtureNode) fetch(r fixtureRequest) fixtureResponse {
 		text := strings.NewReplacer(f.node.HTTP, fixtureHost, ":"+rtmpPort+"/", ":1935/").Replace(string(body))
 		fatalIf(f.T, json.Unmarshal([]byte(volatileFields.ReplaceAllString(text, `"$1":""`)), &got.Body))
 	default:
+		if strings.Contains(r.Path, "-master.m3u8") {
+			body = subtitleEntries.ReplaceAll(body, nil)
+		}
 		got.Body = fmt.Sprintf("%d bytes, SHA-256 %x", len(body), sha256.Sum256(body))
 	}
 	return got
