@@ -26,6 +26,7 @@ const (
 type cardSpec struct {
 	message       string
 	width, height int
+	frameCount    int // from one keyframe to the next
 }
 
 // encodedCard is the result for a cardSpec. Its still is nil if the card could not be encoded.
@@ -97,5 +98,5 @@ func encodeCard(ctx context.Context, box *sandbox.Sandbox, spec cardSpec) (*stil
 	if err != nil {
 		return nil, err
 	}
-	return newStill(c, keyframe), nil
+	return newStill(c, keyframe, spec.frameCount), nil
 }

@@ -12,8 +12,11 @@ import (
 )
 
 const (
-	stillFrameInterval    = 100 * time.Millisecond
-	stillKeyframeInterval = live.FillerDuration
+	// fillStep is the length of the pieces in which a still and silence are interleaved.
+	fillStep = 100 * time.Millisecond
+	// A still has the frame rate of the video, within these bounds.
+	minFrameInterval, maxFrameInterval = time.Second / 120, time.Second / 2
+	stillKeyframeInterval              = live.FillerDuration
 	// stillLag keeps a still behind real audio, so that it does not overtake the returning video.
 	stillLag = 500 * time.Millisecond
 )
@@ -31,11 +34,11 @@ type still struct {
 	keyframe []byte
 	// repeats are the tiny frames that follow the keyframe, if the codec has any. Each has its own
 	// order count, or MediaMTX would drop its viewers.
-	repeats [stillKeyframeInterval/stillFrameInterval - 1][]byte
+	repeats [][]byte
 }
 
-func newStill(c media.Codec, keyframe []byte) *still {
-	s := &still{codec: c, keyframe: keyframe}
+func newStill(c media.Codec, keyframe []byte, frameCount int) *still {
+	s := &still{codec: c, keyframe: keyframe, repeats: make([][]byte, frameCount-1)}
 	if h264, ok := c.(*codec.H264); ok {
 		var r codec.H264Repeater
 		r.Observe(h264, keyframe)
@@ -64,8 +67,8 @@ func (m *muxer) fill(gap time.Duration, card *still) error {
 	if !m.filling {
 		m.filling, m.gapStart = true, m.end
 	}
-	for m.end+stillFrameInterval <= m.gapStart+gap {
-		m.end += stillFrameInterval
+	for m.end+fillStep <= m.gapStart+gap {
+		m.end += fillStep
 		if err := m.writeStill(m.end, card); err != nil {
 			return err
 		}
@@ -92,16 +95,29 @@ func (m *muxer) advance(end time.Duration) error {
 	return nil
 }
 
+// frameInterval returns the mean duration of the video's frames. Some services end a broadcast whose
+// frame rate changes.
+func (m *muxer) frameInterval() time.Duration {
+	return max(m.frameTime/time.Duration(max(m.frameCount, 1)), minFrameInterval)
+}
+
+// stillFrameCount returns the number of frames from one keyframe of a still to the next.
+func (m *muxer) stillFrameCount() int {
+	interval := m.frameInterval()
+	return int(stillKeyframeInterval.Round(interval) / interval)
+}
+
 // writeStill continues the video with the frames that end by the given time.
 func (m *muxer) writeStill(until time.Duration, s *still) (err error) {
 	if m.keyframe == nil {
 		return nil
 	}
 	if m.frozen == nil {
-		m.frozen = newStill(m.video.Codec, m.keyframe)
+		m.frozen = newStill(m.video.Codec, m.keyframe, m.stillFrameCount())
 	}
 	s, m.videoEnd = cmp.Or(s, m.frozen), max(m.videoEnd, m.start)
-	for ; err == nil && m.videoEnd+stillFrameInterval <= until; m.videoEnd += stillFrameInterval {
+	interval := m.frameInterval()
+	for ; err == nil && m.videoEnd+interval <= until; m.videoEnd += interval {
 		if at := m.videoEnd; s != m.shown || m.repeated == len(s.repeats) {
 			m.shown, m.repeated = s, 0
 			err = m.writeConfig(m.video, s.codec, at)

@@ -2,6 +2,7 @@ package restream
 
 import (
 	"bytes"
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
 
 	"shoal/internal/live"
+	"shoal/internal/live/jobs"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/network/rtmp"
@@ -72,6 +74,23 @@ func TestVideoResumesAtKeyframe(t *testing.T) {
 
 // MediaMTX derives decode times with this extractor, and drops a viewer if it fails.
 func TestStillHasValidOrder(t *testing.T) {
+	video, keyframe := encodeKeyframe(t)
+	s := newStill(video, keyframe, 120)
+	var extractor h264.DTSExtractor
+	extractor.Initialize()
+	for i, frame := range slices.Repeat(append([][]byte{withParameterSets(video, s.keyframe)}, s.repeats...), 2) {
+		var units h264.AVCC
+		if err := units.Unmarshal(frame); err != nil {
+			t.Fatal(err)
+		}
+		if dts, err := extractor.Extract(units, int64(i)*9000); err != nil || dts != int64(i)*9000 {
+			t.Fatalf("frame %d: decode time %d, %v", i, dts, err)
+		}
+	}
+}
+
+func encodeKeyframe(t *testing.T) (*codec.H264, []byte) {
+	t.Helper()
 	data := clips.Encode(t, "-f lavfi -i color=white:64x64 -c:v libx264 -bf 2 -frames:v 1 still.flv")
 	var tags [][]byte
 	if err := encoder.ReadFLV(bytes.NewReader(data), func(tag encoder.Tag) error {
@@ -86,16 +105,41 @@ func TestStillHasValidOrder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newStill(video, tags[1])
-	var extractor h264.DTSExtractor
-	extractor.Initialize()
-	for i, frame := range slices.Repeat(append([][]byte{withParameterSets(video, s.keyframe)}, s.repeats[:]...), 2) {
-		var units h264.AVCC
-		if err := units.Unmarshal(frame); err != nil {
+	return video, tags[1]
+}
+
+func TestBreakKeepsEncoding(t *testing.T) {
+	video, keyframe := encodeKeyframe(t)
+	var data seekablebuffer.Buffer
+	part := fmp4.Part{Tracks: []*fmp4.PartTrack{{ID: 1, Samples: []*fmp4.Sample{{Payload: keyframe}}}}}
+	if err := part.Marshal(&data); err != nil {
+		t.Fatal(err)
+	}
+	f := New(nil, nil)
+	f.opts.Break = func(context.Context, media.LiveID) (string, bool) { return "Lunch", true }
+	for _, rate := range []uint32{5, 25, 30, 60} {
+		tags := map[string]uint32{}
+		c := connection{Forwarder: f, job: new(jobs.Job), keepFrame: true}
+		c.mux.send = func(_ rtmp.Type, _ uint32, body []byte) error {
+			tags[string(body[:2])]++
+			return nil
+		}
+		init := &media.Init{Tracks: []media.Track{{ID: 1, Codec: video, Timescale: rate}}}
+		chunk := &media.Chunk{Track: 1, Duration: 1, Timescale: rate, Independent: true, Data: data.Bytes()}
+		if err := c.mux.write(live.Item{Init: init, Chunk: chunk, Restart: true}); err != nil {
 			t.Fatal(err)
 		}
-		if dts, err := extractor.Extract(units, int64(i)*9000); err != nil || dts != int64(i)*9000 {
-			t.Fatalf("frame %d: decode time %d, %v", i, dts, err)
+		clear(tags)
+		c.checkBreak(t.Context())
+		if c.nextCard != nil {
+			t.Fatal("a card is being encoded")
+		}
+		if err := c.mux.fill(10*time.Second, nil); err != nil {
+			t.Fatal(err)
+		}
+		headers, keyframes, repeats := tags["\x17\x00"], tags["\x17\x01"], tags["\x27\x01"]
+		if headers != 0 || keyframes != 5 || keyframes+repeats != 10*rate {
+			t.Errorf("10 s at %d fps: got %d headers, %d keyframes and %d other frames", rate, headers, keyframes, repeats)
 		}
 	}
 }

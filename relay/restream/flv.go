@@ -46,6 +46,8 @@ type muxer struct {
 	audioEnd     time.Duration
 	videoEnd     time.Duration // in presentation time, so later than end if there are B-frames
 	keyframe     []byte        // the latest one
+	frameCount   int64         // video frames since the latest restart
+	frameTime    time.Duration // their total duration, without pauses
 	buf          []byte
 
 	// See fill.
@@ -71,6 +73,9 @@ func (m *muxer) write(item live.Item) error {
 		m.start, m.shift, m.filling = m.end, m.end-c.Start(), false
 	}
 	if item.Restart {
+		if m.frameCount > 0 { // the rate may change, so the old mean counts as one frame
+			m.frameTime, m.frameCount = m.frameInterval(), 1
+		}
 		if err := m.writeHeaders(item.Init); err != nil {
 			return err
 		}
@@ -82,6 +87,10 @@ func (m *muxer) write(item live.Item) error {
 		return nil
 	}
 	end := c.Start() + c.Length() + m.shift
+	if track == m.video {
+		m.frameCount++
+		m.frameTime += min(c.Length(), maxFrameInterval)
+	}
 	if track == m.video && m.shown != nil {
 		if !c.Independent || c.Start()+m.shift < max(m.videoEnd, m.start) {
 			return m.advance(end) // the still has replaced the frames that this one refers to

@@ -1,10 +1,10 @@
 package restream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/url"
 	"os"
@@ -64,11 +64,15 @@ func (f *Forwarder) publishIcecast(ctx context.Context, job *jobs.Job, stream *l
 		}
 	})
 	tasks.Go(func() {
-		_, _ = io.CopyN(io.Discard, conn, maxReplyBytes)
-		stop(jobs.NewError(reasonLost, errors.New("the server closed the connection")))
+		refusal := conn.awaitClose()
+		stop(cmp.Or(refusal, jobs.NewError(reasonLost, errors.New("the server closed the connection"))))
 	})
 	tasks.Go(func() { f.sendTitles(sending, job, client, tap) })
-	stop(f.sendAudio(sending, conn, tap))
+	err = f.sendAudio(sending, conn, tap)
+	if jobs.Reason(err) == reasonLost {
+		_ = retry.Sleep(sending, finalStatusTimeout) // a write can fail before the refusal is read
+	}
+	stop(err)
 	if err := context.Cause(sending); !errors.Is(err, relay.ErrNotLive) {
 		return err
 	}

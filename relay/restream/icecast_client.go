@@ -25,7 +25,9 @@ import (
 
 const (
 	icecastTimeout = 10 * time.Second
-	maxReplyBytes  = 16 << 10
+	// finalStatusTimeout is how long the audio is held back after "100 Continue".
+	finalStatusTimeout = time.Second
+	maxReplyBytes      = 16 << 10
 )
 
 // icecastClient speaks Icecast's source protocol. It writes its own requests, because the audio
@@ -44,8 +46,16 @@ func (s statusError) Error() string {
 	return fmt.Sprintf("the server answered %d %s", int(s), http.StatusText(int(s)))
 }
 
+// refusal gives the status of a source's request a reason.
+func (s statusError) refusal() error {
+	if s == http.StatusUnauthorized {
+		return jobs.NewError(reasonPassword, s)
+	}
+	return jobs.NewError(reasonMount, s)
+}
+
 // openSource returns a connection that accepts the audio.
-func (c icecastClient) openSource(ctx context.Context, tap *icecast.Tap) (net.Conn, error) {
+func (c icecastClient) openSource(ctx context.Context, tap *icecast.Tap) (*icecastConn, error) {
 	header := http.Header{
 		"Content-Type": {tap.ContentType}, "Ice-Public": {"0"},
 		// Icecast reads at most 4 KiB of headers.
@@ -68,10 +78,8 @@ func (c icecastClient) openSource(ctx context.Context, tap *icecast.Tap) (net.Co
 		return nil, jobs.NewError(reasonCertificate, err)
 	case status == 0:
 		return nil, jobs.NewError(reasonUnreachable, err)
-	case status == http.StatusUnauthorized:
-		return nil, jobs.NewError(reasonPassword, err)
 	}
-	return nil, jobs.NewError(reasonMount, err)
+	return nil, status.refusal()
 }
 
 func (c icecastClient) setTitle(ctx context.Context, title string) error {
@@ -84,7 +92,7 @@ func (c icecastClient) setTitle(ctx context.Context, title string) error {
 }
 
 // request opens a connection, sends a request's header and waits for a successful status.
-func (c icecastClient) request(ctx context.Context, method, uri string, header http.Header) (net.Conn, error) {
+func (c icecastClient) request(ctx context.Context, method, uri string, header http.Header) (*icecastConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, icecastTimeout)
 	defer cancel()
 	socket, err := fetch.Dialer(c.allowPrivate).DialContext(ctx, "tcp", hostPort(c.url))
@@ -92,10 +100,11 @@ func (c icecastClient) request(ctx context.Context, method, uri string, header h
 		return nil, fmt.Errorf("connect to Icecast server: %w", err)
 	}
 	bbr.EnableIfRemote(socket)
-	conn := socket
+	conn := &icecastConn{Conn: socket}
 	if c.url.Scheme == "icecasts" {
-		conn = tls.Client(socket, &tls.Config{ServerName: c.url.Hostname(), MinVersion: tls.VersionTLS12})
+		conn.Conn = tls.Client(socket, &tls.Config{ServerName: c.url.Hostname(), MinVersion: tls.VersionTLS12})
 	}
+	conn.replies = bufio.NewReader(io.LimitReader(conn.Conn, maxReplyBytes))
 	credentials := base64.StdEncoding.EncodeToString([]byte(cmp.Or(c.url.User.Username(), "source") + ":" + c.password))
 	head := bytes.NewBufferString(fmt.Sprintf("%s %s HTTP/1.1\r\nHost: %s\r\nAuthorization: Basic %s\r\nUser-Agent: Shoal\r\n",
 		method, uri, hostPort(c.url), credentials))
@@ -108,7 +117,7 @@ func (c icecastClient) request(ctx context.Context, method, uri string, header h
 	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
 	_, err = head.WriteTo(conn)
 	if err == nil {
-		err = readStatus(conn)
+		err = conn.awaitAcceptance()
 	}
 	if !stop() {
 		err = errors.New("the server did not answer in time")
@@ -120,14 +129,50 @@ func (c icecastClient) request(ctx context.Context, method, uri string, header h
 	return conn, nil
 }
 
-// readStatus accepts 100 as well as 200, because some servers send 200 only after the audio.
-func readStatus(conn io.Reader) error {
-	reply, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, maxReplyBytes)), nil)
+// icecastConn is a connection on which a request has been sent.
+type icecastConn struct {
+	net.Conn
+	replies  *bufio.Reader
+	accepted bool // a final, successful status has arrived
+}
+
+// awaitAcceptance reads the first replies. "100 Continue" is not final: Icecast-KH sends it before
+// it checks the password. Other servers send their final status only after the audio.
+func (c *icecastConn) awaitAcceptance() error {
+	for {
+		if err := c.readStatus(); err != nil || c.accepted {
+			return err
+		}
+		_ = c.SetReadDeadline(time.Now().Add(finalStatusTimeout))
+		_, err := c.replies.Peek(1)
+		_ = c.SetReadDeadline(time.Time{})
+		if err != nil {
+			return nil // awaitClose reports whatever follows
+		}
+	}
+}
+
+// awaitClose returns the server's late refusal, or nil if the connection ends without one.
+func (c *icecastConn) awaitClose() error {
+	var err error
+	for err == nil && !c.accepted {
+		err = c.readStatus()
+	}
+	if status, ok := errors.AsType[statusError](err); ok {
+		return status.refusal()
+	}
+	_, _ = io.Copy(io.Discard, c.replies)
+	return nil
+}
+
+func (c *icecastConn) readStatus() error {
+	reply, err := http.ReadResponse(c.replies, nil)
 	if err != nil {
 		return errors.New("the server did not answer in HTTP; check the port, and whether it needs icecasts://")
 	}
-	if reply.StatusCode != http.StatusContinue && reply.StatusCode/100 != 2 {
+	if reply.StatusCode >= http.StatusMultipleChoices {
 		return statusError(reply.StatusCode)
 	}
+	c.accepted = reply.StatusCode >= http.StatusOK
 	return nil
 }

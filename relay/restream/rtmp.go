@@ -33,13 +33,13 @@ const (
 	// A connection without media checks for a break every breakInterval.
 	breakInterval = time.Second
 	// fillInterval is the time between writes of the still and silence.
-	fillInterval = 2 * stillFrameInterval
+	fillInterval = 2 * fillStep
 )
 
 // publishRTMP connects to a target and sends the stream until the stream or the connection ends.
 func (f *Forwarder) publishRTMP(ctx context.Context, job *jobs.Job, stream *live.Stream, u *url.URL, t Target) error {
 	target := rtmp.Target{Addr: hostPort(u), App: strings.TrimPrefix(u.Path, "/"), Key: t.Key}
-	c := &connection{Forwarder: f, job: job}
+	c := &connection{Forwarder: f, job: job, keepFrame: t.KeepFrame}
 	c.watch(stream)
 	defer func() { c.viewer.Close() }()
 	client, err := rtmp.DialTarget(ctx, target, rtmp.Options{Dialer: fetch.Dialer(t.Admin), TLS: u.Scheme == "rtmps"})
@@ -78,6 +78,7 @@ type connection struct {
 	skipCount   int // the viewer's skip count at the last check
 	lastSkipAt  time.Time
 
+	keepFrame      bool // never show a card
 	paused         bool
 	breakCheckedAt time.Time
 	shownCard      encodedCard
@@ -195,9 +196,10 @@ func (c *connection) checkBreak(ctx context.Context) {
 	var spec cardSpec
 	spec.message, c.paused = c.breakMessage(ctx, c.job.Stream)
 	c.breakCheckedAt = time.Now()
-	if !c.paused || c.mux.video == nil || c.nextCard != nil {
+	if !c.paused || c.keepFrame || c.mux.video == nil || c.nextCard != nil {
 		return
 	}
+	spec.frameCount = c.mux.stillFrameCount()
 	video, ok := c.mux.video.Codec.(*codec.H264)
 	if !ok || spec.message == "" {
 		c.shownCard = encodedCard{}

@@ -28,6 +28,8 @@ type Target struct {
 	Key    string `json:"key"` // an RTMP key, which may end with a query, or an Icecast password
 	Paused bool   `json:"paused"`
 	Admin  bool   `json:"admin"` // an administrator entered it, so it may be a private address
+	// KeepFrame shows the last keyframe during a break. The message would change the encoding.
+	KeepFrame bool `json:"keepFrame,omitempty"`
 }
 
 func (t Target) isIcecast() bool { return strings.HasPrefix(t.URL, "icecast") }
@@ -61,6 +63,8 @@ type RequestedTarget struct {
 	URL    string `json:"url" rule:"required,max=1000" doc:"rtmp://HOST/APP or rtmps://HOST/APP, optionally followed by /KEY; or icecast://[USER@]HOST:PORT/MOUNT (icecasts:// for TLS)."`
 	Key    string `json:"key" rule:"max=1000" doc:"The stream key or the Icecast password. Omit it to keep the key of an existing target whose URL is unchanged."`
 	Paused bool   `json:"paused"`
+
+	KeepFrame bool `json:"keepFrame" doc:"During a break, send the last keyframe instead of the message, so that the encoding does not change."`
 }
 
 // View is a Setting without its keys.
@@ -73,12 +77,14 @@ type TargetView struct {
 	ID     string `json:"id"`
 	URL    string `json:"url"`
 	Paused bool   `json:"paused"`
+
+	KeepFrame bool `json:"keepFrame,omitempty"`
 }
 
 // View returns the setting without its keys.
 func (s Setting) View() (v View) {
 	for _, t := range s.Targets {
-		v.Targets = append(v.Targets, TargetView{t.ID, t.URL, t.Paused})
+		v.Targets = append(v.Targets, TargetView{ID: t.ID, URL: t.URL, Paused: t.Paused, KeepFrame: t.KeepFrame})
 	}
 	return v
 }
@@ -119,7 +125,7 @@ func (in RequestedTarget) resolve(old Setting, isAdmin bool) (Target, error) {
 	if i := slices.IndexFunc(old.Targets, func(o Target) bool { return o.ID == in.ID }); i >= 0 {
 		t = old.Targets[i]
 	}
-	t.Paused = in.Paused
+	t.Paused, t.KeepFrame = in.Paused, in.KeepFrame
 	// A saved key is never sent to a different URL, because the user could then capture the key on
 	// their own server.
 	if key == "" && address != "" && address == t.URL {

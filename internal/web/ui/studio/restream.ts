@@ -37,12 +37,15 @@ class TargetFields {
   });
   private readonly key = el("input", { type: "password", maxlength: "1000", autocomplete: "new-password" });
   private readonly enabled = el("input", { type: "checkbox" });
+  private readonly keepFrame = el("input", { type: "checkbox" });
+  private readonly keepFrameRow = row("panel.restream.keepFrame", this.keepFrame, "panel.restream.keepFrame.hint");
   readonly remove = text("button", "panel.restream.remove", { type: "button", class: "button" });
   readonly element: HTMLElement;
 
   constructor(private readonly saved?: Target) {
     this.url.value = saved?.url ?? "";
     this.enabled.checked = !saved?.paused;
+    this.keepFrame.checked = saved?.keepFrame ?? false;
     this.service.value = serviceOf(this.url.value) ?? "";
     this.service.addEventListener("change", () => {
       this.url.value = presets[this.service.value as Service] ?? "";
@@ -60,6 +63,7 @@ class TargetFields {
       this.hint,
       this.urlRow,
       this.keyRow,
+      this.keepFrameRow,
       el("div", { class: "target-actions" }, row("panel.restream.enabled", this.enabled), this.remove),
     );
   }
@@ -67,6 +71,7 @@ class TargetFields {
   private showService(): void {
     const service = this.service.value as Service | "";
     this.urlRow.hidden = !!service && presets[service] !== "";
+    this.keepFrameRow.hidden = service === "Icecast";
     const label = this.keyRow.querySelector("label");
     if (label) say(label, service === "Icecast" ? "panel.restream.password" : "panel.restream.key");
     this.hint.hidden = !service && !!this.saved;
@@ -87,7 +92,13 @@ class TargetFields {
     if (this.service.value === "PeerTube") this.url.value = peerTubeUrl(this.url.value);
     if (this.service.value === "Icecast") this.url.value = icecastUrl(this.url.value);
     if (!/^\s*(rtmp|icecast)s?:\/\//i.test(this.url.value)) throw new Mistake(this.url, "panel.restream.invalid.url");
-    return { id: this.saved?.id ?? "", url: this.url.value, key: this.key.value, paused: !this.enabled.checked };
+    return {
+      id: this.saved?.id ?? "",
+      url: this.url.value,
+      key: this.key.value,
+      paused: !this.enabled.checked,
+      keepFrame: this.keepFrame.checked,
+    };
   }
 
   showStatus(jobs: JobStatus[]): void {
