@@ -9,6 +9,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/media/mpegaudio"
+	"shoal/internal/sys/budget"
 	"shoal/internal/sys/sandbox"
 )
 
@@ -17,6 +18,8 @@ type Node struct {
 	Catalog *catalog.Catalog
 	Lives   *broadcast.Lives
 	Sandbox *sandbox.Sandbox
+	// Memory is the part of the node's budget that holds downloaded media.
+	Memory *budget.Pool
 	// MaxBitRate is the Limiter's bit rate limit in bit/s.
 	MaxBitRate int
 	// Federated is whether the instance announces its public streams to other instances.

@@ -31,10 +31,11 @@ func (p *Puller) relayOf(ctx context.Context, job *jobs.Job, s Setting) *relay {
 	}
 	o := remote.Options{
 		URL: s.url(), Username: s.Username, Password: s.Password, TLS: tlsConfig(s.Host(), s.Fingerprint),
-		AllowPrivate: job.Admin, MaxHeight: s.MaxHeight, Converter: p.Converter,
+		AllowPrivate: job.Admin, MaxHeight: s.MaxHeight, Mute: s.Mute, Converter: p.Converter,
 	}
 	if n := p.node; n != nil {
 		o.MaxBitRate, o.Sandbox, o.IsOwn = n.maxBitRate(ctx), n.Sandbox, n.isOwn
+		o.Memory = n.Memory
 		o.Format = func(ctx context.Context) mpegaudio.Format { return n.StationFormat(ctx, job.Stream) }
 	}
 	r := &relay{source: remote.New(o)}
@@ -76,6 +77,7 @@ type publisher struct {
 
 	announcement ingest.Announcement
 	title        string
+	warning      error
 	peer         *limit.Peer
 	session      *limit.Session
 }
@@ -126,6 +128,10 @@ func (p *publisher) Packet(packet ingest.Packet) error {
 		if err := p.start(); err != nil {
 			return err
 		}
+	}
+	if warning := p.source.Warning(); warning != p.warning {
+		p.warning = warning
+		p.job.Degraded(warning) // nil clears it
 	}
 	if err := p.session.Packet(packet); err != nil {
 		return jobs.NewError("refused", err)

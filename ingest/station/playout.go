@@ -129,7 +129,7 @@ func (s *Service) origin(id media.LiveID, o stations.Origin) *playout.Origin {
 	return &playout.Origin{ID: fmt.Sprint(o), Options: remote.Options{
 		URL: u, Username: o.Username, Password: o.Password, AllowPrivate: o.Admin,
 		MaxHeight: 1, // video is discarded, so take the smallest
-		Converter: s.opts.Converter, Sandbox: s.opts.Fallback.Player.Sandbox,
+		Converter: s.opts.Converter, Sandbox: s.opts.Fallback.Player.Sandbox, Memory: s.opts.PullMemory,
 		Format: func(ctx context.Context) mpegaudio.Format { return s.Format(ctx, id) },
 		IsOwn: func(ctx context.Context, other media.LiveID) bool {
 			v, err := s.opts.Catalog.Video(ctx, string(other))

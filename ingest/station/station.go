@@ -19,6 +19,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/mpegaudio"
 	"shoal/internal/network/rpc"
+	"shoal/internal/sys/budget"
 )
 
 // Broadcasts controls the broadcasts on all nodes.
@@ -54,6 +55,8 @@ type Options struct {
 	Upgraded func() bool
 	// Converter converts the audio of relayed streams.
 	Converter *convert.Converter
+	// PullMemory is the part of the node's budget that holds the media of relayed URLs.
+	PullMemory *budget.Pool
 	// Silent reports whether a stream on this node has been silent for the given time.
 	Silent func(context.Context, media.LiveID, time.Duration) bool
 	// Audible reports whether MP3 or ADTS frames contain sound.

@@ -56,7 +56,7 @@ func newFeatures(o *outputs) *features {
 	n.mount(tracks.Routes{Store: n.tracks, Playlists: playlists.New(n.cluster, n.cluster)})
 	n.mount(pull.RegisterOn(&pull.Node{
 		Catalog: n.catalog, Lives: n.lives, Sandbox: n.sandbox, SetTitle: n.titles.Set, StationFormat: n.station.Format,
-		MaxBitRate: n.cfg.Ingest.MaxBitRate, Federated: n.cfg.FederationURL() != "",
+		MaxBitRate: n.cfg.Ingest.MaxBitRate, Federated: n.cfg.FederationURL() != "", Memory: n.pullMemory,
 		Upgraded: func() bool { return n.cluster.Versions().Commands >= 8 },
 	}, n.jobs, n.limiter(pull.Name), n.converter))
 	// Command version 7 means that all nodes run 0.3.0 or later.

@@ -19,6 +19,7 @@ import (
 	"shoal/internal/network/nodes"
 	"shoal/internal/storage/lifecycle"
 	"shoal/internal/storage/uploads"
+	"shoal/internal/sys/budget"
 	"shoal/internal/sys/obs"
 	"shoal/relay/edge"
 )
@@ -27,6 +28,7 @@ import (
 type services struct {
 	*streams
 	edgeCache  *edge.Cache // shared by edge mode and mirrored videos
+	pullMemory *budget.Pool
 	federation *federation.Service
 	uploads    *uploads.Uploads
 	updates    *rollout.Service // nil on a standalone node that is not an appliance
@@ -39,6 +41,7 @@ type services struct {
 
 func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 	n := &services{streams: s, edgeCache: edge.NewCache(min(edge.MaxCacheSize, s.cfg.Limits.MemoryBytes()/4))}
+	n.pullMemory = budget.NewPool(s.cfg.Limits.MemoryBytes() / 4)
 	n.pullsUnlisted, err = n.attachPullUnlisting(ctx)
 	if err != nil {
 		return nil, err

@@ -20,7 +20,7 @@ func (n *services) attachStations() *station.Service {
 	meter, publish := deadair.Meter{Sandbox: n.sandbox}, n.publish
 	s := station.New(station.Options{
 		Store: n.stations, Catalog: n.catalog, Lives: n.lives, Broadcasts: n.controller, PlayLog: n.playLog,
-		Listeners: n.viewerCount, Now: n.cluster.Now,
+		Listeners: n.viewerCount, Now: n.cluster.Now, PullMemory: n.pullMemory,
 		Title: func(id media.LiveID) string { title, _ := n.titles.Get(id); return title },
 		Self:  n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Converter: n.converter, Audible: meter.Audible,
 		Upgraded: func() bool { return n.cluster.Versions().Commands >= 8 },

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/cookiejar"
@@ -29,8 +28,8 @@ const (
 	maxRedirects    = 5
 	maxHeaderSize   = 32 << 10
 	maxCookies      = 64
-	// maxPlaylistSize holds a day of a PeerTube stream that lists all of its segments.
-	maxPlaylistSize = 4 << 20
+	// icyProtocol replaces "ICY" in a status line. No real server sends this version.
+	icyProtocol = "HTTP/0.9"
 )
 
 var uuidPattern = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
@@ -40,10 +39,12 @@ type client struct {
 	opts   Options
 	dialer *dialer
 	http   *http.Client
+	memory *reservation
 }
 
 func newClient(o Options) *client {
 	c := &client{opts: o, dialer: &dialer{dialPublic: fetch.Dialer(false).DialContext, allowPrivate: o.AllowPrivate}}
+	c.memory = &reservation{pool: o.Memory, costs: map[fileKind]int64{}}
 	c.http = &http.Client{
 		Jar: new(jar),
 		Transport: &http.Transport{
@@ -122,62 +123,44 @@ func (c *client) isOwn(ctx context.Context, text string) bool {
 	return false
 }
 
-// download returns a file or byte range and its URL after redirects. It reuses buf if it can.
-func (c *client) download(ctx context.Context, base *url.URL, r resource, limit sizeLimit, buf []byte) ([]byte, *url.URL, error) {
-	u, err := base.Parse(r.uri)
+// open requests a file or byte range, and returns a successful response.
+func (c *client) open(ctx context.Context, at location, r resource, kind fileKind) (*http.Response, error) {
+	u, err := at.resolve(r.uri, kind)
 	if err != nil {
-		return nil, nil, fail(reasonFormat, "the URL of a %s is invalid", limit.what)
+		return nil, err
 	}
 	header := http.Header{}
 	if r.length > 0 {
 		header.Set("Range", fmt.Sprintf("bytes=%d-%d", r.offset, r.offset+r.length-1))
 	}
+	response, err := c.get(ctx, u, header)
+	if err != nil {
+		return nil, err
+	}
+	if err := statusError(response); err != nil {
+		_ = response.Body.Close()
+		return nil, err
+	}
+	return response, nil
+}
+
+// download returns a file or byte range and its URL after redirects. It reuses buf if it can.
+func (c *client) download(ctx context.Context, at location, r resource, kind fileKind, buf []byte) ([]byte, *url.URL, error) {
 	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
 	defer cancel()
-	response, err := c.get(ctx, u, header)
+	response, err := c.open(ctx, at, r, kind)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer response.Body.Close()
-	if err := statusError(response.StatusCode); err != nil {
-		return nil, nil, err
-	}
 	if r.length > 0 && response.StatusCode != http.StatusPartialContent && response.ContentLength != r.length {
 		return nil, nil, fail(reasonFormat, "the playlist has byte ranges, but the server does not support them")
 	}
-	data, err := limit.read(response.Body, response.ContentLength, buf)
+	data, err := c.memory.read(kind, response.Body, response.ContentLength, buf)
 	if err == nil && r.length > 0 && int64(len(data)) != r.length {
 		err = errClosed
 	}
 	return data, response.Request.URL, err
-}
-
-// sizeLimit is the maximum size of a kind of file.
-type sizeLimit struct {
-	what  string
-	bytes int64
-}
-
-var (
-	playlistLimit = sizeLimit{what: "playlist", bytes: maxPlaylistSize}
-	segmentLimit  = sizeLimit{what: "segment", bytes: maxQueuedBytes}
-	metadataLimit = sizeLimit{what: "header or description", bytes: 1 << 20}
-)
-
-// read reads all of r, whose declared size is negative if unknown.
-func (l sizeLimit) read(r io.Reader, size int64, buf []byte) ([]byte, error) {
-	b := bytes.NewBuffer(buf[:0])
-	if size <= l.bytes {
-		b.Grow(int(size) + bytes.MinRead)
-		var err error
-		if size, err = b.ReadFrom(io.LimitReader(r, l.bytes+1)); err != nil {
-			return nil, networkError(err)
-		}
-	}
-	if size > l.bytes {
-		return nil, fail(reasonTooLarge, "a %s is larger than %d MiB", l.what, l.bytes>>20)
-	}
-	return b.Bytes(), nil
 }
 
 // conn enforces idleTimeout, and turns SHOUTcast's "ICY 200 OK" into HTTP.
@@ -200,7 +183,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		if n == 0 || !c.requested.Swap(false) || !bytes.HasPrefix(p[:n], []byte("ICY")) {
 			return n, err
 		}
-		c.rewritten.WriteString("HTTP/1.0")
+		c.rewritten.WriteString(icyProtocol)
 		c.rewritten.Write(p[len("ICY"):n])
 	}
 	return c.rewritten.Read(p)

@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 
 	"shoal/internal/live/jobs"
 	"shoal/internal/network/fetch"
@@ -27,6 +29,12 @@ var (
 const (
 	reasonUnreachable = "source_unreachable"
 	reasonDenied      = "source_denied"
+	reasonForbidden   = "source_forbidden"
+	reasonFull        = "source_full"
+	reasonPlaylist    = "source_playlist"
+	reasonSegments    = "source_segments"
+	reasonAudio       = "source_audio"
+	reasonVariables   = "variables"
 	reasonFormat      = "format"
 	reasonTooLarge    = "too_large"
 )
@@ -37,6 +45,8 @@ var (
 	errOwn       = fail("own_stream", "the URL leads to one of this server's own streams")
 	errRecording = fail("recording", "the URL leads to a file or a recording instead of a live stream")
 	errRedirect  = fail(reasonFormat, "the server redirects too often")
+	errForbidden = fail(reasonForbidden, "the server refused access (status 403): the link may have expired, or the server may be full")
+	errFull      = fail(reasonFull, "the radio server refuses new listeners, and may be full")
 	errClosed    = fail(reasonUnreachable, "the server closed the connection")
 )
 
@@ -44,23 +54,61 @@ func fail(reason, format string, args ...any) error {
 	return jobs.NewError(reason, fmt.Errorf(format, args...))
 }
 
-// isTemporary reports whether a request is worth repeating while the buffer lasts.
-func isTemporary(err error) bool { return err == ErrOffline || jobs.Reason(err) == reasonUnreachable }
+// isTemporary reports whether an error is likely to pass while the buffer lasts.
+func isTemporary(err error) bool {
+	return err == ErrOffline || hasReason(err, reasonUnreachable, reasonFull) || namesPart(err)
+}
 
 // isDenied reports whether the origin does not allow access to the stream.
-func isDenied(err error) bool { return err == ErrNotPublic || jobs.Reason(err) == reasonDenied }
+func isDenied(err error) bool {
+	return err == ErrNotPublic || hasReason(err, reasonDenied, reasonForbidden)
+}
 
-// statusError returns nil for a successful status.
-func statusError(status int) error {
-	switch status {
+// isRetryable reports whether an HLS request is worth repeating, if need be with a new token.
+func isRetryable(err error) bool { return isTemporary(err) || isDenied(err) }
+
+func namesPart(err error) bool { return hasReason(err, reasonPlaylist, reasonSegments, reasonAudio) }
+
+func hasReason(err error, reasons ...string) bool { return slices.Contains(reasons, jobs.Reason(err)) }
+
+// partError names the part of a stream for which a request failed. Otherwise the error would seem
+// to be about the entered URL or its password.
+func partError(reason, part string, cause error) error {
+	switch {
+	case !isRetryable(cause), namesPart(cause):
+		return cause
+	case cause == ErrOffline:
+		return fail(reason, "cannot load %s: not found on the server", part)
+	}
+	return fail(reason, "cannot load %s: %v", part, cause)
+}
+
+// statusError returns nil for a successful response.
+func statusError(r *http.Response) error {
+	isShoutcast := r.Proto == icyProtocol
+	switch r.StatusCode {
 	case http.StatusOK, http.StatusPartialContent:
 		return nil
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusUnavailableForLegalReasons:
-		return fail(reasonDenied, "the server refused access (status %d)", status)
 	case http.StatusNotFound, http.StatusGone, http.StatusNoContent:
 		return ErrOffline
+	case http.StatusBadRequest:
+		if isShoutcast { // "ICY 400 Server Full"
+			return errFull
+		}
+	case http.StatusUnauthorized:
+		if isShoutcast && r.Header.Get("WWW-Authenticate") == "" { // "ICY 401 Service Unavailable"
+			return ErrOffline
+		}
+		return fail(reasonDenied, "the server refused access (status 401)")
+	case http.StatusForbidden:
+		if strings.HasPrefix(strings.ToLower(r.Header.Get("Server")), "icecast") {
+			return errFull
+		}
+		return errForbidden
+	case http.StatusUnavailableForLegalReasons:
+		return fail(reasonForbidden, "the server refused access for legal reasons (status 451)")
 	}
-	return fail(reasonUnreachable, "the server answered with status %d", status)
+	return fail(reasonUnreachable, "the server answered with status %d", r.StatusCode)
 }
 
 // networkError describes a failed request. It drops the text of net/http, which can quote the URL.

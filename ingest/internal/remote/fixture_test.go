@@ -90,8 +90,8 @@ func stalls(frames []ingest.Packet) (n int) {
 	return n
 }
 
-// check compares the recording of numberedFrames with the expected numbers of skips and stalls.
-func (r *recorder) check(t *testing.T, wantSkips, wantStalls int) {
+// skips counts the gaps in a recording of numberedFrames, which must not repeat or stop early.
+func (r *recorder) skips(t *testing.T) int {
 	t.Helper()
 	if len(r.frames) == 0 || time.Since(r.frames[len(r.frames)-1].Arrival) > 2*time.Second {
 		t.Fatalf("playback stopped after %d frames", len(r.frames))
@@ -104,6 +104,13 @@ func (r *recorder) check(t *testing.T, wantSkips, wantStalls int) {
 			skips++
 		}
 	}
+	return skips
+}
+
+// check compares the recording of numberedFrames with the expected numbers of skips and stalls.
+func (r *recorder) check(t *testing.T, wantSkips, wantStalls int) {
+	t.Helper()
+	skips := r.skips(t)
 	if got := stalls(r.frames); skips != wantSkips || got != wantStalls {
 		t.Errorf("got %d skips and %d stalls, want %d and %d", skips, got, wantSkips, wantStalls)
 	}
@@ -149,4 +156,10 @@ func (o liveOrigin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for n := max(0, last-11); n <= last; n++ {
 		fmt.Fprintf(w, "#EXTINF:2.048,no desc\n%s%d.aac\n", o.prefix, n)
 	}
+}
+
+func downloadOf(data []byte) *download {
+	d := &download{data: data}
+	d.findMedia()
+	return d
 }

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"net/url"
-	"strings"
 	"time"
 
-	"shoal/internal/media/charset"
 	"shoal/internal/sys/retry"
 )
 
@@ -15,101 +13,137 @@ const (
 	retryDelay = 500 * time.Millisecond
 	// offlineDelay is how long a stream may be without new media once the buffer is used up.
 	offlineDelay = 5 * time.Second
-	// maxBacklog is how much media is caught up on after an outage. More is skipped.
-	maxBacklog = 30 * time.Second
 	// maxSegmentAttempts is how often a segment is requested while later ones are listed.
 	maxSegmentAttempts = 3
 )
 
-// cursor is the position in a media playlist.
-type cursor struct {
-	last segment // the last one that was read; before that, the last one that was listed
-	seen history // of the segments that were read
-}
+var (
+	errNoMedia = fail(reasonUnreachable, "the server sent an empty file or an error page")
+	errStalled = fail(reasonUnreachable, "it lists no new segments")
+)
 
-// sameSegment compares two entries, except for their queries, which often hold changing tokens.
-func sameSegment(a, b segment) bool {
-	pathA, _, _ := strings.Cut(a.uri, "?")
-	pathB, _, _ := strings.Cut(b.uri, "?")
-	return a.sequence == b.sequence && pathA == pathB && a.offset == b.offset && a.duration == b.duration &&
-		(a.date == b.date || a.date == "" || b.date == "")
-}
-
-// follower downloads each new segment of a media playlist once.
+// follower downloads each new segment of the selected variant's video or audio once.
 type follower struct {
 	*cursor
 	source       *Source
-	index, count int // which of the target's playlists this is, and how many there are
-	url          *url.URL
+	selector     *selector
+	choice       *choice
+	index, count int // which of the variant's playlists this is, and how many there are
 
 	list               playlist
-	base               *url.URL // of list, after redirects
+	location           location // of list
+	isLive             bool     // list has been seen to advance
 	loadedAt, reloadAt time.Time
+	changedAt          time.Time // when list last differed from the previous one
 	pending            []segment // the end of list that is still to be read
 	interrupted        bool      // the next segment does not continue the last one
 	attempts           int       // failed downloads of the next segment
+	buf                []byte    // holds the latest segment
 
 	init     resource
 	initData []byte
 }
 
-// download is a segment with its data.
-type download struct {
-	segment
-	data, initData []byte
-	schedule
-}
+func (f *follower) url() *url.URL { return f.choice.playlists[f.index] }
 
 // lead is how far playback stays behind the end of the playlist. It covers the wait for the next
 // segment, its discovery and its download.
 func (f *follower) lead() time.Duration { return 2*f.list.target + 2*time.Second }
 
-// next waits for the next segment. It reuses buf if it can.
-func (f *follower) next(ctx context.Context, buf []byte) (*download, error) {
-	var err error
-	for start := time.Now(); ctx.Err() == nil; {
-		if len(f.pending) > 0 {
-			var d *download
-			d, err = f.fetch(ctx, buf)
-			if d != nil {
-				return d, nil
+// next waits for the next segment, whose data is valid until the next call.
+func (f *follower) next(ctx context.Context) (*download, error) {
+	for start := time.Now(); ; {
+		if current, _ := f.selector.state(); current != f.choice {
+			if len(current.playlists) != f.count {
+				return nil, errNewLayout
 			}
-		} else if f.list.ended {
-			return nil, ErrEnded
-		} else if time.Since(start) > f.lead()+offlineDelay {
-			return nil, cmp.Or(err, ErrOffline)
-		} else {
-			err = f.reload(ctx)
+			f.choice, f.isLive = current, current.verified
+			f.attempts = 0
+			f.reloadAfter(0)
 		}
-		if err != nil {
-			if fatal := f.relocate(ctx, err); fatal != nil {
-				return nil, fatal
+		selected, cancel := context.WithCancel(ctx)
+		stop := context.AfterFunc(f.choice.ctx, cancel)
+		d, err := f.await(selected, start)
+		stop()
+		cancel()
+		if err == ErrEnded {
+			f.selector.report(f.choice, f.index, progress{ended: true})
+		}
+		if d != nil || ctx.Err() != nil || f.choice.ctx.Err() == nil {
+			return d, err
+		}
+	}
+}
+
+// await retries the selected variant until it has a segment, or until the buffer that was full at
+// start has been empty for offlineDelay.
+func (f *follower) await(ctx context.Context, start time.Time) (*download, error) {
+	var playlistErr, segmentErr error
+	for selectedAt := time.Now(); ctx.Err() == nil; {
+		f.selector.report(f.choice, f.index, progress{
+			sequence: f.last.sequence,
+			deadline: selectedAt.Add(max(f.list.overdueAfter(), probeTimeout)),
+			err:      cmp.Or(playlistErr, segmentErr),
+		})
+		var d *download
+		var err error
+		switch {
+		case len(f.pending) > 0:
+			d, err = f.fetch(ctx)
+			segmentErr = cmp.Or(err, segmentErr)
+		case f.list.ended:
+			return nil, ErrEnded
+		case time.Since(start) > f.lead()+offlineDelay && time.Since(selectedAt) > retryDelay:
+			return nil, f.explain(playlistErr, segmentErr)
+		default:
+			err = f.reload(ctx)
+			playlistErr = err
+			if err != nil {
+				f.reloadAfter(retryDelay)
 			}
+		}
+		if d != nil {
+			f.selector.report(f.choice, f.index, progress{sequence: f.last.sequence})
+			return d, nil
+		}
+		if err != nil && !isRetryable(err) {
+			return nil, err
 		}
 	}
 	return nil, ctx.Err()
 }
 
-// relocate prepares another attempt after an error, or returns the reason to give up. It starts from
-// the entered URL, because a playlist's URL can expire or change when its server restarts.
-func (f *follower) relocate(ctx context.Context, cause error) error {
-	if !isTemporary(cause) && !isDenied(cause) {
-		return cause
+// explain returns the error for a wait that has timed out, given its latest failures.
+func (f *follower) explain(playlistErr, segmentErr error) error {
+	isAdvancing := time.Since(f.changedAt) < f.lead()
+	if playlistErr == nil && segmentErr != nil && (isAdvancing || segmentErr != ErrOffline) {
+		return f.segmentError(segmentErr)
 	}
-	f.pending, f.list.ended, f.reloadAt = nil, false, time.Now().Add(retryDelay)
-	t, err := f.source.resolve(ctx)
+	_, progress := f.selector.state()
+	otherWorks := f.count > 1 && !progress[1-f.index].isFailing()
 	switch {
-	case isTemporary(err):
-		return nil
-	case err == errRecording: // the stream has become its replay
-		return ErrEnded
-	case err != nil:
-		return err
-	case len(t.playlists) != f.count:
-		return ErrOffline // the next Run reads the new kind of stream
+	case otherWorks && f.index > 0:
+		return partError(reasonAudio, "the audio playlist", cmp.Or(playlistErr, errStalled))
+	case otherWorks:
+		return partError(reasonPlaylist, "the video playlist", cmp.Or(playlistErr, errStalled))
+	case playlistErr == nil, playlistErr == ErrOffline:
+		return ErrOffline
+	case f.choice.depth == 0: // the playlist is at the entered URL
+		return playlistErr
 	}
-	f.url = t.playlists[f.index]
-	return nil
+	return partError(reasonPlaylist, "the media playlist", playlistErr)
+}
+
+func (f *follower) segmentError(cause error) error {
+	if f.index > 0 {
+		return partError(reasonAudio, "the audio segments", cause)
+	}
+	return partError(reasonSegments, "the segments", cause)
+}
+
+// reloadAfter forgets the unread segments, whose URLs may have expired.
+func (f *follower) reloadAfter(delay time.Duration) {
+	f.pending, f.list.ended, f.reloadAt = nil, false, time.Now().Add(delay)
 }
 
 // reload loads the playlist when that is due (RFC 8216, section 6.3.4), and finds its new segments.
@@ -118,17 +152,21 @@ func (f *follower) reload(ctx context.Context) error {
 		return err
 	}
 	began := time.Now()
-	data, base, err := f.source.client.download(ctx, f.url, resource{}, playlistLimit, nil)
+	text, at, err := f.source.loadPlaylist(ctx, f.choice.variant, f.index)
 	if err != nil {
 		return err
 	}
-	list, err := parsePlaylist(charset.Decode(data))
+	list, err := parsePlaylist(text)
 	if err == errRecording && len(f.list.segments) > 0 {
 		return ErrEnded
 	} else if err != nil {
 		return err
 	}
-	f.list, f.base, f.loadedAt, f.reloadAt = list, base, time.Now(), began.Add(list.target/2)
+	if !sameSegment(list.tail(), f.list.tail()) {
+		f.changedAt = began
+	}
+	f.list, f.location = list, at
+	f.loadedAt, f.reloadAt = time.Now(), began.Add(list.target/2)
 	if len(list.segments) > 0 {
 		f.pending, err = f.unread(ctx)
 	}
@@ -138,81 +176,48 @@ func (f *follower) reload(ctx context.Context) error {
 	return err
 }
 
-// unread returns the segments at which to continue.
-func (f *follower) unread(ctx context.Context) ([]segment, error) {
-	all := f.list.segments
-	tail := all[len(all)-1]
-	if len(f.seen.hashes) == 0 {
-		// Encoders leave their last playlist behind, so only one that changes is live.
-		if f.last.uri == "" || f.list.ended || sameSegment(tail, f.last) {
-			f.last = tail
-			return nil, nil
-		}
-		return f.liveEdge(), nil
-	}
-	i := min(f.last.sequence, tail.sequence) - all[0].sequence
-	if i >= 0 && !sameSegment(all[i], f.last) {
-		// Only the content tells a restarted encoder from an outdated copy of the playlist, or from
-		// new URLs for the same segments.
-		data, _, err := f.source.client.download(ctx, f.base, all[i].resource, segmentLimit, nil)
-		if err != nil && err != ErrOffline && !all[i].gap {
-			return nil, err
-		}
-		if !f.seen.contains(data) {
-			return f.liveEdge(), nil
-		}
-	}
-	if i < -1 || totalDuration(all[i+1:]) > f.lead()+maxBacklog {
-		return f.liveEdge(), nil
-	}
-	return all[i+1:], nil
-}
-
-// liveEdge returns the last segments that fit into the lead.
-func (f *follower) liveEdge() []segment {
-	f.interrupted = true
-	all, span := f.list.segments, f.lead()+f.list.target/4
-	if f.index > 0 && len(f.seen.hashes) == 0 {
-		span += f.list.target // separate audio must not start later than the video
-	}
-	i := len(all) - 1
-	for i > 0 && totalDuration(all[i-1:]) <= span {
-		i--
-	}
-	return all[i:]
-}
-
-func totalDuration(segments []segment) (d time.Duration) {
-	for i := range segments {
-		d += segments[i].duration
-	}
-	return d
-}
-
-// fetch downloads the first pending segment. It returns nil and no error if it skips the segment.
-func (f *follower) fetch(ctx context.Context, buf []byte) (d *download, err error) {
+// fetch downloads the first pending segment. It returns nil if that fails or the segment is skipped.
+func (f *follower) fetch(ctx context.Context) (d *download, err error) {
 	d = &download{segment: f.pending[0]}
 	d.discontinuity = d.discontinuity || f.interrupted
 	d.schedule = schedule{due: f.loadedAt.Add(f.lead() - totalDuration(f.pending)), early: f.lead() / 3, late: f.lead() / 3}
 	if !d.gap {
 		d.initData, err = f.loadInit(ctx, d.segment)
 		if err == nil {
-			d.data, _, err = f.source.client.download(ctx, f.base, d.resource, segmentLimit, buf)
+			d.data, err = f.downloadSegment(ctx, d.segment)
 		}
 	}
 	if err != nil {
 		f.attempts++
-		if !isTemporary(err) || f.attempts < maxSegmentAttempts || len(f.pending) == 1 {
+		if !isRetryable(err) || ctx.Err() != nil || f.attempts < maxSegmentAttempts || len(f.pending) == 1 {
+			f.reloadAfter(retryDelay)
 			return nil, err
 		}
 	}
-	f.last, f.pending, f.attempts = d.segment, f.pending[1:], 0
-	f.interrupted = err != nil || len(d.data) == 0 || f.interrupted && f.seen.contains(d.data)
-	if f.interrupted {
-		return nil, nil
+	f.pending, f.attempts = f.pending[1:], 0
+	f.last, f.playlist = d.identity(), f.url().String()
+	f.renumberedAt = time.Time{}
+	if err == nil {
+		f.received, f.receivedAt = d.sequence, f.loadedAt.Add(-totalDuration(f.pending))
 	}
-	f.seen.add(d.data)
+	f.interrupted = err != nil || d.gap || f.interrupted && f.seen.contains(d.data)
+	if f.interrupted {
+		return nil, err
+	}
+	d.findMedia()
 	return d, nil
+}
+
+func (f *follower) downloadSegment(ctx context.Context, s segment) ([]byte, error) {
+	data, _, err := f.source.client.download(ctx, f.location, s.resource, segmentFile.forReader(f.index), f.buf)
+	if err != nil {
+		return nil, err
+	}
+	if isErrorPage(data) {
+		return nil, errNoMedia
+	}
+	f.buf = data
+	return data, nil
 }
 
 // loadInit returns a segment's init segment, or nil. A restarted encoder may reuse its name.
@@ -221,9 +226,9 @@ func (f *follower) loadInit(ctx context.Context, s segment) ([]byte, error) {
 		return nil, nil
 	}
 	if s.init != f.init || s.discontinuity {
-		data, _, err := f.source.client.download(ctx, f.base, s.init, metadataLimit, nil)
+		data, _, err := f.source.client.download(ctx, f.location, s.init, metadataFile, nil)
 		if err != nil {
-			return nil, err
+			return nil, partError(reasonSegments, "the init segment", err)
 		}
 		f.init, f.initData = s.init, data
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"io"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -55,9 +54,9 @@ type hlsReader struct {
 	tracks   map[uint32]*mp4Track
 }
 
-func newHLSReader(s *Source, t target, index int, shared *hlsState) *hlsReader {
+func newHLSReader(s *Source, selector *selector, index, count int, shared *hlsState) *hlsReader {
 	return &hlsReader{
-		follower: follower{source: s, cursor: &s.cursors[index], index: index, count: len(t.playlists), url: t.playlists[index]},
+		follower: follower{source: s, cursor: &s.cursors[index], index: index, count: count, selector: selector},
 		shared:   shared, queue: newQueue(maxQueuedSegments),
 	}
 }
@@ -70,9 +69,9 @@ func (r *hlsReader) read(ctx context.Context) (err error) {
 			err = fail(reasonFormat, "a segment is malformed")
 		}
 	}()
-	for r.advance(ctx, nil); r.err == nil; {
+	for r.advance(ctx); r.err == nil; {
 		switch d := r.current; {
-		case d.isTS():
+		case d.isTS:
 			err = r.readTS(ctx)
 		case d.initData != nil:
 			err = r.readMP4(ctx)
@@ -87,18 +86,22 @@ func (r *hlsReader) read(ctx context.Context) (err error) {
 	return r.err
 }
 
-func (d *download) isTS() bool { return d.data[0] == 0x47 }
-
 // advance queues the current segment's events and waits for the next segment.
-func (r *hlsReader) advance(ctx context.Context, buf []byte) {
+func (r *hlsReader) advance(ctx context.Context) {
 	if r.current != nil {
+		r.follower.seen.add(r.current.data)                                         // only now is it known to be valid
 		_ = r.queue.put(ctx, batch{events: r.events, schedule: r.current.schedule}) // next reports the end of ctx
 		r.events = make([]event, 0, len(r.events)+len(r.events)/8)
 	}
-	if r.current, r.err = r.follower.next(ctx, buf); r.err != nil {
+	if r.current, r.err = r.follower.next(ctx); r.err != nil {
 		return
 	}
-	title := cmp.Or(parseID3(findID3(r.current)).title, playlistTitle(r.current.title), r.title)
+	r.follower.source.client.memory.setPlaying()
+	r.queue.grow(queueSize(int64(cap(r.current.data))))
+	title := r.title
+	if raw := cmp.Or(parseID3(findID3(r.current)).title, playlistTitle(r.current.title)); raw != "" {
+		title = cleanTitle(raw)
+	}
 	if fromAPI := r.shared.title.Load(); fromAPI != nil {
 		title = *fromAPI
 	}
@@ -107,31 +110,27 @@ func (r *hlsReader) advance(ctx context.Context, buf []byte) {
 	}
 }
 
-// playlistTitle returns the track in an EXTINF tag. It ignores placeholders such as "no desc".
-func playlistTitle(text string) string {
-	if a := attributes(text); a["TITLE"] != "" {
-		return joinTitle(a["ARTIST"], a["TITLE"])
-	} else if len(a) == 0 && strings.Contains(text, " - ") {
-		return strings.Clone(text)
-	}
-	return ""
-}
-
 // readTS reads MPEG-TS segments up to the next discontinuity. They share a demuxer, because frames
 // may continue from one segment to the next.
 func (r *hlsReader) readTS(ctx context.Context) error {
 	r.initData = nil
-	rest, done := r.current.data, false
+	rest, done := r.current.media, false
+	var prefix []byte                                  // to be read before rest
 	if bytes.HasPrefix(r.current.initData, rest[:1]) { // the program tables
-		rest = slices.Concat(r.current.initData, rest)
+		prefix = r.current.initData
 	}
 	return mpegts.Demux(ctx, readerFunc(func(p []byte) (int, error) {
 		if len(rest) == 0 && !done {
-			r.advance(ctx, r.current.data)
-			done = r.err != nil || r.current.discontinuity || !r.current.isTS()
+			tail := bytes.Clone(r.current.tail)
+			r.advance(ctx)
+			done = r.err != nil || r.current.discontinuity || !r.current.isTS
 			if !done {
-				rest = r.current.data
+				prefix, rest = joinPacket(tail, r.current.head), r.current.media
 			}
+		}
+		if n := copy(p, prefix); n > 0 {
+			prefix = prefix[n:]
+			return n, nil
 		}
 		if done {
 			return 0, io.EOF
@@ -156,15 +155,22 @@ func (r *hlsReader) readPackedAudio(ctx context.Context) error {
 		r.SetOrigin(tag.timestamp)
 	}
 	r.Announce(ingest.Announcement{Audio: true})
-	before := len(r.events)
-	err := icecast.Demux(ctx, bytes.NewReader(r.current.data), icecast.DemuxOptions{
+	audioBytes := 0
+	err := icecast.Demux(ctx, bytes.NewReader(r.current.media), icecast.DemuxOptions{
 		Packet: r.Packet, SetTitle: func(string) {}, Converter: r.follower.source.opts.Converter,
+		Skip: func(frame []byte) bool {
+			audioBytes += len(frame)
+			return false
+		},
 	})
-	if err != nil || len(r.events) == before {
-		return cmp.Or(err, fail(reasonFormat, "a segment is not MPEG-TS, fragmented MP4, AAC or MP3"))
+	if err != nil && audioBytes > 0 {
+		return err
+	}
+	if audioBytes <= len(r.current.media)/2 { // other containers can hold some audio frames too
+		return fail(reasonFormat, "a segment is not MPEG-TS, fragmented MP4, AAC or MP3")
 	}
 	r.origin += r.current.duration.Microseconds() * mpegClockRate / 1e6 // in case the next has no timestamp
-	r.advance(ctx, r.current.data)
+	r.advance(ctx)
 	return nil
 }
 
@@ -182,9 +188,9 @@ func (r *hlsReader) readMP4(ctx context.Context) (err error) {
 		}
 		r.Announce(a)
 	}
-	err = cmp.Or(err, parseFragments(r.current.data, r.tracks, r.add))
+	err = cmp.Or(err, parseFragments(r.current.media, r.tracks, r.add))
 	if err == nil {
-		r.advance(ctx, r.current.data)
+		r.advance(ctx)
 	}
 	return err
 }

@@ -89,6 +89,19 @@ func TestHLSFormats(t *testing.T) {
 		"ts": "", "ts-separate": separate, "ts-ranges": "-hls_flags single_file",
 		"mp4": fmp4, "mp4-separate": fmp4 + separate, "mp4-ranges": fmp4 + " -hls_flags single_file",
 	}
+	// These servers change each segment of the format that their name starts with.
+	tag := []byte(id3("TIT2", "\x03Gig"))
+	changes := map[string]func([]byte) []byte{
+		"ts-tagged":       func(b []byte) []byte { return slices.Concat(tag, tag, b, tag) },
+		"mp4-tagged":      func(b []byte) []byte { return slices.Concat(tag, b) },
+		"ts-torn":         func(b []byte) []byte { return slices.Concat(b[len(b)-100:], b) },
+		"ts-torn-at-sync": func(b []byte) []byte { return slices.Concat(b[:100], b, b[:50]) },
+		"ts-padded":       func(b []byte) []byte { return slices.Concat(make([]byte, 100_000), b) },
+	}
+	for name := range changes {
+		format, _, _ := strings.Cut(name, "-")
+		formats[name] = formats[format]
+	}
 	dir := t.TempDir()
 	args := []string{"-v", "error", "-i", clips.File(t, "-f lavfi -i testsrc2=160x90:r=25 -f lavfi -i sine=r=48000 -t 12 "+
 		"-c:v libx264 -preset ultrafast -bf 2 -g 50 -c:a aac -aac_coder fast clip.mp4")}
@@ -109,6 +122,11 @@ func TestHLSFormats(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				start, r := time.Now(), new(recorder)
 				err := newSource(t, "/"+name+"/master", func(w http.ResponseWriter, r *http.Request) {
+					if ext := filepath.Ext(r.URL.Path); changes[name] != nil && (ext == ".ts" || ext == ".m4s") {
+						data, _ := os.ReadFile(dir + r.URL.Path)
+						_, _ = w.Write(changes[name](data))
+						return
+					}
 					if !strings.HasSuffix(r.URL.Path, ".m3u8") {
 						http.ServeFile(w, r, dir+r.URL.Path)
 						return
@@ -150,8 +168,13 @@ en
 1080
 #EXT-X-STREAM-INF:BANDWIDTH=9000000,RESOLUTION=3840x2160,CODECS="hvc1.1,mp4a.40.2"
 hevc`
-	for limits, want := range map[[2]int]string{{}: "1080 en", {720, 0}: "360", {0, 5e6}: "360", {144, 0}: "360"} {
-		if got, err := chooseVariant(text, limits[0], limits[1]); err != nil || strings.Join(got, " ") != want {
+	for limits, want := range map[[2]int]string{{}: "1080en 360 hevc", {720, 0}: "360", {0, 5e6}: "360", {144, 0}: "360 1080en hevc"} {
+		variants, err := parseVariants(text, limits[0], limits[1])
+		var got []string
+		for _, v := range variants {
+			got = append(got, v.uri+v.audioURI)
+		}
+		if err != nil || strings.Join(got, " ") != want {
 			t.Errorf("limits %v: got %q, %v; want %q", limits, got, err, want)
 		}
 	}
@@ -160,8 +183,8 @@ hevc`
 func TestSegmentTitles(t *testing.T) {
 	tags := id3("TPE1", "\x01\xff\xfeA\x00") + id3("TIT2", "\x00B\xe9\x00")
 	for _, got := range []string{
-		parseID3(findID3(&download{data: []byte("G\x41\x02\x10\x00\x00\x01\xbd\x00\x00\x80\x00\x00" + tags + strings.Repeat("\xff", 188))})).title,
-		parseID3(findID3(&download{data: fmt.Appendf(nil, "\x00\x00\x00%cemsg/ID3\x00%s", 13+len(tags), tags)})).title,
+		parseID3(findID3(downloadOf([]byte("G\x41\x02\x10\x00\x00\x01\xbd\x00\x00\x80\x00\x00" + tags + strings.Repeat("\xff", 188))))).title,
+		parseID3(findID3(downloadOf(fmt.Appendf(nil, "\x00\x00\x00%cemsg/ID3\x00%s", 13+len(tags), tags)))).title,
 		playlistTitle(`title="Bé",artist="A",url="x"`),
 		playlistTitle("A - Bé"),
 	} {

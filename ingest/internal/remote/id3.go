@@ -12,7 +12,6 @@ import (
 const (
 	id3HeaderSize = 10 // of a tag, and of a frame
 	maxTextSize   = 2048
-	tsPacketSize  = 188
 )
 
 // id3Tag is what HLS carries in ID3 tags.
@@ -24,8 +23,8 @@ type id3Tag struct {
 
 // findID3 returns data that starts with a segment's timed metadata, if it has any.
 func findID3(d *download) (tags []byte) {
-	if !d.isTS() {
-		for _, message := range boxes(d.data, "emsg") {
+	if !d.isTS {
+		for _, message := range boxes(d.media, "emsg") {
 			for _, signature := range []string{"ID3\x04", "ID3\x03"} {
 				if i := bytes.Index(message, []byte(signature)); i >= 0 {
 					return message[i:]
@@ -35,8 +34,9 @@ func findID3(d *download) (tags []byte) {
 		return d.data
 	}
 	const privateStream, pesHeaderSize = "\x00\x00\x01\xbd", 9
+	tags = bytes.Clone(d.data[:len(d.data)-len(skipID3(d.data))])
 	tagPID := -1
-	for p := range slices.Chunk(d.data[:len(d.data)-len(d.data)%tsPacketSize], tsPacketSize) {
+	for p := range slices.Chunk(d.media[:len(d.media)-len(d.media)%tsPacketSize], tsPacketSize) {
 		pid, payload := int(binary.BigEndian.Uint16(p[1:])&0x1fff), p[4:]
 		if p[3]&0x20 != 0 { // an adaptation field
 			payload = payload[min(1+int(p[4]), len(payload)):]
@@ -83,6 +83,14 @@ func parseID3(data []byte) (tag id3Tag) {
 	return tag
 }
 
+// skipID3 returns the data after any leading tags.
+func skipID3(data []byte) []byte {
+	for len(data) >= id3HeaderSize && string(data[:3]) == "ID3" {
+		_, data = cutID3(data, syncSafe(data[6:]))
+	}
+	return data
+}
+
 // cutID3 splits off the content of a tag or frame.
 func cutID3(data []byte, size uint32) (content, rest []byte) {
 	end := min(id3HeaderSize+int64(size), int64(len(data)))
@@ -98,12 +106,4 @@ func id3Text(content []byte) string {
 		return ""
 	}
 	return strings.ReplaceAll(charset.ID3Text(content[0], content[1:]), "\x00", ", ")
-}
-
-func joinTitle(artist, title string) string {
-	artist, title = strings.TrimSpace(artist), strings.TrimSpace(title)
-	if artist == "" || title == "" {
-		return artist + title
-	}
-	return artist + " - " + title
 }

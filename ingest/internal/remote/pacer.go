@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 )
 
 const (
-	maxQueuedBytes = 24 << 20
 	// sendAhead is how early a frame may be sent. Wake-ups are a third of the CPU cost, and push
 	// viewers already get audio in chunks of this length.
 	sendAhead = 75 * time.Millisecond
@@ -61,16 +61,32 @@ type batch struct {
 type queue struct {
 	batches chan batch
 	space   *semaphore.Weighted
+
+	// The other fields belong to the reader.
+	capacity  int64 // in bytes
+	hadFrames bool
 }
 
 func newQueue(length int) *queue {
-	return &queue{batches: make(chan batch, length), space: semaphore.NewWeighted(maxQueuedBytes)}
+	q := &queue{batches: make(chan batch, length), space: semaphore.NewWeighted(maxQueuedBytes)}
+	q.space.TryAcquire(maxQueuedBytes)
+	q.grow(minQueuedBytes)
+	return q
+}
+
+// grow raises the capacity, which cannot exceed maxQueuedBytes.
+func (q *queue) grow(capacity int64) {
+	if capacity > q.capacity {
+		q.space.Release(capacity - q.capacity)
+		q.capacity = capacity
+	}
 }
 
 func (q *queue) put(ctx context.Context, b batch) error {
 	for i := range b.events {
-		b.size = min(b.size+int64(len(b.events[i].packet.Data)), maxQueuedBytes)
+		b.size = min(b.size+int64(len(b.events[i].packet.Data)), q.capacity)
 	}
+	q.hadFrames = q.hadFrames || b.size > 0
 	if err := q.space.Acquire(ctx, b.size); err != nil {
 		return err
 	}
@@ -114,8 +130,8 @@ func (p *pacer) run(ctx context.Context) error {
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		in, err := p.choose()
-		if in == nil {
-			return err
+		if in == nil || ctx.Err() != nil {
+			return cmp.Or(err, ctx.Err())
 		}
 		e := in.pop()
 		p.advanceClock(in, &e)

@@ -1,7 +1,6 @@
 package remote
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
@@ -12,7 +11,6 @@ import (
 const (
 	// keptSegments is how many of a playlist's last segments are kept, at least.
 	keptSegments       = 256
-	maxVariants        = 256
 	maxSegmentDuration = time.Minute
 )
 
@@ -40,7 +38,21 @@ type playlist struct {
 	ended    bool
 }
 
+// tail returns the last segment, if there is one.
+func (p playlist) tail() segment {
+	if len(p.segments) == 0 {
+		return segment{}
+	}
+	return p.segments[len(p.segments)-1]
+}
+
 func parsePlaylist(text string) (p playlist, err error) {
+	switch {
+	case isMultivariant(text):
+		return p, fail(reasonPlaylist, "the playlist lists further playlists instead of segments")
+	case !strings.Contains(text, "#EXT") && strings.TrimSpace(text) != "":
+		return p, fail(reasonPlaylist, "the server sent something other than a playlist")
+	}
 	var next segment
 	var rangeEnd int64
 	hasDuration := false
@@ -132,73 +144,4 @@ func attributes(text string) map[string]string {
 		all[strings.ToUpper(m[1])] = m[2] + m[3]
 	}
 	return all
-}
-
-// variant is an entry of a multivariant playlist.
-type variant struct {
-	uri, codecs, audioGroup string
-	height, bitRate         int
-}
-
-var videoCodec = regexp.MustCompile(`avc[13]|hvc1|hev1|av01|vp09|dvh`)
-
-// rank orders variants: those with video first, then those that every browser plays, and then the
-// best within the limits, or else the smallest.
-func (v variant) rank(maxHeight, maxBitRate int) []int {
-	rank := []int{0, 0, 0, 1, v.height, v.bitRate}
-	if v.height > 0 || videoCodec.MatchString(v.codecs) {
-		rank[0] = 2
-	} else if v.codecs == "" { // unknown
-		rank[0] = 1
-	}
-	if v.codecs == "" || strings.Contains(v.codecs, "avc") {
-		rank[1] = 1
-	}
-	if !strings.Contains(v.codecs, "c-3") { // Dolby audio
-		rank[2] = 1
-	}
-	if maxHeight > 0 && v.height > maxHeight || maxBitRate > 0 && v.bitRate > maxBitRate {
-		rank = append(rank[:3], 0, -v.height, -v.bitRate)
-	}
-	return rank
-}
-
-// chooseVariant returns the URI of a multivariant playlist's best variant, followed by that of its
-// separate audio, if any.
-func chooseVariant(text string, maxHeight, maxBitRate int) ([]string, error) {
-	var variants []variant
-	var next *variant
-	audio := map[string]string{} // URIs by group
-	for line := range lines(text) {
-		switch tag, value, _ := strings.Cut(line, ":"); {
-		case len(variants)+len(audio) > maxVariants:
-			return nil, fail(reasonTooLarge, "the playlist has more than %d variants", maxVariants)
-		case tag == "#EXT-X-MEDIA":
-			a := attributes(value)
-			if _, known := audio[a["GROUP-ID"]]; a["TYPE"] == "AUDIO" && (!known || a["DEFAULT"] == "YES") {
-				audio[a["GROUP-ID"]] = a["URI"]
-			}
-		case tag == "#EXT-X-STREAM-INF":
-			a := attributes(value)
-			next = &variant{codecs: a["CODECS"], audioGroup: a["AUDIO"]}
-			next.bitRate, _ = strconv.Atoi(cmp.Or(a["AVERAGE-BANDWIDTH"], a["BANDWIDTH"]))
-			width, height, _ := strings.Cut(a["RESOLUTION"], "x")
-			w, _ := strconv.Atoi(width)
-			h, _ := strconv.Atoi(height)
-			next.height = min(w, h) // portrait video is named by its width
-		case line[0] != '#' && next != nil:
-			next.uri = line
-			variants, next = append(variants, *next), nil
-		}
-	}
-	if len(variants) == 0 {
-		return nil, ErrOffline
-	}
-	best := slices.MaxFunc(variants, func(a, b variant) int {
-		return slices.Compare(a.rank(maxHeight, maxBitRate), b.rank(maxHeight, maxBitRate))
-	})
-	if uri := audio[best.audioGroup]; uri != "" && uri != best.uri && best.rank(0, 0)[0] > 0 {
-		return []string{best.uri, uri}, nil
-	}
-	return []string{best.uri}, nil
 }

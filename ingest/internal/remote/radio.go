@@ -7,13 +7,11 @@ import (
 	"io"
 	"regexp"
 	"strconv"
-	"strings"
 	"time"
 
 	"shoal/ingest"
 	"shoal/ingest/icecast"
 	"shoal/ingest/limit"
-	"shoal/internal/media/charset"
 	"shoal/internal/sys/retry"
 )
 
@@ -45,6 +43,10 @@ func newRadioReader(s *Source, stream *audioStream) *radioReader {
 func (r *radioReader) output() *queue { return r.queue }
 
 func (r *radioReader) read(ctx context.Context) error {
+	if err := r.source.client.memory.grow(segmentFile, 0); err != nil { // for the queue
+		r.stream.close()
+		return err
+	}
 	_ = r.put(ctx, event{announcement: &ingest.Announcement{Audio: true}})
 	err := r.readStream(ctx, r.stream)
 	for isTemporary(err) && time.Since(r.lastFrameAt) < radioDelay+offlineDelay && retry.Sleep(ctx, retryDelay) == nil {
@@ -70,7 +72,7 @@ func (r *radioReader) readStream(ctx context.Context, stream *audioStream) error
 		o.Format = r.source.opts.Format(ctx)
 	}
 	o.SetTitle = func(title string) {
-		_ = r.put(ctx, event{title: new(strings.Clone(title[:min(len(title), maxTextSize)]))})
+		_ = r.put(ctx, event{title: new(cleanTitle(title))})
 	}
 	// A server starts each connection with its last few seconds of audio.
 	began, repeating := time.Now(), true
@@ -128,7 +130,7 @@ func (r *icyReader) Read(p []byte) (int, error) {
 		if _, err := io.ReadFull(r.in, block); err != nil {
 			return 0, err
 		}
-		if m := streamTitle.FindStringSubmatch(charset.Decode(bytes.TrimRight(block, "\x00"))); m != nil && m[1] != r.title {
+		if m := streamTitle.FindStringSubmatch(string(bytes.TrimRight(block, "\x00"))); m != nil && m[1] != r.title {
 			r.title = m[1]
 			r.setTitle(r.title)
 		}

@@ -4,16 +4,19 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"net/netip"
 	"net/url"
 	"sync"
+	"sync/atomic"
 
 	"shoal/ingest"
 	"shoal/ingest/convert"
 	"shoal/internal/media"
 	"shoal/internal/media/mpegaudio"
+	"shoal/internal/sys/budget"
 	"shoal/internal/sys/sandbox"
 )
 
@@ -36,6 +39,10 @@ type Options struct {
 	AllowPrivate bool
 	// MaxHeight (pixels) and MaxBitRate (bit/s) limit the choice of an HLS variant, unless 0.
 	MaxHeight, MaxBitRate int
+	// Mute means that the sink ignores a video's audio, so a separate audio playlist is not read.
+	Mute bool
+	// Memory is shared by a node's Sources. Run fails if it has no room for the stream's buffers.
+	Memory *budget.Pool
 	// IsOwn reports whether a stream belongs to this instance.
 	IsOwn func(context.Context, media.LiveID) bool
 
@@ -51,6 +58,10 @@ type Source struct {
 	client  *client
 	cursors [2]cursor // of the main HLS playlist and of separate audio
 	frames  history   // of an Icecast stream
+
+	// variants outlast a Run, because their session may outlast the entered URL's token.
+	variants       []*variant
+	isLowerQuality atomic.Bool
 }
 
 // New returns a Source. It does not connect.
@@ -61,6 +72,17 @@ func New(o Options) *Source {
 // Addr returns the address of the latest connection.
 func (s *Source) Addr() netip.AddrPort { return s.client.dialer.lastAddr() }
 
+// Warning returns a problem that does not stop the running stream, or nil. It has a jobs.Reason.
+func (s *Source) Warning() error {
+	if s.isLowerQuality.Load() {
+		return errLowerQuality
+	}
+	return nil
+}
+
+// isRadio reports whether the URL has delivered an Icecast stream before.
+func (s *Source) isRadio() bool { return len(s.frames.hashes) > 0 }
+
 // Run delivers the stream until it stops or ctx ends, and rides out short outages. It returns
 // ErrOffline, ErrEnded, an error from the sink, or an error that has a jobs.Reason and no secrets.
 // Calls must not overlap.
@@ -69,6 +91,8 @@ func (s *Source) Run(ctx context.Context, sink Sink) error {
 		return s.runSRT(ctx, sink)
 	}
 	defer s.client.http.CloseIdleConnections()
+	defer s.client.memory.release()
+	defer s.isLowerQuality.Store(false)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, stop := context.WithCancelCause(ctx)
@@ -76,43 +100,101 @@ func (s *Source) Run(ctx context.Context, sink Sink) error {
 
 	found, err := s.resolve(ctx)
 	if err != nil {
+		found, err = s.resume(ctx, err)
+	}
+	if err != nil {
 		return err
 	}
-	var readers []reader
-	if found.audio != nil {
-		readers = append(readers, newRadioReader(s, found.audio))
-	}
+	s.variants = found.variants
 	shared := new(hlsState)
-	for i := range found.playlists {
-		readers = append(readers, newHLSReader(s, found, i, shared))
-	}
 	if found.video != nil {
+		defer func() { s.variants = nil }() // only the API can tell that the video is still public
 		wg.Go(func() { stop(s.monitor(ctx, found.video, &shared.title)) })
 	}
+	if found.audio != nil {
+		_, err = play(ctx, sink, []reader{newRadioReader(s, found.audio)}, nil)
+		return err
+	}
+	return s.runHLS(ctx, sink, shared)
+}
 
-	// When a reader fails, the media that is already buffered is still played.
-	reading, stopReading := context.WithCancelCause(ctx)
+// resume returns the variants of an earlier Run if one still answers, although the entered URL has
+// failed with entryErr. An access token often only opens a session, and expires long before it.
+func (s *Source) resume(ctx context.Context, entryErr error) (target, error) {
+	for _, v := range leaves(s.variants) {
+		limited, cancel := context.WithTimeout(ctx, 2*probeTimeout)
+		text, _, err := s.loadPlaylist(limited, v, 0)
+		cancel()
+		if list, _ := parsePlaylist(text); len(list.segments) > 0 && !list.ended {
+			return target{variants: s.variants}, nil
+		}
+		if hasReason(err, reasonUnreachable) && isDenied(entryErr) {
+			entryErr = partError(reasonPlaylist, "the media playlist", err)
+		}
+	}
+	return target{}, entryErr
+}
+
+// runHLS plays the stream until none of its variants works.
+func (s *Source) runHLS(ctx context.Context, sink Sink, shared *hlsState) error {
+	selector := newSelector(s)
+	for {
+		current, _ := selector.state()
+		var readers []reader
+		for i := range current.playlists {
+			readers = append(readers, newHLSReader(s, selector, i, len(current.playlists), shared))
+		}
+		final, err := play(ctx, sink, readers, selector.run)
+		s.client.memory.release()
+		if final {
+			return err
+		}
+		if err != errNewLayout && !selector.replace(ctx) {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+	}
+}
+
+// play sends the readers' media to the sink until they or supervise, which may be nil, fail. It
+// always returns an error, which is final if another variant would not help.
+func play(ctx context.Context, sink Sink, readers []reader, supervise func(context.Context) error) (final bool, err error) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	playing, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	reading, stopReading := context.WithCancelCause(playing)
 	defer stopReading(nil)
+
+	// After a failure, the media that is already buffered is still played, unless access is denied.
+	onFailure := func(err error) {
+		if isDenied(err) {
+			stop(err)
+		}
+		stopReading(err)
+	}
+	if supervise != nil {
+		wg.Go(func() { onFailure(supervise(reading)) })
+	}
 	p := pacer{sink: sink}
 	for _, r := range readers {
 		p.inputs = append(p.inputs, &input{queue: r.output()})
 		wg.Go(func() {
 			defer close(r.output().batches)
-			if err := r.read(reading); isDenied(err) {
-				stop(err)
-			} else if err != ErrEnded { // the other reader may not have reached the end yet
-				stopReading(err)
+			err := r.read(reading)
+			if err == ErrEnded { // the other reader may not have reached the end yet
+				return
+			}
+			onFailure(err)
+			if !r.output().hadFrames { // do not start a broadcast with half of the stream
+				stop(context.Cause(reading))
 			}
 		})
 	}
-	if err := p.run(ctx); err != nil && ctx.Err() == nil {
-		return err
+	if err := p.run(playing); err != nil && playing.Err() == nil {
+		return !hasReason(err, reasonFormat), err
 	}
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	stopReading(ErrEnded)
-	return context.Cause(reading)
+	err = cmp.Or(context.Cause(playing), context.Cause(reading), ErrEnded)
+	return ctx.Err() != nil || isDenied(err), err
 }
 
 // reader downloads media into a queue.

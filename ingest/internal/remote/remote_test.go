@@ -14,6 +14,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
 
@@ -184,16 +185,24 @@ func TestRadioPlaylists(t *testing.T) {
 func FuzzText(f *testing.F) {
 	f.Add([]byte(mediaPlaylist + "#EXT-X-MAP:URI=\"a\",BYTERANGE=\"1@2\"\n#EXT-X-BYTERANGE:5\n#EXTINF:1,title=\"a\"\nb"))
 	f.Add([]byte("#EXT-X-STREAM-INF:RESOLUTION=1x1\nFile1=http://a.test/"))
+	f.Add([]byte("#EXT-X-DEFINE:IMPORT=\"a\"\n{$a} - text=\"&amp;\""))
 	f.Add([]byte("a\x01StreamTitle='a';b"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		text := charset.Decode(data)
 		if p, err := parsePlaylist(text); err == nil && (p.target < time.Second || p.target > maxSegmentDuration || len(p.segments) > 2*keptSegments) {
 			t.Errorf("got a target of %v and %d segments", p.target, len(p.segments))
 		}
-		_, _ = chooseVariant(text, 720, 1e6)
+		_, _ = parseVariants(text, 720, 1e6)
 		_, _ = sniff(&http.Response{ContentLength: -1}, data)
 		parseStationList(&url.URL{}, text)
 		parseSRTQuery(text)
+		if title := cleanTitle(string(data)); !utf8.ValidString(title) {
+			t.Errorf("got the title %q", title)
+		}
+		defined, _ := parseVariables(text, &url.URL{RawQuery: "a=b"}, variables{"a": text})
+		if uri, _ := defined.expand(text); len(uri) > max(len(text), maxExpandedSize) {
+			t.Errorf("%d bytes became %d", len(text), len(uri))
+		}
 		_, _ = io.Copy(io.Discard, &icyReader{in: bytes.NewReader(data), interval: 1, left: 1, setTitle: func(string) {}})
 	})
 }
@@ -205,7 +214,7 @@ func FuzzSegment(f *testing.F) {
 	opus, _ := codec.NewOpus(2)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if len(data) > 0 {
-			parseID3(findID3(&download{data: data}))
+			parseID3(findID3(downloadOf(data)))
 		}
 		size := 0
 		_ = parseFragments(data, map[uint32]*mp4Track{1: {codec: opus, defaultSize: 1}}, func(p ingest.Packet) error {

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"io"
@@ -17,14 +18,18 @@ import (
 const (
 	// maxLookups bounds the URLs that are tried to find a stream, since playlists can nest.
 	maxLookups = 10
-	sniffSize  = 512
+	sniffSize  = (syncPackets + 1) * tsPacketSize
+	// minNominalLength is the smallest Content-Length that may stand for an endless stream.
+	minNominalLength = 8 << 20
+	// maxBurstSize is more than a radio server sends within burstTimeout.
+	maxBurstSize = 3 << 19
 )
 
-// target is what a URL leads to: either audio or playlists.
+// target is what a URL leads to: either audio or HLS variants.
 type target struct {
-	audio     *audioStream
-	playlists []*url.URL // HLS media playlists: the main one, and any separate audio
-	video     *video     // set if a watch link led here
+	audio    *audioStream
+	variants []*variant // the best first
+	video    *video     // set if a watch link led here
 }
 
 // audioStream is an open connection to an Icecast or SHOUTcast server.
@@ -38,7 +43,11 @@ type audioStream struct {
 // types are often wrong.
 func (s *Source) resolve(ctx context.Context) (target, error) {
 	r := resolver{Source: s}
-	return r.follow(ctx, s.opts.URL)
+	t, err := r.follow(ctx, s.opts.URL)
+	if err == errForbidden && s.isRadio() {
+		err = errFull
+	}
+	return t, err
 }
 
 type resolver struct {
@@ -65,10 +74,10 @@ func (r *resolver) follow(ctx context.Context, u *url.URL) (target, error) {
 		return r.follow(ctx, final)
 	case err != nil || audio != nil:
 		return target{audio: audio}, err
-	case strings.Contains(text, "#EXT-X-STREAM-INF:"):
-		return r.followVariant(ctx, final, text)
+	case isMultivariant(text):
+		return r.followVariants(ctx, final, text)
 	case strings.Contains(text, "#EXT-X-TARGETDURATION"), strings.Contains(text, "#EXT-X-MEDIA-SEQUENCE"):
-		return target{playlists: []*url.URL{final}}, nil
+		return target{variants: []*variant{{playlists: []*url.URL{final}}}}, nil
 	case strings.TrimSpace(text) == "", strings.Contains(text, "#EXT-X-") && !strings.Contains(text, "://"):
 		return target{}, ErrOffline // the encoder has not written the playlist yet
 	}
@@ -82,19 +91,13 @@ func (r *resolver) follow(ctx context.Context, u *url.URL) (target, error) {
 	return target{}, cmp.Or(err, fail(reasonFormat, "the URL leads to text that lists no HTTP or HTTPS stream"))
 }
 
-func (r *resolver) followVariant(ctx context.Context, base *url.URL, text string) (t target, err error) {
-	uris, err := chooseVariant(text, r.opts.MaxHeight, r.opts.MaxBitRate)
-	for _, uri := range uris {
-		u, err := base.Parse(uri)
-		if err != nil {
-			return target{}, fail(reasonFormat, "the URL of a playlist is invalid")
-		}
-		if r.client.isOwn(ctx, u.Path) {
-			return target{}, errOwn
-		}
-		t.playlists = append(t.playlists, u)
+func (r *resolver) followVariants(ctx context.Context, base *url.URL, text string) (target, error) {
+	defined, err := parseVariables(text, base, nil)
+	if err != nil {
+		return target{}, err
 	}
-	return t, err
+	variants, err := r.listVariants(ctx, text, location{base: base, variables: defined}, &variant{})
+	return target{variants: variants}, err
 }
 
 // open requests u, and returns either an audio stream or a text, with the URL after redirects.
@@ -114,7 +117,7 @@ func (r *resolver) open(ctx context.Context, u *url.URL) (audio *audioStream, te
 	if r.client.isOwn(ctx, response.Header.Get("Stream-Id")+" "+final.Path) {
 		return nil, "", final, errOwn
 	}
-	if err := statusError(response.StatusCode); err != nil {
+	if err := statusError(response); err != nil {
 		return nil, "", final, err
 	}
 	body := bufio.NewReader(response.Body)
@@ -122,13 +125,48 @@ func (r *resolver) open(ctx context.Context, u *url.URL) (audio *audioStream, te
 	if err != nil && err != io.EOF {
 		return nil, "", final, networkError(err)
 	}
-	if isAudio, err := sniff(response, start); err != nil {
+	isAudio, err := sniff(response, start)
+	if err != nil {
 		return nil, "", final, err
-	} else if isAudio {
-		return &audioStream{body: body, header: response.Header, close: cancel}, "", final, nil
 	}
-	data, err := playlistLimit.read(body, response.ContentLength, nil)
-	return nil, charset.Decode(data), final, err
+	if !isAudio {
+		data, err := r.client.memory.read(playlistFile, body, response.ContentLength, nil)
+		return nil, charset.Decode(data), final, err
+	}
+	stream := &audioStream{body: body, header: response.Header, close: cancel}
+	if mayBeFile(response) && !r.isRadio() {
+		if stream.body, err = checkEndless(body); err != nil {
+			return nil, "", final, err
+		}
+	}
+	return stream, "", final, nil
+}
+
+func mayBeFile(r *http.Response) bool {
+	return r.ContentLength >= 0 && r.Header.Get("Icy-Name") == "" && r.Header.Get("Icy-Metaint") == ""
+}
+
+// hasNominalLength reports whether a response looks like radio from a server that declares a huge
+// length for the sake of old players.
+func hasNominalLength(r *http.Response) bool {
+	kind := r.Header.Get("Content-Type")
+	isAudio := audioType.MatchString(kind) || strings.HasSuffix(kind, "/ogg")
+	return isAudio && r.ContentLength >= minNominalLength && r.Header.Get("ETag") == ""
+}
+
+// checkEndless returns errRecording if body arrives faster than live audio can. Otherwise it
+// returns a reader for all of body.
+func checkEndless(body io.Reader) (io.Reader, error) {
+	var burst bytes.Buffer
+	for start := time.Now(); time.Since(start) < burstTimeout; {
+		if _, err := io.CopyN(&burst, body, sniffSize); err != nil {
+			return nil, networkError(err)
+		}
+		if burst.Len() > maxBurstSize {
+			return nil, errRecording
+		}
+	}
+	return io.MultiReader(&burst, body), nil
 }
 
 var (
@@ -139,7 +177,7 @@ var (
 
 // sniff tells audio from a playlist by a response's first bytes, and rejects everything else.
 func sniff(r *http.Response, start []byte) (isAudio bool, err error) {
-	text, kind := strings.TrimSpace(charset.Decode(start)), r.Header.Get("Content-Type")
+	text, kind := strings.TrimSpace(string(charset.DecodeUnicode(start))), r.Header.Get("Content-Type")
 	// Silent MP3 can look like text, and any audio like UTF-16.
 	isText := !audioType.MatchString(kind) && !strings.ContainsFunc(text, func(r rune) bool { return r < '\t' })
 	switch {
@@ -153,10 +191,9 @@ func sniff(r *http.Response, start []byte) (isAudio bool, err error) {
 		return false, errWebPage
 	case isText:
 		return false, nil
-	case r.ContentLength >= 0 && r.Header.Get("Icy-Name") == "":
+	case mayBeFile(r) && !hasNominalLength(r):
 		return false, errRecording
-	case len(start) > 2*tsPacketSize && start[0] == 'G' && start[tsPacketSize] == 'G' && start[2*tsPacketSize] == 'G',
-		strings.HasPrefix(kind, "video/"), strings.HasPrefix(kind, "multipart/"):
+	case firstPacket(start) >= 0, strings.HasPrefix(kind, "video/"), strings.HasPrefix(kind, "multipart/"):
 		return false, fail(reasonFormat, "video over HTTP is supported only as HLS")
 	}
 	return true, nil

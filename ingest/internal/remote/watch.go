@@ -60,7 +60,7 @@ func (s *Source) getVideo(ctx context.Context, api *url.URL) (*video, error) {
 		return nil, err
 	}
 	defer response.Body.Close()
-	switch err := statusError(response.StatusCode); {
+	switch err := statusError(response); {
 	case err != nil && err != ErrOffline && !isDenied(err):
 		return nil, err
 	case !strings.Contains(response.Header.Get("Content-Type"), "json"):
@@ -68,7 +68,7 @@ func (s *Source) getVideo(ctx context.Context, api *url.URL) (*video, error) {
 	case err != nil:
 		return nil, ErrNotPublic
 	}
-	data, err := metadataLimit.read(response.Body, response.ContentLength, nil)
+	data, err := s.client.memory.read(metadataFile, response.Body, response.ContentLength, nil)
 	v := &video{api: api}
 	switch {
 	case err != nil:
@@ -118,7 +118,7 @@ func (s *Source) monitor(ctx context.Context, v *video, title *atomic.Pointer[st
 	for {
 		if v.Shoal != nil {
 			var reply struct{ Title string }
-			data, _, err := s.client.download(ctx, v.api, resource{uri: "/listen/" + url.PathEscape(v.UUID) + ".json"}, metadataLimit, nil)
+			data, _, err := s.client.download(ctx, location{base: v.api}, resource{uri: "/listen/" + url.PathEscape(v.UUID) + ".json"}, metadataFile, nil)
 			if err == nil && json.Unmarshal(data, &reply) == nil {
 				title.Store(&reply.Title)
 			}

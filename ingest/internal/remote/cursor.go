@@ -1,0 +1,149 @@
+package remote
+
+import (
+	"context"
+	"strings"
+	"time"
+)
+
+const (
+	// maxBacklog is how much media is caught up on after an outage. More is skipped.
+	maxBacklog = 30 * time.Second
+	// A playlist with other numbers is requested every recheckInterval for recheckTimeout, in case
+	// it came from a second server behind a load balancer.
+	recheckInterval, recheckTimeout = 200 * time.Millisecond, time.Second
+	// maxVariantOffset is how many segments two variants with the same numbering may be apart.
+	maxVariantOffset = 2
+)
+
+// cursor is the position in a stream's media playlists. It outlasts a Run.
+type cursor struct {
+	last     segment // the last one that was read or skipped
+	playlist string  // the URL of its playlist
+	listed   segment // the end of a playlist that is not yet known to be live
+	seen     history // of the segments that were read
+
+	received   int64     // the number of the last segment that did not fail
+	receivedAt time.Time // about when it was first listed
+
+	renumberedAt time.Time // when other numbers first appeared after last
+	balanced     bool      // the old numbers have come back before
+}
+
+// sameSegment compares two entries, except for their queries, which often hold changing tokens.
+func sameSegment(a, b segment) bool {
+	pathA, _, _ := strings.Cut(a.uri, "?")
+	pathB, _, _ := strings.Cut(b.uri, "?")
+	return a.sequence == b.sequence && pathA == pathB && a.offset == b.offset && a.duration == b.duration &&
+		(a.date == b.date || a.date == "" || b.date == "")
+}
+
+// identity returns what sameSegment compares, without keeping the playlist's text in memory.
+func (s segment) identity() segment {
+	s.uri, s.date = strings.Clone(s.uri), strings.Clone(s.date)
+	s.init, s.title = resource{}, ""
+	return s
+}
+
+// unread returns the segments at which to continue.
+func (f *follower) unread(ctx context.Context) ([]segment, error) {
+	if f.playlist != f.url().String() {
+		return f.join(), nil
+	}
+	all := f.list.segments
+	i := min(f.last.sequence, f.list.tail().sequence) - all[0].sequence
+	continues := i == -1 || i >= 0 && sameSegment(all[i], f.last)
+	if continues && !f.renumberedAt.IsZero() {
+		f.balanced = true
+	}
+	if !continues && i >= 0 && !f.awaitsOldNumbers() {
+		// Only the content tells a restarted encoder from an outdated copy of the playlist, or from
+		// new URLs for the same segments.
+		data, err := f.downloadSegment(ctx, all[i])
+		if err != nil && err != ErrOffline && err != errNoMedia && !all[i].gap {
+			return nil, f.segmentError(err)
+		}
+		continues = f.seen.contains(data)
+	}
+	if continues {
+		return f.limitBacklog(all[i+1:]), nil
+	}
+	if f.renumberedAt.IsZero() {
+		f.renumberedAt = time.Now()
+	}
+	if f.awaitsOldNumbers() {
+		f.source.client.http.CloseIdleConnections() // a balancer may choose by connection
+		f.list.ended, f.reloadAt = false, time.Now().Add(recheckInterval)
+		return nil, nil
+	}
+	if f.balanced {
+		return f.sinceLast(), nil
+	}
+	return f.liveEdge(), nil
+}
+
+// awaitsOldNumbers reports whether to ignore a playlist that does not continue the last segment.
+func (f *follower) awaitsOldNumbers() bool {
+	hasBuffer := time.Since(f.receivedAt) < f.lead()-time.Second
+	return hasBuffer && (f.balanced || time.Since(f.renumberedAt) < recheckTimeout)
+}
+
+// join returns the first segments to read from a new playlist.
+func (f *follower) join() []segment {
+	// Encoders leave their last playlist behind, so only one that changes is live.
+	hasChanged := f.listed.uri != "" && !f.list.ended && !sameSegment(f.list.tail(), f.listed)
+	f.isLive = f.isLive || hasChanged
+	if !f.isLive {
+		f.listed = f.list.tail().identity()
+		return nil
+	}
+	f.listed = segment{}
+	return f.sinceLast()
+}
+
+// sinceLast returns the segments that follow the last one, which came from another playlist. It
+// goes by their numbers if those agree with the time that has passed, and otherwise by that time.
+func (f *follower) sinceLast() []segment {
+	all, elapsed := f.list.segments, time.Since(f.receivedAt)
+	if elapsed > f.lead()+maxBacklog {
+		return f.liveEdge()
+	}
+	f.interrupted = true
+	start := len(all) - 1
+	for start > 0 && totalDuration(all[start:]) < elapsed-f.list.target/4 {
+		start--
+	}
+	offset := f.received + 1 - all[start].sequence
+	if max(offset, -offset) <= maxVariantOffset {
+		start = min(max(start+int(offset), 0), len(all))
+	}
+	return all[start:]
+}
+
+func (f *follower) limitBacklog(segments []segment) []segment {
+	if totalDuration(segments) > f.lead()+maxBacklog {
+		return f.liveEdge()
+	}
+	return segments
+}
+
+// liveEdge returns the last segments that fit into the lead.
+func (f *follower) liveEdge() []segment {
+	f.interrupted = true
+	all, span := f.list.segments, f.lead()+f.list.target/4
+	if f.index > 0 && len(f.seen.hashes) == 0 {
+		span += f.list.target // separate audio must not start later than the video
+	}
+	i := len(all) - 1
+	for i > 0 && totalDuration(all[i-1:]) <= span {
+		i--
+	}
+	return all[i:]
+}
+
+func totalDuration(segments []segment) (d time.Duration) {
+	for i := range segments {
+		d += segments[i].duration
+	}
+	return d
+}
