@@ -67,6 +67,8 @@ func faultySource(t *testing.T, master string, fault originFault, from, until in
 		case dir == "/bad" && o.newest >= from && o.newest < until:
 			fault(o, w, r)
 			return
+		case dir == "/slow":
+			time.Sleep(3 * time.Second)
 		case dir == "/renumbered":
 			o.started = -500
 		}
@@ -180,6 +182,7 @@ func TestErrorsNameThePart(t *testing.T) {
 		{single, onSegments(hang), reasonSegments, "in time"},
 		{single, onSegments(answer(200, string(numberedFrames(0, 9))+strings.Repeat("video", 99))), reasonFormat, "a segment"},
 		{separate, answer(404, ""), reasonAudio, "audio playlist: not found"},
+		{strings.ReplaceAll(separate, "good", "slow"), answer(404, ""), reasonAudio, "audio playlist: not found"},
 		{separate, freeze(""), reasonAudio, "no new segments"},
 		{separate, onSegments(answer(503, "")), reasonAudio, "audio segments"},
 		{audioEntry("bad", "good/list") + single, answer(404, ""), reasonPlaylist, "video playlist"},

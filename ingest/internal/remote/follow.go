@@ -81,9 +81,10 @@ func (f *follower) await(ctx context.Context, start time.Time) (*download, error
 	var playlistErr, segmentErr error
 	for selectedAt := time.Now(); ctx.Err() == nil; {
 		f.selector.report(f.choice, f.index, progress{
-			sequence: f.last.sequence,
-			deadline: selectedAt.Add(max(f.list.overdueAfter(), probeTimeout)),
-			err:      cmp.Or(playlistErr, segmentErr),
+			sequence:    f.last.sequence,
+			deadline:    selectedAt.Add(max(f.list.overdueAfter(), probeTimeout)),
+			playlistErr: playlistErr,
+			segmentErr:  segmentErr,
 		})
 		var d *download
 		var err error
@@ -120,7 +121,11 @@ func (f *follower) explain(playlistErr, segmentErr error) error {
 		return f.segmentError(segmentErr)
 	}
 	_, progress := f.selector.state()
-	otherWorks := f.count > 1 && !progress[1-f.index].isFailing()
+	other := progress[1-f.index]
+	otherWorks := f.count > 1 && other.playlistErr == nil && !other.ended
+	if playlistErr == nil && other.isFailing() { // both playlists have stopped growing
+		otherWorks = false
+	}
 	switch {
 	case otherWorks && f.index > 0:
 		return partError(reasonAudio, "the audio playlist", cmp.Or(playlistErr, errStalled))

@@ -50,12 +50,13 @@ type choice struct {
 type progress struct {
 	sequence int64     // of the last segment that was read
 	deadline time.Time // when the next one is overdue; zero unless the follower waits for it
-	err      error     // the latest failure of that wait
 	ended    bool
+
+	playlistErr, segmentErr error // the latest failures of that wait
 }
 
 func (p progress) isFailing() bool {
-	return p.err != nil || !p.deadline.IsZero() && time.Now().After(p.deadline)
+	return p.playlistErr != nil || p.segmentErr != nil || !p.deadline.IsZero() && time.Now().After(p.deadline)
 }
 
 func newSelector(source *Source) *selector {
