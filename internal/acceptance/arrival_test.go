@@ -28,7 +28,7 @@ const arrivalPeriod = 8 * time.Second
 
 // TestArrivalRequests counts what Chromium loads when a guest opens a short link.
 func TestArrivalRequests(t *testing.T) {
-	parallelHeavy(t, 20*time.Second)
+	runLast(t) // a player that is short of CPU makes more requests
 	h := newSite(t, moqOptions())
 	clip := paint.Clip(t, 4*time.Second, 10, 20)
 	start := func(name string, fields map[string]any) string {
