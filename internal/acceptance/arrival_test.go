@@ -26,9 +26,9 @@ import (
 // arrivalPeriod is how long after the first frame a request still belongs to a guest's arrival.
 const arrivalPeriod = 8 * time.Second
 
-// TestArrivalRequests counts what Chromium loads when a guest opens a short link.
+// TestArrivalRequests counts what Chromium loads when a guest opens a short link. It runs alone,
+// because a player that is short of CPU makes more requests.
 func TestArrivalRequests(t *testing.T) {
-	runLast(t) // a player that is short of CPU makes more requests
 	h := newSite(t, moqOptions())
 	clip := paint.Clip(t, 4*time.Second, 10, 20)
 	start := func(name string, fields map[string]any) string {
