@@ -7,6 +7,8 @@ package acceptance
 import (
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -55,6 +57,9 @@ func checkTraffic(h *site, p *browser.Page, when string, limit int) {
 	h.sleep(window)
 	requests, exchanged := p.Requests()[earlierRequests:], messages()-earlierMessages
 	h.Logf("%s, in %v: %d socket messages and %d requests %q", when, window, exchanged, len(requests), requests)
+	if window < time.Minute { // hls.js loads only once, so it must not be multiplied
+		requests = slices.DeleteFunc(requests, func(url string) bool { return strings.Contains(url, "/assets/") })
+	}
 	if rate := (len(requests) + exchanged) * int(time.Minute/window); rate > limit {
 		h.Errorf("%d requests and socket messages per minute %s, want at most %d", rate, when, limit)
 	}
@@ -75,23 +80,35 @@ func TestPushedState(t *testing.T) {
 	runPublisher(t, &encoder.Publisher{URL: in.address(), Source: clip(t, "25 small").Loop()})
 	p := browser.StartLowCPU(t, "host-resolver-rules=MAP shoal.test 127.0.0.1").Open(t, browser.Emulation{Width: 390, Height: 700})
 	p.AddInitScript(countSockets)
+	p.AddInitScript(`window.playerLog = []; console.info = (...words) => playerLog.push(words.join(' '))`)
 	p.Goto(insecure(h.node.URL("/w/"+v.UUID)) + link.Fragment)
 	p.Wait(waitTimeout, elementShows(".countdown-time", ":")+" && "+elementShows(".talk-current", "one"))
 	checkTraffic(h, p, "in the countdown", 12)
 
+	earlier := len(p.Requests())
+	p.Do(`sockets = 0`)
 	h.mustCall(http.MethodPost, studio+"/release", nil, nil)
 	p.Wait(waitTimeout, playsAnything)
+	opened := browser.Eval[int](p, `sockets`)
+	// The player opens another socket if a poll overtakes the push, or after a recovery, which also polls.
+	polled := strings.Contains(strings.Join(p.Requests()[earlier:], " "), route+"?")
+	t.Logf("at the start: %d new sockets; status polled: %v; %q", opened, polled, browser.Eval[[]string](p, `playerLog`))
 	if !browser.Eval[bool](p, playsOver("WebSocket")) {
 		t.Log("the player fell back, as it may on a busy machine")
 		openOver(t, p, insecure(h.node.URL("/w/"+v.UUID)), "WebSocket")
-	} else if n := browser.Eval[int](p, `sockets`); n != 1 {
-		t.Errorf("the page has opened %d sockets, want 1", n)
+	} else if opened > 0 && !polled {
+		t.Error("playback does not use the socket of the countdown")
 	}
 	h.mustCall(http.MethodPut, talks+"/now", map[string]any{"talk": "one"}, nil)
 	p.Wait(waitTimeout, elementShows(".talk-current", "two")+" && "+elementShows("#viewers", "1"))
 
 	h.mustCall(http.MethodPut, route+"/break", map[string]any{"message": "Back after coffee"}, nil)
 	p.Wait(waitTimeout, playerPhaseIs("interrupted")+" && "+elementShows(".player", "Back after coffee"))
+	if log := browser.Eval[string](p, `playerLog.join()`); strings.Contains(log, "failed") {
+		t.Logf("the player fell back (%s); reloading", log)
+		p.Reload()
+		p.Wait(waitTimeout, playerPhaseIs("interrupted"))
+	}
 	checkTraffic(h, p, "in the break", 40)
 	keepScreenshot(t, "pushed-break.png", p)
 	h.resume(v.UUID)
