@@ -1,12 +1,15 @@
 package app
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net/http"
 
 	"shoal/federation/rest"
 	"shoal/ingest/icecast"
 	"shoal/ingest/limit"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 
@@ -40,11 +43,25 @@ func (n *site) newIcecastServer(limiter *limit.Limiter) *icecast.Server {
 	}
 	return icecast.New(icecast.Options{
 		Limiter: limiter, MaxBitRate: n.cfg.Ingest.MaxBitRate,
-		Converter: n.converter, Lookup: n.station.StreamByPassword, Listeners: radioHandler, Log: n.log,
+		Converter: n.converter, Lookup: n.streamForTitles, Listeners: radioHandler, Log: n.log,
 		Format: n.station.Format, Sandbox: n.sandbox,
 		SetTitle: func(id media.LiveID, title string) bool {
 			n.titles.Set(id, title)
 			return n.titles.Accepts(id)
 		},
 	})
+}
+
+// streamForTitles returns the stream whose title a source with the given password sets. It returns
+// "" for an interpreter, because a language has no titles.
+func (n *site) streamForTitles(ctx context.Context, password string) (media.LiveID, error) {
+	id, err := n.station.StreamByPassword(ctx, password)
+	if !errors.Is(err, broadcast.ErrUnknownKey) {
+		return id, err
+	}
+	isInterpreter, lookupErr := n.languages.Store.HasKey(ctx, password)
+	if isInterpreter {
+		return "", nil
+	}
+	return "", cmp.Or(lookupErr, err)
 }

@@ -119,6 +119,12 @@ func (s *Store) byKey(ctx context.Context, key string) (language, bool, error) {
 	return l, ok, err
 }
 
+// HasKey reports whether key is an interpreter's key.
+func (s *Store) HasKey(ctx context.Context, key string) (bool, error) {
+	_, ok, err := s.byKey(ctx, key)
+	return ok, err
+}
+
 // byStream returns the language that has or had a stream ID.
 func (s *Store) byStream(ctx context.Context, id media.LiveID) (language, bool, error) {
 	snap, err := s.load(ctx)
