@@ -17,17 +17,19 @@ import (
 var webKitScript string
 
 // WebKit runs WebKitGTK under Xvfb until the test ends and returns its only page. Like Safari on an
-// iPhone, it has ManagedMediaSource but no MediaSource, and autoplays only without sound.
+// iPhone, it has ManagedMediaSource but no MediaSource, and autoplays only without sound. The init
+// scripts run before each document's own.
 //
 // The page supports Goto, Wait, Eval, and Do with an expression. Each evaluation counts as a user
 // gesture. The console goes to the test's output. Only the soak suite installs WebKitGTK.
-func WebKit(tb testing.TB) *Page {
+func WebKit(tb testing.TB, initScripts ...string) *Page {
 	tb.Helper()
 	const python = "/usr/bin/python3" // the interpreter that has Debian's Python modules
 	if exec.Command(python, "-c", `import gi; gi.require_version("WebKit2", "4.1")`).Run() != nil {
 		testenv.Missing(tb, "gir1.2-webkit2-4.1 and python3-gi")
 	}
 	cmd := exec.Command(testenv.Program(tb, "xvfb-run"), "-a", python, "-c", webKitScript)
+	cmd.Args = append(cmd.Args, initScripts...)
 	home := tb.TempDir()
 	cmd.Env = append(os.Environ(), "HOME="+home, "TMPDIR="+home, "NO_AT_BRIDGE=1", "GIO_USE_PROXY_RESOLVER=dummy")
 	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, time.Second

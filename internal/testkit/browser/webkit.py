@@ -1,6 +1,6 @@
 """Shows one WebKitGTK view that is restricted like Safari on an iPhone.
 
-It answers two WebDriver BiDi commands, one JSON object per line on stdin and stdout.
+It answers two WebDriver BiDi commands and one of its own, one JSON object per line on stdin and stdout.
 """
 import json
 import os
@@ -28,7 +28,7 @@ for feature in map(features.get, range(features.get_length())):
         settings.set_feature_enabled(feature, True)
 view.get_user_content_manager().add_script(
     WebKit2.UserScript(
-        "delete window.MediaSource",
+        ";".join(["delete window.MediaSource", *sys.argv[1:]]),
         WebKit2.UserContentInjectedFrames.ALL_FRAMES,
         WebKit2.UserScriptInjectionTime.START,
     )
@@ -66,6 +66,9 @@ def command(*_):
     elif method == "script.evaluate":
         body = f"return String(await ({params['expression']}))"
         view.call_async_javascript_function(body, -1, None, None, None, None, evaluated)
+    elif method == "shoal.setHidden":
+        view.set_visible(not params["hidden"])
+        reply()
     else:
         reply(error=f"{method} is not supported")
     return True
