@@ -80,7 +80,7 @@ func listenInRoom(guest *browser.Page, code string) {
 
 // watchInLanguage chooses a language on the watch page, and waits for it to replace the original.
 func watchInLanguage(viewer *browser.Page, code string) {
-	selectOption(viewer, "#languages-choice", code)
+	clickShown(viewer, "#languages-choice [value="+code+"]")
 	awaitTone(viewer, true)
 	viewer.Wait(waitTimeout, `document.querySelector("video").muted && !document.querySelector("video").paused`)
 }

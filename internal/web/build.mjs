@@ -31,7 +31,7 @@ const pages = [
   "searchindex",
   "poster",
   "relay",
-  ...["hall", "interpret"],
+  ...["hall", "interpret", "phonetest"],
   "recovery",
   ...adminPages,
 ];
@@ -63,7 +63,7 @@ async function bundle() {
     outdir: "dist/assets",
     entryNames: "[name]-[hash]",
     chunkNames: "shared-[hash]",
-    loader: { ".svg": "copy" },
+    loader: { ".svg": "copy", ".mp4": "file" },
     bundle: true,
     // p2p-media-loader's browser build includes bittorrent-tracker. package.json therefore replaces
     // that package, which would compile native code when installed.

@@ -15,7 +15,8 @@ import { build } from "esbuild";
 export async function playerCore(root, entry, { whole }) {
   const entryPoints = [entry];
   const options = { bundle: true, format: "esm", packages: "external", metafile: true, write: false, outdir: "dist" };
-  const { inputs } = (await build({ ...options, absWorkingDir: root, entryPoints })).metafile;
+  const { inputs } = (await build({ ...options, absWorkingDir: root, loader: { ".mp4": "empty" }, entryPoints }))
+    .metafile;
   const imported = (files, kind) =>
     files.flatMap((file) => inputs[file].imports.filter((i) => i.kind === kind && !i.external).map((i) => i.path));
   const direct = whole ? entryPoints : [...new Set(imported(entryPoints, "import-statement"))];

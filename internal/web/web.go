@@ -98,6 +98,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 
 		"/search-index": "searchindex",
 		"/captioner":    "captioner",
+		"/phone-test":   "phonetest",
 
 		"/station/on-air":     "station",
 		"/station/schedule":   "station",

@@ -6,6 +6,7 @@ import type admin from "./locales/en/admin.json";
 import type backup from "./locales/en/backup.json";
 import type alerts from "./locales/en/alerts.json";
 import type overview from "./locales/en/overview.json";
+import type phonetest from "./locales/en/phonetest.json";
 import type problems from "./locales/en/problems.json";
 import type board from "./locales/en/board.json";
 import type browser from "./locales/en/browser.json";
@@ -75,6 +76,7 @@ export type Key =
   | keyof typeof backup
   | keyof typeof alerts
   | keyof typeof overview
+  | keyof typeof phonetest
   | keyof typeof problems
   | keyof typeof board
   | keyof typeof browser

@@ -1,28 +1,26 @@
 // The watch page's choice of language, which plays beside the video in place of its own audio.
 import { path } from "../api/call.ts";
 import { el, refill } from "../dom.ts";
-import { hush, type Key, say } from "../i18n.ts";
+import { hush, type Key, label, say } from "../i18n.ts";
 import { icon } from "../icons.ts";
 import type { Player } from "../player/player.ts";
+import { setPressed } from "../pocket/toggle.ts";
 import { text } from "../studio/text.ts";
 import { channelName, getChannels, nameLanguage, roomCode } from "./channels.ts";
 import { Receiver } from "./receiver.ts";
 
 /** The usual latency of a browser's own HLS player, which does not report it. In s. */
-const nativeDelay = 3;
+const nativeDelay = { lowLatency: 3, classic: 7 };
 /** Interpretation is not recorded, so a viewer who is further behind hears the original. In s. */
 const maxDelay = 30;
 
 export class LanguageChooser {
-  private readonly select = el("select", { id: "languages-choice" });
-  private readonly field = el(
-    "span",
-    { class: "languages-field" },
-    text("label", "languages.choice", { for: this.select.id }),
-    this.select,
-  );
+  // These are buttons because Safari may not count a choice in a <select> as a tap, which audio needs.
+  private readonly choices = el("span", { id: "languages-choice", class: "languages-field", role: "group" });
   private readonly status = el("span", { id: "languages-status", class: "hint", role: "status" });
   private readonly receiver: Receiver;
+  /** The code of the chosen language, or "" for the original. */
+  private chosen = "";
   private delay = 0;
   private shownStatus: Key | undefined;
 
@@ -43,14 +41,25 @@ export class LanguageChooser {
       icon("audio"),
       text("span", "languages.hall"),
     );
-    root.append(hall, this.field, this.status, this.receiver.audio);
-    this.select.addEventListener("change", () => {
-      if (player.sound.silenced) player.sound.setMuted(false);
-      if (this.select.value && player.video.paused) void player.play();
-      this.receiver.choose(this.wanted);
-    });
-    document.addEventListener("click", () => this.receiver.reception === "paused" && this.receiver.resume());
+    label(this.choices, "languages.choice");
+    root.append(hall, this.choices, this.status, this.receiver.audio);
     player.onChange(() => this.update());
+  }
+
+  private button(code: string, name: HTMLElement): HTMLElement {
+    const button = el("button", { type: "button", class: "button", value: code }, name);
+    button.addEventListener("click", () => this.choose(code));
+    return button;
+  }
+
+  private choose(code: string): void {
+    const { player } = this;
+    this.chosen = code;
+    if (!player.source) player.video.load(); // lets iOS start it later with sound
+    player.sound.setMuted(false);
+    // Even a playing video needs this call during a tap, or WebKit pauses it when it is unmuted later.
+    if (code) void player.play();
+    this.update();
   }
 
   private get rewound(): boolean {
@@ -59,30 +68,35 @@ export class LanguageChooser {
 
   /** The channel that should be playing now. */
   private get wanted(): string {
-    return this.rewound || !this.player.wanted ? "" : this.select.value;
+    return this.rewound || !this.player.wanted ? "" : this.chosen;
   }
 
   private update(): void {
-    const { player, receiver, select } = this;
+    const { player, receiver, choices } = this;
     const languages = receiver.channels?.channels.filter(({ code }) => code !== roomCode) ?? [];
-    const chosen = select.value;
+    if (!languages.some(({ code }) => code === this.chosen)) this.chosen = "";
     refill(
-      select,
+      choices,
       languages.map(({ code, name }) => [code, name]),
       () => [
-        text("option", "languages.original", { value: "" }),
-        ...languages.map((l) =>
-          el("option", { value: l.code, lang: nameLanguage(l), selected: l.code === chosen }, channelName(l)),
-        ),
+        this.button("", text("span", "languages.original")),
+        ...languages.map((l) => this.button(l.code, el("span", { lang: nameLanguage(l) }, channelName(l)))),
       ],
     );
+    for (const button of choices.querySelectorAll("button")) setPressed(button, button.value === this.chosen);
     this.root.hidden = !player.live?.languages;
-    this.field.hidden = languages.length === 0;
-    if (player.phase === "playing")
-      this.delay = Math.max(0, player.position()?.delay ?? (player.way === "native" ? nativeDelay : this.delay));
+    choices.hidden = languages.length === 0;
+    // A phone pauses muted video when it is locked, and the language must not fall behind with it.
+    if (player.phase === "playing" && !player.video.paused) this.delay = Math.max(0, this.videoDelay());
     if (receiver.code !== this.wanted) receiver.choose(this.wanted);
     player.sound.replace(receiver.audio, receiver.reception === "playing");
-    this.showStatus(select.value && player.phase === "playing" ? this.statusKey() : undefined);
+    this.showStatus(this.chosen && player.phase === "playing" ? this.statusKey() : undefined);
+  }
+
+  private videoDelay(): number {
+    const { player } = this;
+    if (player.way !== "native") return player.position()?.delay ?? this.delay;
+    return player.video.currentSrc.includes("/master.m3u8") ? nativeDelay.lowLatency : nativeDelay.classic;
   }
 
   private statusKey(): Key | undefined {

@@ -3,6 +3,7 @@ import { PushSource } from "../moq/source.ts";
 import { CatchUp } from "../player/pacing/catchup.ts";
 import { connectionFault } from "../player/recovery/health.ts";
 import type { SourceListener } from "../player/transports/source.ts";
+import { appleWebKit } from "../player/transports/transports.ts";
 import { Activity, type Connect, silenceTimeout } from "./connection.ts";
 
 /** The least distance to the live edge, in s. */
@@ -37,7 +38,7 @@ export const connectPush: Connect = (url, { audio, delay, closed }) => {
   };
   // With audioOnly, the source uses only what both kinds of element have.
   const source = new PushSource(audio as HTMLVideoElement, options, listener);
-  const [catchUp, arrivals, playback] = [new CatchUp(), new Activity(), new Activity()];
+  const [catchUp, arrivals, playback] = [new CatchUp({ fixedRate: appleWebKit }), new Activity(), new Activity()];
   let early = false;
 
   function steer(start: number, end: number): void {
@@ -65,7 +66,7 @@ export const connectPush: Connect = (url, { audio, delay, closed }) => {
       const last = buffered.length - 1;
       if (last < 0) return false;
       arrivals.update(buffered.end(last));
-      playback.update(audio.currentTime);
+      if (!audio.seeking) playback.update(audio.currentTime); // a seek moves the playhead without sound
       // While nothing arrives, the distance to the edge shrinks although the audio is not early.
       if (arrivals.within(100)) steer(buffered.start(0), buffered.end(last));
       else if (!arrivals.within(silenceTimeout)) early = false;

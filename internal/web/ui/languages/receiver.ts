@@ -1,11 +1,13 @@
 // Receiver keeps one of a stream's audio channels playing, over the first transport that works.
 import { el } from "../dom.ts";
+import { onResumable, playOrRetry } from "../pocket/permission.ts";
 import type { Channel, Channels } from "./channels.ts";
 import { Activity, type Connect, type Connection, silenceTimeout } from "./connection.ts";
 import { connectPush } from "./push.ts";
+import { opusType } from "./support.ts";
 import { connectWebRTC } from "./webrtc.ts";
 
-/** "absent" means that nothing is being sent, and "paused" that the browser needs a click. */
+/** "absent" means that nothing is being sent, and "paused" that the listener or the phone has paused it. */
 export type Reception = "off" | "connecting" | "playing" | "absent" | "paused" | "failing";
 
 export interface Options {
@@ -25,6 +27,8 @@ const checkInterval = 250;
 const waitingPoll = 2500;
 const idlePoll = 15_000;
 const startTimeout = 4000;
+/** A poll that takes longer shows an outage, well before the request fails. */
+const slowPoll = 2000;
 
 /** Leaves buffering to the browser, which adds seconds of latency. */
 const connectHTTP: Connect = (url, { audio, closed }) => {
@@ -44,7 +48,6 @@ const connectHTTP: Connect = (url, { audio, closed }) => {
 };
 
 const hasWebRTC = "RTCPeerConnection" in window;
-const hasPush = "MediaSource" in window && MediaSource.isTypeSupported('audio/mp4; codecs="opus"');
 
 export class Receiver {
   readonly audio = el("audio");
@@ -55,6 +58,8 @@ export class Receiver {
   code = "";
   /** Whether the latest connection uses push. */
   pushed = false;
+  /** The listener has paused the channel. */
+  paused = false;
   private connection: Connection | undefined;
   private stream: string | undefined;
   private flowing = false;
@@ -62,20 +67,26 @@ export class Receiver {
   private failures = 0;
   private startedAt = 0;
   private polledAt = -Infinity;
+  private pollStartedAt = 0;
+  /** The server has replied since the audio stopped, so the network is not the cause. */
+  private silenceConfirmed = false;
 
   constructor(private readonly options: Options) {
     setInterval(() => this.check(), checkInterval);
     addEventListener("pagehide", () => this.disconnect());
+    onResumable(() => this.play());
     void this.poll();
   }
 
   get reception(): Reception {
     if (!this.code) return "off";
-    if (this.connection && this.audio.paused) return "paused";
+    if (this.paused || (this.connection && this.audio.paused)) return "paused";
     if (this.flowing) return this.connection?.early ? "connecting" : "playing";
-    if (this.error) return "failing";
+    const unanswered = this.polledAt === Infinity && performance.now() - this.pollStartedAt > slowPoll;
+    if (this.error || unanswered) return "failing";
     if (!this.channel?.speaking) return "absent";
     if (this.failures >= this.transports().length) return "failing";
+    if (!this.silenceConfirmed) return "connecting";
     return !this.hasPlayed && performance.now() - this.startedAt < startTimeout ? "connecting" : "absent";
   }
 
@@ -83,14 +94,23 @@ export class Receiver {
   choose(code: string): void {
     this.disconnect();
     this.code = code;
+    this.paused = false;
     this.failures = 0;
     this.audio.load();
     this.connect();
     this.options.changed();
   }
 
-  resume(): void {
-    this.audio.play().catch(() => undefined); // reception reports that it is still paused
+  /** Disconnects until the next call of choose, which continues at the live edge. */
+  pause(): void {
+    this.paused = true;
+    this.disconnect();
+    this.options.changed();
+  }
+
+  private play(): void {
+    if (!this.connection || !this.audio.paused) return;
+    playOrRetry(this.audio, () => this.play());
   }
 
   private get channel(): Channel | undefined {
@@ -101,7 +121,7 @@ export class Receiver {
   private transports(): { path: string; connect: Connect }[] {
     const { channel } = this;
     const webrtc = hasWebRTC && channel?.whepUrl ? [{ path: channel.whepUrl, connect: connectWebRTC }] : [];
-    const push = hasPush && channel?.pushUrl ? [{ path: channel.pushUrl, connect: connectPush }] : [];
+    const push = opusType && channel?.pushUrl ? [{ path: channel.pushUrl, connect: connectPush }] : [];
     const http = channel?.listenUrl ? [{ path: channel.listenUrl, connect: connectHTTP }] : [];
     return this.options.video ? [...push, ...webrtc, ...http] : [...webrtc, ...push, ...http];
   }
@@ -117,7 +137,7 @@ export class Receiver {
     const all = this.transports();
     const transport = all[this.failures % all.length];
     // Without a source, a transport would time out and seem not to work.
-    if (this.connection || !transport || !channel?.speaking) return;
+    if (this.paused || this.connection || !transport || !channel?.speaking) return;
     const { video } = this.options;
     const url = new URL(video?.url(transport.path) ?? transport.path, location.href);
     if (video) url.searchParams.set("heartbeat", "1"); // the player already reports this viewer
@@ -129,7 +149,7 @@ export class Receiver {
     this.connection = connection;
     this.pushed = transport.connect === connectPush;
     this.startedAt = performance.now();
-    this.resume();
+    this.play();
   }
 
   /** The next poll reconnects, because the channel may have a new stream or token. */
@@ -147,19 +167,25 @@ export class Receiver {
   }
 
   private check(): void {
+    // Beside a video, a channel starts muted, and Chromium pauses such an element in a hidden page.
+    if (this.audio.muted) this.play();
     this.flowing = !!this.connection?.check() && !!this.connection;
     this.hasPlayed ||= this.flowing;
-    const interval = this.code && !this.flowing ? waitingPoll : idlePoll;
-    if (performance.now() - this.polledAt > interval && (this.code || !document.hidden)) void this.poll();
+    if (this.flowing) this.silenceConfirmed = false;
+    const listening = this.code !== "" && !this.paused;
+    const interval = listening && !this.flowing ? waitingPoll : idlePoll;
+    if (performance.now() - this.polledAt > interval && (listening || !document.hidden)) void this.poll();
     this.options.changed();
   }
 
   private async poll(): Promise<void> {
     this.polledAt = Infinity;
+    this.pollStartedAt = performance.now();
     try {
       this.channels = await this.options.load();
       if (this.error) this.failures = 0; // the network was at fault, not the transport
       this.error = undefined;
+      this.silenceConfirmed = true;
       if (!this.channel && this.channels.state !== "ended") this.code = "";
       this.connect();
     } catch (error) {

@@ -10,7 +10,7 @@ export const connectWebRTC: Connect = (url, { audio, delay, closed }) => {
   const { receiver } = pc.addTransceiver("audio", { direction: "recvonly" });
   const packets = new Activity();
   let connectedAt = performance.now();
-  // Unlike Web Audio, a media element keeps playing on a locked phone.
+  // Unlike Web Audio, a media element ignores an iPhone's mute switch.
   audio.srcObject = new MediaStream([receiver.track]);
 
   async function negotiate(): Promise<void> {

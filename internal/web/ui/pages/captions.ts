@@ -12,6 +12,7 @@ import { Servers } from "../player/recovery/servers.ts";
 import { Pass, Shut } from "../player/session/pass.ts";
 import type { Phase } from "../player/session/phase.ts";
 import { statusOf } from "../player/view/status.ts";
+import { ScreenKeeper } from "../pocket/screen.ts";
 import "../words/livecaptions.ts";
 import { nameTab, part, startPage } from "./common.ts";
 
@@ -128,11 +129,6 @@ function resize(factor: number): void {
   transcript.scrollToEnd();
 }
 
-function keepAwake(): void {
-  // compat: WakeLock.request is called only if navigator has wakeLock
-  if ("wakeLock" in navigator && !document.hidden) navigator.wakeLock.request("screen").catch(() => undefined);
-}
-
 find("#reader").before(gate);
 find<HTMLAnchorElement>("#name").href = `/w/${encodeURIComponent(viewer.id)}`;
 choice.addEventListener("change", () => {
@@ -145,7 +141,8 @@ find("#larger").addEventListener("click", () => resize(1.25));
 find("#fullscreen").hidden = !("requestFullscreen" in log);
 find("#fullscreen").addEventListener("click", () => void find("#screen").requestFullscreen?.());
 new ResizeObserver(() => transcript.scrollToEnd()).observe(log);
-document.addEventListener("visibilitychange", keepAwake);
-keepAwake();
+const keeper = new ScreenKeeper();
+find("#fullscreen").before(keeper.button);
+if ("wakeLock" in navigator) void keeper.set(true); // except in Safari, this needs no tap
 resize(1);
 void poll();

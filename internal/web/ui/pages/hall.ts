@@ -1,8 +1,7 @@
 // The page on which guests in the room hear its sound or a language, without video (/hall/UUID).
 // With ?preview, the stream's managers also hear what is off the air.
 import { failed, path } from "../api/call.ts";
-import { tellView } from "../api/lives.ts";
-import { randomName } from "../audience.ts";
+import { randomName, reportView } from "../audience.ts";
 import { el, find, refill } from "../dom.ts";
 import { type Key, language } from "../i18n.ts";
 import { icon } from "../icons.ts";
@@ -10,10 +9,15 @@ import { type Channel, channelName, getChannels, nameLanguage } from "../languag
 import { Receiver } from "../languages/receiver.ts";
 import { Servers } from "../player/recovery/servers.ts";
 import { Pass } from "../player/session/pass.ts";
+import { KeepAlive } from "../pocket/keepalive.ts";
+import { handleActions, showOnLockScreen } from "../pocket/lockscreen.ts";
+import { setPressed } from "../pocket/toggle.ts";
 import { text } from "../studio/text.ts";
 import { nameTab, part, startPage } from "./common.ts";
 
 const heartbeatInterval = 9000; // ms
+/** A stream that was ended by accident usually continues within this time. Then the phone may sleep. In ms. */
+const reopenWindow = 300_000;
 
 startPage();
 const ref = part(2);
@@ -21,6 +25,8 @@ const preview = new URLSearchParams(location.search).has("preview") || undefined
 const { token } = new Pass(ref, new Servers(location.origin)); // from the watch page
 const receiver = new Receiver({ load: () => getChannels(ref, token, preview), changed: draw });
 const list = find("#channels");
+const keepAlive = new KeepAlive();
+let availableAt = 0;
 
 function statusKey(): Key | undefined {
   const { reception, channels, error } = receiver;
@@ -37,8 +43,7 @@ function channelButton(channel: Channel): HTMLElement {
   const button = el("button", attributes, icon("audio"), title);
   button.addEventListener("click", () => {
     receiver.choose(channel.code);
-    if ("mediaSession" in navigator)
-      navigator.mediaSession.metadata = new MediaMetadata({ title, artist: receiver.channels?.name ?? "" });
+    showOnLockScreen(title, receiver.channels?.name ?? "");
   });
   return button;
 }
@@ -50,18 +55,22 @@ function draw(): void {
     return [new Text(name)];
   });
   refill(list, [language(), channels.map((c) => [c.code, c.name])], () => channels.map(channelButton));
-  for (const button of list.querySelectorAll("button")) {
-    const chosen = button.value === receiver.code;
-    if (button.getAttribute("aria-pressed") !== String(chosen)) button.setAttribute("aria-pressed", String(chosen));
-    button.classList.toggle("strong", chosen);
-  }
+  for (const button of list.querySelectorAll("button")) setPressed(button, button.value === receiver.code);
   const key = statusKey();
   refill(find("#status"), key ?? "", () => (key ? [text("span", key)] : []));
   const message = key === "languages.status.break" ? breakMessage : "";
   refill(find("#message"), message, () => [new Text(message)]);
   find("#preview").hidden = !preview || key === "languages.locked";
   find("#stop").hidden = receiver.code === "";
+  if (key !== "languages.status.ended" && key !== "languages.locked") availableAt = performance.now();
+  keepAlive.set(receiver.code !== "" && !receiver.paused && performance.now() - availableAt < reopenWindow);
 }
+
+handleActions({
+  play: () => receiver.choose(receiver.code),
+  pause: () => receiver.pause(),
+  stop: () => receiver.choose(""),
+});
 
 find("#main").append(receiver.audio);
 find<HTMLAnchorElement>("#watch").href = path`/w/${ref}`;
@@ -74,5 +83,5 @@ find("#stop").addEventListener("click", () => {
 const view = { sessionId: randomName(), currentTime: 0, transport: "websocket", counted: true } as const;
 setInterval(() => {
   if (receiver.pushed && receiver.reception === "playing" && !preview)
-    tellView(ref, { ...view, freezing: undefined }, token).catch(() => undefined);
+    reportView(ref, { ...view, freezing: undefined }, token);
 }, heartbeatInterval);

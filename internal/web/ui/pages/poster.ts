@@ -40,6 +40,7 @@ async function show(): Promise<void> {
   find("#poster-languages").hidden = names.length === 0;
   find(".poster-sheet").classList.toggle("with-languages", names.length > 0);
   say(find("#poster-languages"), "languages.poster", { names: names.join(" · ") });
+  showWifi();
   find("#content").hidden = false;
 }
 
@@ -47,6 +48,8 @@ function showWifi(): void {
   const name = find<HTMLInputElement>("#wifi-name").value;
   const password = find<HTMLInputElement>("#wifi-password").value;
   find("#poster-wifi").hidden = name === "";
+  // Android keeps using mobile data on a Wi-Fi without Internet. A hall's own link is plain HTTP.
+  find("#poster-offline").hidden = name === "" && !find("#poster-url").textContent?.startsWith("http:");
   find(".poster-sheet").classList.toggle("with-wifi", name !== "");
   const code = qrCode(wifiCode(name, password));
   label(code, "poster.wifi.join");

@@ -10,6 +10,7 @@ import { count, day, hush, label, say, t, time } from "../i18n.ts";
 import { icon } from "../icons.ts";
 import { Player } from "../player/player.ts";
 import { Stage } from "../player/view/stage.ts";
+import { offerPocket } from "../pocket/watch.ts";
 import { isRadio } from "../radio/detect.ts";
 import { offerRadio } from "../radio/load.ts";
 import { showRooms } from "../rooms/switcher.ts";
@@ -32,6 +33,7 @@ find("#player").before(new Gate(player).root);
 countIn(player);
 find("#origin").after(creditLine(player));
 offerRadio(player, find("#player"), find<HTMLElement>("#radio"));
+offerPocket(player, find("#details"));
 
 /** Resolves when further requests no longer delay the first frame. */
 const started = new Promise<unknown>((resolve) => {

@@ -6,6 +6,8 @@ export class Sound {
   private replacement: Output | undefined;
   /** The element is muted because the browser demands it, not because the viewer chose so. */
   silenced = false;
+  /** The viewer has turned the sound on, or has been hearing it. */
+  requested = false;
   /** Reports whether muted playback is better than waiting for a click. */
   mayPlayMuted = (): boolean => true;
 
@@ -48,6 +50,7 @@ export class Sound {
     this.output.muted = muted;
     if (!muted && this.output.volume === 0) this.output.volume = 0.5;
     this.silenced = false;
+    this.requested = !muted;
     this.changed();
   }
 

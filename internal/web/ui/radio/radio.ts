@@ -6,10 +6,10 @@ import { getOwner } from "../api/videos.ts";
 import { el, find, refill } from "../dom.ts";
 import { face } from "../face.ts";
 import type { Player } from "../player/player.ts";
+import { handleMediaKeys, showOnLockScreen } from "../pocket/lockscreen.ts";
 import { showDetails } from "./details.ts";
 import { isRadio } from "./detect.ts";
 import { listenUrl, type Titles } from "./listen.ts";
-import { handleMediaKeys, showOnLockScreen } from "./session.ts";
 
 /** In ms. */
 const pollInterval = 5000;

@@ -26,6 +26,7 @@ export class SharePanel {
   private readonly poster = worded("a", "share.poster", { id: "share-poster", class: "button" });
   private readonly list = el("ul", { id: "share-links", class: "share-links" });
   private readonly fields = el("div", { id: "share-fields", class: "share-more" });
+  private readonly phoneTest = el("div", { class: "share-more" });
   private readonly failure = el("div", { class: "notice", role: "alert", hidden: true });
   private shown: Shareable | undefined;
 
@@ -59,6 +60,7 @@ export class SharePanel {
         form,
         this.list,
         more,
+        el("details", { id: "share-phone" }, worded("summary", "share.phone"), this.phoneTest),
       ),
     );
   }
@@ -83,6 +85,7 @@ export class SharePanel {
     const text = el("code", { class: "field-text", tabindex: "0" }, url);
     find("#code").replaceChildren(...(origin ? [qrCode(url), text, copyButton(() => url, "copy.link")] : []));
     say(find("#code-hint"), origin ? "qr.hint" : "qr.local");
+    this.showPhoneTest(origin);
     this.access.row.hidden = access === "";
     this.consent.row.hidden = live.privacy === privacy.public;
     this.poster.href = `/poster/${live.uuid}${fragment ? "?access" : ""}`;
@@ -97,6 +100,13 @@ export class SharePanel {
         copyField("share.hls", base + hls),
         worded("p", hls.includes("?") ? "share.hls.token" : "share.hls.hint", { class: "hint" }),
       );
+  }
+
+  private showPhoneTest(origin: string | undefined): void {
+    this.phoneTest.replaceChildren(worded("p", origin ? "share.phone.hint" : "qr.local", { class: "hint" }));
+    if (!origin) return;
+    const url = `${origin}/phone-test`;
+    this.phoneTest.append(qrCode(url), el("code", { class: "field-text", tabindex: "0" }, url));
   }
 
   private row({ name, path, active }: ShortLink): HTMLElement {
