@@ -53,8 +53,6 @@ func TestOrganizerPages(t *testing.T) {
 	p.Wait(waitTimeout, `document.querySelector('#share-links code')?.textContent === '/s/ete-2'`+fits)
 	p.Goto(n.URL + "/poster/" + uuid)
 	p.Wait(waitTimeout, `document.querySelector('#poster-url').textContent.endsWith('/s/ete-2') && document.querySelector('#poster-code .qr')`+fits)
-	p.Wait(waitTimeout, `document.querySelector('.poster-sheet').innerText.includes('turn off mobile data')`)
-	saveScreenshot(t, p, "poster")
 
 	args := strings.Fields("-v error -f lavfi -i testsrc2=s=160x90:r=10:d=8 -c:v libx264 -preset ultrafast -g 20 -f flv rtmp://" + n.Addr("rtmp").String() + "/live/" + key)
 	if out, err := exec.CommandContext(t.Context(), ffmpeg, args...).CombinedOutput(); err != nil {

@@ -7,18 +7,25 @@ import (
 	"shoal/internal/testkit/browser"
 )
 
-// TestPhoneTestPage plays the built-in clips and skips the steps that take minutes, which the soak
-// suite follows.
+// TestPhoneTestPage checks the poster's advice and the studio's code, and runs the phone test. It
+// skips the steps that take minutes, which the soak suite follows.
 func TestPhoneTestPage(t *testing.T) {
 	t.Parallel()
-	n := startNode(t)
-	p := n.logIn(t, browser.Emulation{Width: 390, Height: 844, Phone: true})
-	p.Goto(n.URL + "/studio/" + liveUUID)
+	s := sharedSite(t)
+	owner := s.newUser(roleUser)
+	live := owner.newStream("Harbour festival", nil)
+	p := s.openAs(owner, browser.Emulation{Width: 390, Height: 844, Phone: true})
+	p.Goto(s.URL + "/poster/" + live.uuid)
+	p.Wait(waitTimeout, `document.querySelector('#poster-offline').checkVisibility()`)
+	saveScreenshot(t, p, "poster")
+
+	p.Goto(s.URL + "/studio/" + live.uuid)
 	p.Wait(waitTimeout, `document.querySelector('#share-phone .qr + code')?.textContent.endsWith('/phone-test')`)
+	p.Click("#tab-share")
 	p.Do(`Object.assign(document.querySelector('#share-phone'), { open: true }).scrollIntoView()`)
 	saveScreenshot(t, p, "phone-test-code")
 
-	p.Goto(n.URL + "/phone-test")
+	p.Goto(s.URL + "/phone-test")
 	auditPage(t, p, "phone test")
 	saveScreenshot(t, p, "phone-test")
 	p.Click("#start")

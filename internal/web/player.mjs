@@ -34,7 +34,7 @@ export async function playerCore(root, entry, { whole }) {
         const found = await resolveImport(path, { kind, resolveDir });
         return found.path.includes("@moq") ? { ...found, suffix } : undefined;
       });
-      onResolve({ filter: /\.(ts|json)$/ }, ({ path, resolveDir, pluginData }) =>
+      onResolve({ filter: /\.(ts|json|mp4)$/ }, ({ path, resolveDir, pluginData }) =>
         pluginData === suffix ? { path: resolve(resolveDir, path), suffix } : undefined,
       );
       onLoad({ filter: /\.[jt]s$/ }, async (file) => {
