@@ -6,6 +6,7 @@ package acceptance
 
 import (
 	"context"
+	"flag"
 	"net/http"
 	"slices"
 	"sync"
@@ -19,6 +20,8 @@ import (
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
+
+var goLiveShare = flag.Float64("go-live-share", 0.125, "the node's share of a core in the Go live benchmark; use TestPhoneRush's allowance")
 
 // firstFrame holds when the encoder sent a guest's first frame, and when the guest had all of it.
 type firstFrame struct{ sent, received time.Time }
@@ -52,7 +55,7 @@ func TestGoLiveWithWaitingGuests(t *testing.T) {
 	}
 	h.awaitMetricValue("shoal_moq_waiting_sessions", float64(guests))
 	if testenv.Bench() {
-		running.Go(func() { limitCPU(ctx, t, h.node.PID(), 0.125) })
+		running.Go(func() { limitCPU(ctx, t, h.node.PID(), *goLiveShare) })
 		h.sleep(time.Second)
 	}
 	pressed := time.Now()
