@@ -7,7 +7,6 @@ import { hush, say } from "../i18n.ts";
 import { playlistNamed, uploadAll } from "../upload/batch.ts";
 import "../words/library.ts";
 import { audioExtensions, filesOfKind, playlistExtensions, playlistName } from "./folder.ts";
-import { importPlaylists } from "./playlists.ts";
 
 export function showUploadForm(shown: boolean): void {
   find("#library-upload").hidden = !shown;
@@ -36,6 +35,7 @@ export function startUploads(me: Me, onReady: () => void): void {
       showUploadForm(false);
       await uploadAll(files, details, playlist, onReady, async (uuids, stop) => {
         if (playlists.length === 0) return;
+        const { importPlaylists } = await import("./playlists.ts");
         await importPlaylists(me.username, playlists, uuids, stop);
         onReady();
       });
