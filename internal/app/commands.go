@@ -77,6 +77,7 @@ func commands(version string) *state.Registry {
 	offline.Register(reg)
 	talks.Register(reg)
 	catalog.RegisterOutcomes(reg)
+	catalog.RegisterReplayCaptions(reg)
 	talks.RegisterEndings(reg)
 	reg.MarkEssential(essentialCommands...)
 	return reg

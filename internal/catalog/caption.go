@@ -68,6 +68,16 @@ func (putCaption) Kind() string { return "catalog.caption.put/1" }
 // unchanged. PutCaption returns ErrInvalid if a size or count limit is exceeded. It can also return
 // ErrNotFound or ErrRemote.
 func (c *Catalog) PutCaption(ctx context.Context, uuid, language string, body []byte) error {
+	put, err := c.newPutCaption(ctx, uuid, language, body)
+	if err != nil {
+		return err
+	}
+	_, err = c.proposer.Propose(ctx, put)
+	return err
+}
+
+// newPutCaption validates captions, and returns the command that stores them.
+func (c *Catalog) newPutCaption(ctx context.Context, uuid, language string, body []byte) (putCaption, error) {
 	var check checker
 	check.language(&language)
 	if language == "" {
@@ -77,14 +87,10 @@ func (c *Catalog) PutCaption(ctx context.Context, uuid, language string, body []
 		check.fail("The caption file is too large. Upload a smaller one.")
 	}
 	if err := check.err(); err != nil {
-		return err
+		return putCaption{}, err
 	}
 	language, err := c.storedCaptionLanguage(ctx, uuid, language)
-	if err != nil {
-		return err
-	}
-	_, err = c.proposer.Propose(ctx, putCaption{uuid, language, body})
-	return err
+	return putCaption{UUID: uuid, Language: language, Body: body}, err
 }
 
 func (p putCaption) Apply(tx *state.Tx) (any, error) {
@@ -114,6 +120,43 @@ func (p putCaption) Apply(tx *state.Tx) (any, error) {
 	}
 	_, err = tx.Exec(`INSERT INTO caption (video_id, language, updated, body) VALUES (?, ?, ?, ?)`, v.ID, p.Language, tx.Now().UnixMilli(), p.Body)
 	return nil, err
+}
+
+// RegisterReplayCaptions adds the command for PutReplayCaption.
+func RegisterReplayCaptions(reg *state.Registry) { reg.AddSince(9, putReplayCaption{}) }
+
+// putReplayCaption is the Raft command behind PutReplayCaption.
+type putReplayCaption struct {
+	putCaption
+	Session string `json:"session"`
+}
+
+func (putReplayCaption) Kind() string { return "catalog.caption.put/2" }
+
+// PutReplayCaption is like PutCaption, for the replay of a session. If Reopen has meanwhile moved that
+// replay to another video, the captions follow it, because the stream may have a wider audience.
+func (c *Catalog) PutReplayCaption(ctx context.Context, uuid, session, language string, body []byte) error {
+	put, err := c.newPutCaption(ctx, uuid, language, body)
+	if err != nil {
+		return err
+	}
+	_, err = state.Newest(ctx, c.proposer, putReplayCaption{putCaption: put, Session: session}, put)
+	return err
+}
+
+func (p putReplayCaption) Apply(tx *state.Tx) (any, error) {
+	// A recovered recording has no session, and a replay whose cut was moved has another recording.
+	replay, err := state.Value[string](context.Background(), tx, "the replay", `SELECT coalesce(
+		(SELECT v.uuid FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session = ?1),
+		(SELECT replay FROM session WHERE uuid = ?1), '')`, p.Session)
+	if err != nil {
+		return nil, err
+	}
+	if replay == "" {
+		return nil, ErrNotFound
+	}
+	p.UUID = replay
+	return p.putCaption.Apply(tx)
 }
 
 // dropCaption is the Raft command behind DropCaption.

@@ -1,6 +1,8 @@
 package catalog_test
 
 import (
+	"errors"
+	"flag"
 	"testing"
 	"time"
 
@@ -57,6 +59,37 @@ func TestReopenAfterAccessChanges(t *testing.T) {
 		if got.Privacy != tt.wantStream || got.Live.ReplayPrivacy != tt.wantReplay {
 			t.Errorf("%s: got stream %v and replay %v, want %v and %v", tt.name, got.Privacy, got.Live.ReplayPrivacy, tt.wantStream, tt.wantReplay)
 		}
+	}
+}
+
+func TestReplayCaptionsCorpus(t *testing.T) {
+	register := func(reg *state.Registry) {
+		registerConference(reg)
+		catalog.RegisterReplayCaptions(reg)
+	}
+	update := flag.Lookup("update").Value.String() == "true"
+	script := fsmtest.Script{Name: "captions-9", Run: saveCaptionsAfterReopen}
+	fsmtest.CorpusOf(t, "testdata/captions", update, register, catalog.RegisterReplayCaptions, script)
+	saveCaptionsAfterReopen(t, fsmtest.New(t, register))
+}
+
+// saveCaptionsAfterReopen saves a private replay's captions just after its public stream has continued.
+func saveCaptionsAfterReopen(t *testing.T, db *fsmtest.State) {
+	c, ctx := newConference(t, db), t.Context()
+	stream, session := c.endStream(catalog.NewLive{Privacy: catalog.Public, ReplayPrivacy: catalog.Private}, "")
+	replay, err := c.Reopen(ctx, stream)
+	c.must(nil, err)
+	c.must(nil, c.PutReplayCaption(ctx, stream, session, "en", []byte("secret")))
+	c.must(c.Caption(ctx, replay, "en"))
+
+	c.must(c.DeleteVideo(ctx, replay))
+	err = c.PutReplayCaption(ctx, stream, session, "fr", []byte("secret"))
+	if !errors.Is(err, catalog.ErrNotFound) {
+		t.Errorf("saving captions for a deleted replay: %v", err)
+	}
+	tracks, err := c.Captions(ctx, stream)
+	if err != nil || len(tracks) > 0 {
+		t.Errorf("the stream has the captions %v (%v), want none", tracks, err)
 	}
 }
 

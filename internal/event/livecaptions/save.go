@@ -188,7 +188,7 @@ func (s *saver) putTrack(ctx context.Context, id journalID, cues []placedCue, du
 	if err != nil {
 		return false, err
 	}
-	if err := s.opts.Catalog.PutCaption(ctx, video.UUID, id.Language, body); err != nil {
+	if err := s.opts.Catalog.PutReplayCaption(ctx, video.UUID, id.Session, id.Language, body); err != nil {
 		if errors.Is(err, catalog.ErrInvalid) { // the journal stays until the owner makes room
 			s.refused[id] = time.Now()
 		}

@@ -49,9 +49,10 @@ func (s *Service) CopyAfterUnrecorded(source, target string, from, to uint64) er
 
 // redaction is the removal of the start of one version of a replay's track.
 type redaction struct {
-	video string
-	track catalog.Caption
-	until time.Duration
+	video   string
+	session string
+	track   catalog.Caption
+	until   time.Duration
 }
 
 // redactReplays removes text that was saved before its talk was marked as not to be recorded. It
@@ -68,7 +69,7 @@ func (s *saver) redactReplays(ctx context.Context) error {
 		tracks, err := s.opts.Catalog.Captions(ctx, next.Replay)
 		failure = errors.Join(failure, err)
 		for _, track := range tracks {
-			r := redaction{video: next.Replay, track: track, until: maxLag - next.Since}
+			r := redaction{video: next.Replay, session: next.Session, track: track, until: maxLag - next.Since}
 			done[r] = s.redacted[r]
 			if !done[r] {
 				err := s.redact(ctx, r)
@@ -97,5 +98,5 @@ func (s *saver) redact(ctx context.Context, r redaction) error {
 	if err != nil {
 		return err
 	}
-	return s.opts.Catalog.PutCaption(ctx, r.video, r.track.Language, body)
+	return s.opts.Catalog.PutReplayCaption(ctx, r.video, r.session, r.track.Language, body)
 }
