@@ -43,6 +43,9 @@ func (n *Node) Leader() string {
 	if n.severed.Load() {
 		return ""
 	}
+	if n.Leads() {
+		return n.id // Raft enters this state just before it records the leader
+	}
 	_, id := n.raft.LeaderWithID()
 	return string(id)
 }
