@@ -279,8 +279,11 @@ func TestTexts(t *testing.T) {
 		key := "problem." + string(kind)
 		en, fr := web.ProblemTexts("../unknown"), web.ProblemTexts("fr")
 		placeholder := "{name}"
-		if kind == VideosRecovered {
+		switch kind {
+		case VideosRecovered:
 			placeholder = "{n}"
+		case WrongKey:
+			placeholder = "" // a wrong key identifies no stream
 		}
 		if !strings.Contains(en[key+".title"], placeholder) || en[key+".advice"] == "" || fr[key+".title"] == en[key+".title"] {
 			t.Errorf("%s lacks a text", kind)
