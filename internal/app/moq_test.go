@@ -2,6 +2,7 @@ package app_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"runtime"
@@ -44,13 +45,21 @@ func (n moqNode) connect(url string) *moqclient.Client {
 
 func (n moqNode) refusesAll(status int) {
 	n.Helper()
-	n.shows(stageAPI, n.path, false)
+	n.await("a status without an offer of media", func() bool { return n.mediaOffer() == "" })
 	for _, transport := range moqTransports {
 		_, err := moqclient.Dial(n.Context(), n.url(transport))
 		if e, ok := errors.AsType[*moqclient.StatusError](err); !ok || e.Status != status {
 			n.Fatalf("%s: got %v, want status %d", transport, err, status)
 		}
 	}
+}
+
+// mediaOffer returns the status's moq field. Its push field has the same URLs, even without media.
+func (n moqNode) mediaOffer() string {
+	var status struct{ MoQ json.RawMessage }
+	_, body := n.request(http.MethodGet, stageAPI, "", "")
+	n.ok(json.Unmarshal([]byte(body), &status))
+	return string(status.MoQ)
 }
 
 func (n moqNode) closes(c *moqclient.Client, reason string) {
@@ -114,7 +123,7 @@ func TestMoQPlayback(t *testing.T) {
 	clip := n.beepClip("-bf 2 -t 2")
 	n.refusesAll(http.StatusNotFound)
 	drop := n.publish(clip)
-	n.shows(stageAPI, n.url("webtransport"), true)
+	n.await("an offer of WebTransport", func() bool { return strings.Contains(n.mediaOffer(), n.url("webtransport")) })
 	if status, body := n.request(http.MethodGet, n.path, "", ""); status != http.StatusBadRequest || !strings.Contains(body, "subprotocol") {
 		t.Errorf("plain GET: status %d: %s", status, body)
 	}
