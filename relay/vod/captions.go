@@ -15,7 +15,7 @@ import (
 // playlists.
 const (
 	captionsRendition media.RenditionID = "captions"
-	languageKey                         = "language"
+	languageKey       string            = "language"
 )
 
 // Caption describes a video's captions in one language.
