@@ -51,7 +51,8 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(untilCanceled("S3 archive", n.replicas.RunArchive))
 	if !n.agent.Standalone() {
 		forwarded := forward.NewServer(classifyReplays(n.handler()), n.log)
-		n.agent.Handle(forward.Service, n.uplink.Handler(forwarded.Handle))
+		// This node checks access itself, but knows another board's restrictions only once they are committed.
+		n.agent.Handle(forward.Service, n.queue.Gated(n.uplink.Handler(forwarded.Handle)))
 		g.add(untilCanceled("forwarded requests", forwarded.Serve))
 		g.add(onStop("stream relay", n.relay.Close))
 	}
