@@ -100,17 +100,21 @@ func (r *Routes) Operations() []api.Operation {
 		api.Handle(api.Operation{ID: "putTalks", Method: "PUT", Path: path, Access: api.Owner, Summary: "Replace a stream's program of talks. The stream becomes permanent."}, r.save),
 		api.Handle(api.Operation{ID: "getCurrentTalk", Method: "GET", Path: path + "/now", Summary: "Get the current talk and the next one."}, r.current),
 		start,
-		{
-			ID: "importTalks", Method: "POST", Path: path + "/import", Access: api.Owner, Status: http.StatusOK, Run: r.importFile,
-			Summary: "Read the rooms and talks in a CSV, iCalendar or schedule XML file, which may be zipped. Nothing is saved.",
-			Query:   api.TypeOf[importQuery](), Body: api.TypeOf[api.FileBody](), BodyTypes: []string{api.TypeBinary},
-			Reply: api.TypeOf[importedProgram](), ReplyType: api.TypeJSON,
-		},
+		r.importOperation("importTalks", path+"/import", api.Owner),
 	}
 	for i := range all {
 		all[i].Subject = api.LiveSubject
 	}
-	return all
+	return append(all, r.importOperation("readProgram", "/program/import", api.User))
+}
+
+func (r *Routes) importOperation(id, path string, access api.Access) api.Operation {
+	return api.Operation{
+		ID: id, Method: "POST", Path: path, Access: access, Status: http.StatusOK, Run: r.importFile,
+		Summary: "Read the rooms and talks in a CSV, iCalendar or schedule XML file, which may be zipped. Nothing is saved.",
+		Query:   api.TypeOf[importQuery](), Body: api.TypeOf[api.FileBody](), BodyTypes: []string{api.TypeBinary},
+		Reply: api.TypeOf[importedProgram](), ReplyType: api.TypeJSON,
+	}
 }
 
 func (r *Routes) load(c *api.Call) (*snapshot, error) {
@@ -127,7 +131,17 @@ func (r *Routes) Current(ctx context.Context, stream int64) (Current, error) {
 	if err != nil {
 		return Current{}, err
 	}
-	return Current{Now: p.Now, Next: p.Next, Count: len(p.Talks)}, nil
+	return Current{Now: withoutAbstract(p.Now), Next: withoutAbstract(p.Next), Count: len(p.Talks)}, nil
+}
+
+// withoutAbstract keeps the state that is pushed to every guest small.
+func withoutAbstract(t *talks.Talk) *talks.Talk {
+	if t == nil {
+		return nil
+	}
+	short := *t
+	short.Abstract = ""
+	return &short
 }
 
 func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
@@ -152,10 +166,12 @@ func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
 	return reply, nil
 }
 
-// admit checks that the caller may run the stream and is within a rate limit.
+// admit checks that the caller may run the route's stream, if it has one, and is within a rate limit.
 func admit(c *api.Call, limiter *keyed.Limiter[int64]) error {
-	if err := c.CheckConfigure(); err != nil {
-		return err
+	if c.Op.Subject != nil {
+		if err := c.CheckConfigure(); err != nil {
+			return err
+		}
 	}
 	if user, now := c.Caller().ID, time.Now(); !limiter.Allow(user, now) {
 		return &auth.ThrottledError{RetryAfter: limiter.Delay(user, now)}
@@ -185,6 +201,7 @@ func normalize(all []talks.Talk) error {
 		t := &all[i]
 		invalid := func(field, text string) error { return api.Invalid(fmt.Sprintf("talks[%d].%s", i, field), text) }
 		t.ID, t.Title, t.Speakers = cmp.Or(t.ID, uuid.NewString()), strings.TrimSpace(t.Title), strings.TrimSpace(t.Speakers)
+		t.Abstract = cleanAbstract(t.Abstract)
 		t.Start, t.End = t.Start.UTC(), t.End.UTC()
 		switch {
 		case seen[t.ID]:

@@ -24,6 +24,7 @@ const (
 	speakersColumn
 	optOutColumn
 	consentColumn
+	abstractColumn
 	columnCount
 )
 
@@ -55,6 +56,9 @@ var headings = [columnCount][]string{
 		nepasenregistrer nograbar nonregistrare naogravar`),
 	consentColumn: strings.Fields(`record recorded recording recordingconsent aufzeichnen aufzeichnung enregistrer enregistrement
 		grabar grabacion registrare gravar gravacao`),
+	abstractColumn: strings.Fields(`abstract talkabstract sessionabstract summary shortdescription description sessiondescription
+		talkdescription synopsis zusammenfassung kurzbeschreibung beschreibung resume resumen descripcion riassunto descrizione
+		resumo descricao`),
 }
 
 // layout maps the columns that a table has to their positions.

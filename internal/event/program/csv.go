@@ -147,7 +147,11 @@ func readRows(text string) (rows []row, columns layout, err error) {
 			return nil, nil, fmt.Errorf("line %d has more cells than there are headings; put quotation marks around text that contains %q", r.line, h.separator)
 		default:
 			for c, i := range h.columns {
-				if i < len(cells) {
+				switch {
+				case i >= len(cells):
+				case c == abstractColumn:
+					current.cells[c] = importAbstract(cells[i])
+				default:
 					current.cells[c] = cleanText(cells[i])
 				}
 			}

@@ -16,7 +16,7 @@ import (
 	"shoal/internal/media/charset"
 )
 
-// maxPropertyBytes limits a property that is parsed. Descriptions and attachments are skipped.
+// maxPropertyBytes limits a property that is parsed. Attachments are skipped.
 const maxPropertyBytes = 8 << 10
 
 var (
@@ -31,7 +31,7 @@ const calendarLayout, calendarDateLayout = "20060102T150405", "20060102"
 const outlookAllDay = "X-MICROSOFT-CDO-ALLDAYEVENT"
 
 var usedProperties = []string{
-	"UID", "SUMMARY", "LOCATION", "DTSTART", "DTEND", "DURATION", "STATUS", outlookAllDay,
+	"UID", "SUMMARY", "DESCRIPTION", "LOCATION", "DTSTART", "DTEND", "DURATION", "STATUS", outlookAllDay,
 	"RRULE", "RDATE", "EXDATE", "RECURRENCE-ID", "TZID", "TZOFFSETTO",
 }
 
@@ -142,7 +142,8 @@ func (im *importer) readCalendar(data []byte) error {
 			if im.listedDates > maxListedDates {
 				return errTooManyDates
 			}
-			if !open[len(open)-1].set(name, rest) {
+			valid := open[len(open)-1].set(name, rest)
+			if !valid && name != "DESCRIPTION" { // its ALTREP parameter can hold a whole document
 				return fmt.Errorf("the line %q is not valid iCalendar", cleanText(line))
 			}
 		}
@@ -164,6 +165,7 @@ func (im *importer) readCalendar(data []byte) error {
 func (c *calendarReader) addEvent(e component) (err error) {
 	// frab and pretalx append " - " and the speakers, even if there are none.
 	t := talks.Talk{ID: e.text("UID"), Title: strings.TrimSuffix(cleanText(e.text("SUMMARY")), " -")}
+	t.Abstract = importAbstract(e.text("DESCRIPTION"))
 	switch {
 	case strings.EqualFold(e.text("STATUS"), "CANCELLED"):
 		return nil

@@ -10,11 +10,8 @@ import (
 	"strings"
 	"time"
 	_ "time/tzdata" // an appliance or a container may have no time zone database
-	"unicode"
-	"unicode/utf16"
 
 	ics "github.com/arran4/golang-ical"
-	"golang.org/x/text/unicode/norm"
 
 	"shoal/internal/event/talks"
 	"shoal/internal/media/charset"
@@ -25,6 +22,7 @@ const (
 	maxFileBytes = 8 << 20
 	maxFileTalks = 5000
 	maxText      = 200 // length of a title, a list of speakers or a room's name
+	maxAbstract  = 2000
 )
 
 // Notes about an imported file.
@@ -66,13 +64,14 @@ type defaults struct {
 // importer collects the talks of a file.
 type importer struct {
 	importedProgram
-	defaults     defaults
-	zones        map[string]*time.Location // by name; nil if unknown
-	ids          map[string]int            // how often each of the file's IDs has occurred
-	observances  []observance
-	count        int
-	listedDates  int // in RDATE and EXDATE
-	skippedDates int // occurrences that were left out
+	defaults      defaults
+	zones         map[string]*time.Location // by name; nil if unknown
+	ids           map[string]int            // how often each of the file's IDs has occurred
+	observances   []observance
+	count         int
+	abstractBytes int
+	listedDates   int // in RDATE and EXDATE
+	skippedDates  int // occurrences that were left out
 }
 
 // parse reads a program in any supported format. Its errors can be shown to the user.
@@ -121,7 +120,10 @@ func (im *importer) add(room string, t talks.Talk) error {
 	}
 	room, t.Title, t.Speakers = cleanText(room), cleanText(t.Title), cleanText(t.Speakers)
 	t.Start, t.End = t.Start.UTC(), t.End.UTC()
+	im.abstractBytes += len(t.Abstract)
 	switch {
+	case im.abstractBytes > maxFileBytes: // a series repeats its abstract
+		return fmt.Errorf("the abstracts add up to more than %d MiB", maxFileBytes>>20)
 	case t.Title == "":
 		im.note(noteUntitled)
 		return nil
@@ -180,22 +182,4 @@ func loadZone(name string) *time.Location {
 		}
 	}
 	return nil
-}
-
-// cleanText returns s as one line of at most maxText UTF-16 code units.
-func cleanText(s string) string {
-	s = strings.TrimSpace(s)
-	s = strings.ToValidUTF8(s[:min(len(s), 16*maxText)], "")
-	s = strings.Join(strings.FieldsFunc(norm.NFC.String(s), func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
-	length, cut := 0, 0
-	for i, r := range s {
-		if length < maxText {
-			cut = i
-		}
-		length += utf16.RuneLen(r)
-		if length > maxText {
-			return s[:cut] + "…"
-		}
-	}
-	return s
 }

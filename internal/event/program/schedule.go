@@ -64,7 +64,7 @@ func (im *importer) readSchedule(data []byte) error {
 				return errFormat
 			}
 			path += "/" + token.Name.Local
-			if !strings.HasPrefix(path, eventPath+"/title/") {
+			if !isInsideText(path) {
 				text = text[:0]
 			}
 			r.begin(path, token.Attr)
@@ -83,6 +83,12 @@ func (im *importer) readSchedule(data []byte) error {
 			return errors.New(cleanText(err.Error()))
 		}
 	}
+}
+
+// isInsideText reports whether an element is markup within one of an event's texts.
+func isInsideText(path string) bool {
+	field, _, nested := strings.Cut(strings.TrimPrefix(path, eventPath+"/"), "/")
+	return nested && (field == "title" || field == "abstract" || field == "description")
 }
 
 // decodeXML converts a file to UTF-8. Editors do not update the declaration, so it counts only if the
@@ -132,6 +138,8 @@ func (r *scheduleReader) end(path string, content []byte) error {
 		r.dayChange = text()
 	case "title", "date", "start", "duration", "room", "recording/optout":
 		r.fields[field] = text()
+	case "abstract", "description":
+		r.fields[field] = importAbstract(string(content))
 	case "persons/person":
 		if name := text(); name != "" && len(r.talk.Speakers) < 4*maxText {
 			r.talk.Speakers = strings.TrimPrefix(r.talk.Speakers+", "+name, ", ")
@@ -145,6 +153,7 @@ func (r *scheduleReader) end(path string, content []byte) error {
 func (r *scheduleReader) addEvent() error {
 	t := r.talk
 	t.Title = r.fields["title"]
+	t.Abstract = cmp.Or(r.fields["abstract"], r.fields["description"])
 	start, startErr := r.start()
 	length, lengthErr := parseDuration(r.fields["duration"], scheduleDuration, day, time.Hour, time.Minute)
 	if err := cmp.Or(startErr, lengthErr); err != nil {

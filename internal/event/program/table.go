@@ -97,6 +97,7 @@ func (t *table) addRow(r *row) (err error) {
 	talk := talks.Talk{
 		Title:       c[titleColumn],
 		Speakers:    c[speakersColumn],
+		Abstract:    c[abstractColumn],
 		DoNotRecord: isMarked(c[optOutColumn]) || isNo(c[consentColumn]),
 	}
 	if talk.Start, err = t.time(t.date, c[startColumn], c[zoneColumn]); err != nil {

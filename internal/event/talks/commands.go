@@ -17,8 +17,14 @@ var (
 // Save replaces a stream's program if it still has the given revision, and removes it if there are no
 // talks. The talks must be sorted and have unique IDs. The stream becomes permanent, so that its last
 // talk also gets a video of its own. What exists of a talk that becomes DoNotRecord is made private.
+// Abstracts are refused with state.ErrNotYet until all nodes can store them.
 func (s *Store) Save(ctx context.Context, stream, revision int64, talks []Talk) error {
-	_, err := s.proposer.Propose(ctx, saveProgram{Stream: stream, Revision: revision, Talks: talks})
+	save := saveProgram{Stream: stream, Revision: revision, Talks: talks}
+	var command state.Command = save
+	if !slices.ContainsFunc(talks, func(t Talk) bool { return t.Abstract != "" }) {
+		command = save.downgrade()
+	}
+	_, err := s.proposer.Propose(ctx, command)
 	return err
 }
 
@@ -28,7 +34,7 @@ type saveProgram struct {
 	Talks    []Talk `json:"talks"`
 }
 
-func (saveProgram) Kind() string { return "talks.program.save/1" }
+func (saveProgram) Kind() string { return "talks.program.save/2" }
 
 func (c saveProgram) Apply(tx *state.Tx) (any, error) {
 	old, err := loadProgram(tx, c.Stream)

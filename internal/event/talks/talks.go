@@ -21,6 +21,7 @@ type Talk struct {
 	Start       time.Time `json:"start" rule:"required" doc:"The planned time. Only the crew starts a talk."`
 	End         time.Time `json:"end" rule:"required"`
 	DoNotRecord bool      `json:"doNotRecord" doc:"The talk is streamed live, but has no replay and cannot be rewound."`
+	Abstract    string    `json:"abstract,omitempty" rule:"max=2000" doc:"Plain text. getCurrentTalk leaves it out."`
 }
 
 // Program is a stream's talks and its progress through them.

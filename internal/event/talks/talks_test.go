@@ -27,7 +27,21 @@ func registerReleased(reg *state.Registry) {
 }
 
 func TestCorpus(t *testing.T) {
-	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "talks-2", Run: latePresses})
+	fsmtest.Corpus(t, "testdata", *update, register,
+		fsmtest.Script{Name: "talks-2", Run: latePresses},
+		fsmtest.Script{Name: "abstracts-1", Run: saveAbstract},
+	)
+}
+
+func saveAbstract(t *testing.T, db *fsmtest.State) {
+	h := newHall(t, db)
+	h.program[0].Abstract = "Tides.\n\nAnd maps."
+	if err := New(db, db).Save(t.Context(), 1, 1, h.program); err != nil {
+		t.Fatal(err)
+	}
+	if got := h.get().Talks[0]; got != h.program[0] {
+		t.Errorf("stored %+v, want %+v", got, h.program[0])
+	}
 }
 
 func TestSessionsDuringUpgrade(t *testing.T) { script(t, fsmtest.New(t, registerReleased)) }
