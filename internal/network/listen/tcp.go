@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -53,6 +54,8 @@ type TCP struct {
 	inner net.Listener
 	pool  pool
 	held  chan *conn // see Divert
+
+	filter atomic.Pointer[func(netip.Addr) bool] // see Refuse
 
 	open                       prometheus.Gauge
 	accepted, refused, evicted prometheus.Counter
@@ -120,6 +123,10 @@ func (l *TCP) accept() (*conn, error) {
 		bbr.EnableIfRemote(c)
 		l.accepted.Inc()
 		l.open.Inc()
+		if l.refuses(accepted) { // after joining the pool, so that Refuse misses no connection
+			_ = accepted.Close()
+			continue
+		}
 		return accepted, nil
 	}
 }
