@@ -1,4 +1,4 @@
-// Package portmap asks a home router to forward a UDP port, with NAT-PMP (RFC 6886) or UPnP IGD.
+// Package portmap asks a home router to forward a port, with NAT-PMP (RFC 6886) or UPnP IGD.
 // Apart from UPnP's multicast search, it contacts only the default gateway.
 package portmap
 
@@ -42,12 +42,27 @@ type router interface {
 	remove(ctx context.Context, internal, external uint16)
 }
 
-// Run keeps a port forwarded until ctx ends, and then releases it. It reports each attempt.
+// protocol describes the kind of mapping.
+type protocol struct {
+	network     string // "udp" or "tcp"
+	description string // shown by the router
+	exact       bool   // only the requested external port is of use
+}
+
+// Run keeps a UDP port forwarded until ctx ends, and then releases it. It reports each attempt.
 func Run(ctx context.Context, port uint16, report func(Mapping)) {
+	run(ctx, protocol{network: "udp", description: "Shoal relay"}, port, port, report)
+}
+
+// RunTCP is like Run for a TCP port, but accepts only the given external port.
+func RunTCP(ctx context.Context, internal, external uint16, report func(Mapping)) {
+	run(ctx, protocol{network: "tcp", description: "Shoal", exact: true}, internal, external, report)
+}
+
+func run(ctx context.Context, p protocol, port, external uint16, report func(Mapping)) {
 	var granter router
-	external := port
 	for backoff := (retry.Backoff{Min: minRetryDelay, Max: renewInterval}); ctx.Err() == nil; {
-		r, m := request(ctx, granter, port, external)
+		r, m := request(ctx, p, granter, port, external)
 		delay := backoff.Next()
 		if m.Err == nil {
 			granter, external, delay = r, m.External.Port(), renewInterval
@@ -64,13 +79,13 @@ func Run(ctx context.Context, port uint16, report func(Mapping)) {
 }
 
 // request tries the router that last granted the port, if any, and then both protocols.
-func request(ctx context.Context, last router, internal, external uint16) (router, Mapping) {
-	gateway, err := defaultGateway()
+func request(ctx context.Context, p protocol, last router, internal, external uint16) (router, Mapping) {
+	gateway, err := DefaultGateway()
 	if err != nil {
 		return nil, Mapping{Err: err}
 	}
 	var errs [3]error
-	for i, r := range []router{last, pmpRouter{natpmp.NewClientWithTimeout(gateway.AsSlice(), requestTimeout)}, &upnpRouter{gateway: gateway}} {
+	for i, r := range []router{last, newPMPRouter(gateway, p), &upnpRouter{protocol: p, gateway: gateway}} {
 		if r == nil || ctx.Err() != nil {
 			continue
 		}
@@ -83,7 +98,8 @@ func request(ctx context.Context, last router, internal, external uint16) (route
 	return nil, Mapping{Err: fmt.Errorf("NAT-PMP: %.200v; UPnP: %.200v", errs[1], errs[2])}
 }
 
-func defaultGateway() (netip.Addr, error) {
+// DefaultGateway returns the router's IPv4 address on the local network. It sends nothing.
+func DefaultGateway() (netip.Addr, error) {
 	var routes []procfs.NetRouteLine
 	fs, err := procfs.NewDefaultFS()
 	if err == nil {
@@ -100,15 +116,26 @@ func defaultGateway() (netip.Addr, error) {
 	return netip.AddrFrom4([4]byte(binary.NativeEndian.AppendUint32(nil, best.Gateway))), nil
 }
 
-type pmpRouter struct{ client *natpmp.Client }
+type pmpRouter struct {
+	protocol
+	client *natpmp.Client
+}
 
-func (r pmpRouter) add(_ context.Context, internal, external uint16) (netip.AddrPort, error) {
-	granted, err := r.client.AddPortMapping("udp", int(internal), int(external), leaseSeconds)
+func newPMPRouter(gateway netip.Addr, p protocol) pmpRouter {
+	return pmpRouter{protocol: p, client: natpmp.NewClientWithTimeout(gateway.AsSlice(), requestTimeout)}
+}
+
+func (r pmpRouter) add(ctx context.Context, internal, external uint16) (netip.AddrPort, error) {
+	granted, err := r.client.AddPortMapping(r.network, int(internal), int(external), leaseSeconds)
 	if err != nil {
 		return netip.AddrPort{}, err
 	}
 	if granted.MappedExternalPort == 0 {
 		return netip.AddrPort{}, errors.New("the router granted no port")
+	}
+	if r.exact && granted.MappedExternalPort != external {
+		r.remove(ctx, internal, granted.MappedExternalPort)
+		return netip.AddrPort{}, fmt.Errorf("the router offered port %d instead of %d", granted.MappedExternalPort, external)
 	}
 	var addr netip.Addr
 	if reply, err := r.client.GetExternalAddress(); err == nil {
@@ -118,5 +145,5 @@ func (r pmpRouter) add(_ context.Context, internal, external uint16) (netip.Addr
 }
 
 func (r pmpRouter) remove(_ context.Context, internal, _ uint16) {
-	_, _ = r.client.AddPortMapping("udp", int(internal), 0, 0) // otherwise the lease expires
+	_, _ = r.client.AddPortMapping(r.network, int(internal), 0, 0) // otherwise the lease expires
 }

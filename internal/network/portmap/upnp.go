@@ -29,6 +29,7 @@ const (
 )
 
 type upnpRouter struct {
+	protocol
 	gateway netip.Addr
 	service *goupnp.Service // the service that granted the port, or nil
 }
@@ -43,9 +44,8 @@ func (r *upnpRouter) add(ctx context.Context, internal, external uint16) (grante
 	err = errors.New("the router does not offer it")
 	for _, r.service = range services[:min(len(services), maxServices)] {
 		// A router may list a service for each kind of line, with an address only on the active one.
-		var reply struct{ NewExternalIPAddress string }
-		err = r.call(ctx, "GetExternalIPAddress", nil, &reply)
-		addr, _ := netip.ParseAddr(reply.NewExternalIPAddress)
+		var addr netip.Addr
+		addr, err = r.externalAddress(ctx)
 		if len(services) > 1 && !addr.IsGlobalUnicast() {
 			err = errors.Join(errors.New("the router has no external address"), err)
 			continue
@@ -59,6 +59,14 @@ func (r *upnpRouter) add(ctx context.Context, internal, external uint16) (grante
 	return granted, err
 }
 
+// externalAddress returns the zero Addr if the service reports none.
+func (r *upnpRouter) externalAddress(ctx context.Context) (netip.Addr, error) {
+	var reply struct{ NewExternalIPAddress string }
+	err := r.call(ctx, "GetExternalIPAddress", nil, &reply)
+	addr, _ := netip.ParseAddr(reply.NewExternalIPAddress)
+	return addr, err
+}
+
 func (r *upnpRouter) addMapping(ctx context.Context, internal, external uint16) (_ uint16, err error) {
 	lease := leaseSeconds
 	for range maxAttempts {
@@ -68,11 +76,11 @@ func (r *upnpRouter) addMapping(ctx context.Context, internal, external uint16) 
 		}{
 			NewRemoteHost:             "",
 			NewExternalPort:           strconv.Itoa(int(external)),
-			NewProtocol:               "UDP",
+			NewProtocol:               strings.ToUpper(r.network),
 			NewInternalPort:           strconv.Itoa(int(internal)),
 			NewInternalClient:         listen.SourceFor(r.gateway).String(),
 			NewEnabled:                "1",
-			NewPortMappingDescription: "Shoal relay",
+			NewPortMappingDescription: r.description,
 			NewLeaseDuration:          strconv.Itoa(lease),
 		}, nil)
 		fault, ok := errors.AsType[*soap.SOAPFaultError](err)
@@ -83,6 +91,9 @@ func (r *upnpRouter) addMapping(ctx context.Context, internal, external uint16) 
 		err = fmt.Errorf("error %d (%s)", detail.Errorcode, detail.ErrorDescription)
 		switch detail.Errorcode {
 		case codeConflict:
+			if r.exact {
+				return 0, err
+			}
 			external = max(external+1, 1024)
 		case codeOnlyPermanent:
 			lease = 0
@@ -97,7 +108,7 @@ func (r *upnpRouter) remove(ctx context.Context, _, external uint16) {
 	request := struct{ NewRemoteHost, NewExternalPort, NewProtocol string }{
 		NewRemoteHost:   "",
 		NewExternalPort: strconv.Itoa(int(external)),
-		NewProtocol:     "UDP",
+		NewProtocol:     strings.ToUpper(r.network),
 	}
 	_ = r.call(ctx, "DeletePortMapping", &request, nil) // otherwise the lease expires
 }
