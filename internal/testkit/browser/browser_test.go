@@ -96,3 +96,15 @@ func childPID(t *testing.T) string {
 	}
 	return ""
 }
+
+func TestLeavePageThatAsksFirst(t *testing.T) {
+	url := serve(t)
+	p := browser.Start(t).Open(t, browser.Emulation{})
+	p.Goto(url)
+	p.Do(`addEventListener('beforeunload', (event) => event.preventDefault())`)
+	p.Click("button") // Chromium asks only after a gesture
+	p.Goto(url + "/next")
+	if got := browser.Eval[string](p, `location.pathname`); got != "/next" {
+		t.Errorf("the tab is at %s, want /next", got)
+	}
+}

@@ -17,9 +17,13 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 )
+
+// actionTimeout fails a test whose page has stopped answering, so that the other tests can finish.
+const actionTimeout = 5 * time.Minute
 
 // Emulation describes the device and the user preferences that a page emulates.
 type Emulation struct {
@@ -37,6 +41,8 @@ type Page struct {
 	tb   testing.TB
 	ctx  context.Context
 	bidi *bidiTab // nil in Chromium
+	// closeTab ends ctx, and so every action that is under way.
+	closeTab context.CancelFunc
 
 	mu         sync.Mutex
 	pageErrors []string
@@ -51,6 +57,7 @@ func (b *Browser) Open(tb testing.TB, look Emulation) *Page {
 	ctx, cancel := chromedp.NewContext(b.ctx, chromedp.WithNewBrowserContext(), chromedp.WithListener(p.handleEvent))
 	tb.Cleanup(cancel)
 	p.ctx = ctx
+	p.closeTab = cancel
 	p.do("open a tab", look.apply)
 	return p
 }
@@ -126,19 +133,29 @@ func (p *Page) Reload() {
 // Eval returns the value of a JavaScript expression, awaiting it if it is a promise.
 func Eval[T any](p *Page, expression string) T {
 	p.tb.Helper()
-	v, err := evaluate[T](p, expression)
+	v, err := evaluate[T](p, actionTimeout, expression)
 	if err != nil {
 		p.tb.Fatalf("evaluate %s: %v", expression, err)
 	}
 	return v
 }
 
-func evaluate[T any](p *Page, expression string) (v T, err error) {
+func evaluate[T any](p *Page, timeout time.Duration, expression string) (v T, err error) {
 	if p.bidi != nil {
 		err = p.bidi.eval(expression, &v)
 		return v, err
 	}
-	return chromedp.Run(p.ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
+	return run(p, timeout, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
+}
+
+// run runs an action, and closes the tab if the action takes longer than timeout.
+func run[T any](p *Page, timeout time.Duration, action chromedp.Action[T]) (T, error) {
+	watchdog := time.AfterFunc(timeout, p.closeTab)
+	v, err := chromedp.Run(p.ctx, action)
+	if !watchdog.Stop() {
+		return v, fmt.Errorf("the page did not answer within %v", timeout)
+	}
+	return v, err
 }
 
 // Do evaluates a JavaScript expression and discards its value.
@@ -186,7 +203,7 @@ const playbackState = `[...document.querySelectorAll('video')].map((v) => ' ' + 
 // await polls a JavaScript condition inside the page. It returns "" if the condition became true
 // within the time limit, and otherwise a description of the page's state.
 func (p *Page) await(limit time.Duration, condition string) (failure string, err error) {
-	return evaluate[string](p, `new Promise((done) => {
+	return evaluate[string](p, limit+actionTimeout, `new Promise((done) => {
 		const until = performance.now() + `+Milliseconds(max(limit, 0))+`;
 		const look = () => {
 			let thrown = '';
@@ -256,7 +273,7 @@ func (p *Page) Screenshot() []byte {
 		bidi.mustCall("browsingContext.captureScreenshot", object{"context": bidi.tab}, &shot)
 		return shot.Data
 	}
-	shot, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
+	shot, err := run(p, actionTimeout, chromedp.CaptureScreenshot())
 	if err != nil {
 		p.tb.Fatalf("take a screenshot: %v", err)
 	}
@@ -278,7 +295,8 @@ func (p *Page) Requests() []string {
 	return slices.Clone(p.requests)
 }
 
-// handleEvent records the errors and requests among Chromium's DevTools events.
+// handleEvent records the errors and requests among Chromium's DevTools events, and answers the
+// question whether to leave the page.
 func (p *Page) handleEvent(event any) {
 	switch e := event.(type) {
 	case *runtime.EventExceptionThrown:
@@ -295,10 +313,23 @@ func (p *Page) handleEvent(event any) {
 		p.mu.Lock()
 		p.requests = append(p.requests, e.Request.URL)
 		p.mu.Unlock()
+	case *page.EventJavascriptDialogOpening:
+		if e.Type == page.DialogTypeBeforeunload {
+			go p.acceptDialog() // a listener must not wait for the browser
+		}
 	case *network.EventLoadingFailed:
 		if !e.Canceled {
 			p.recordError("request: " + e.ErrorText)
 		}
+	}
+}
+
+func (p *Page) acceptDialog() {
+	accept := func(ctx context.Context, t *chromedp.Target) (none chromedp.Void, err error) {
+		return none, call(ctx, t, page.HandleJavaScriptDialog, page.HandleJavaScriptDialogParams{Accept: true})
+	}
+	if err := chromedp.Do(p.ctx, accept); err != nil {
+		p.recordError("accept a dialog: " + err.Error())
 	}
 }
 
@@ -310,7 +341,7 @@ func (p *Page) recordError(s string) {
 
 func (p *Page) do(what string, action chromedp.Action[chromedp.Void]) {
 	p.tb.Helper()
-	if err := chromedp.Do(p.ctx, action); err != nil {
+	if _, err := run(p, actionTimeout, action); err != nil {
 		p.tb.Fatalf("%s: %v", what, err)
 	}
 }
