@@ -112,3 +112,22 @@ func TestRun(t *testing.T) {
 		}
 	}
 }
+
+func TestTimeoutNamesUnfinishedTest(t *testing.T) {
+	const events = `{"Action":"output","Package":"p","Test":"TestHang","Output":"=== RUN   TestHang\n"}
+{"Action":"output","Package":"p","Test":"TestPass","Output":"--- PASS: TestPass\n"}
+{"Action":"output","Package":"p","Test":"TestPass","Output":"panic: test timed out after 45m0s\n"}
+{"Action":"output","Package":"p","Test":"TestPass","Output":"goroutine 7 [select]:\n"}
+{"Action":"pass","Package":"p","Test":"TestPass"}
+{"Action":"fail","Package":"p"}
+`
+	var out strings.Builder
+	r := newReport(&out, 1, false)
+	r.follow(strings.NewReader(events))
+	r.summarize()
+	for _, want := range []string{"goroutine 7", "FAILED: p TestHang (did not finish)"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("output lacks %q:\n%s", want, &out)
+		}
+	}
+}

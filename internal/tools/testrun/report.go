@@ -90,9 +90,11 @@ func (r *report) add(e event) {
 		if r.output[e.Package] == nil {
 			r.output[e.Package] = map[string][]string{}
 		}
+		lines := r.output[e.Package][e.Test]
 		if !strings.HasPrefix(e.Output, "=== ") {
-			r.output[e.Package][e.Test] = append(r.output[e.Package][e.Test], e.Output)
+			lines = append(lines, e.Output)
 		}
+		r.output[e.Package][e.Test] = lines
 	case "pass", "fail", "skip":
 		if e.Test == "" {
 			r.endPackage(e)
@@ -105,6 +107,10 @@ func (r *report) add(e event) {
 func (r *report) endTest(e event) {
 	lines := r.output[e.Package][e.Test]
 	delete(r.output[e.Package], e.Test)
+	// After a timeout, go test attributes the stacks to the last test that ended, even if it passed.
+	if i := slices.IndexFunc(lines, isPanic); i >= 0 && e.Action != "fail" {
+		r.output[e.Package][""] = append(r.output[e.Package][""], lines[i:]...)
+	}
 	topLevel := !strings.Contains(e.Test, "/")
 	if topLevel {
 		r.counts[e.Action]++
@@ -124,6 +130,8 @@ func (r *report) endTest(e event) {
 	}
 }
 
+func isPanic(line string) bool { return strings.HasPrefix(line, "panic: ") }
+
 func (r *report) endPackage(e event) {
 	status := "ok  "
 	if e.Action == "fail" {
@@ -131,6 +139,9 @@ func (r *report) endPackage(e event) {
 		// A crash or a timeout leaves tests unfinished.
 		for _, test := range slices.Sorted(maps.Keys(r.output[e.Package])) {
 			r.printOutput(e.Package, test, r.output[e.Package][test])
+			if test != "" && !strings.Contains(test, "/") {
+				r.failures = append(r.failures, e.Package+" "+test+" (did not finish)")
+			}
 		}
 		if !slices.ContainsFunc(r.failures, func(f string) bool { return strings.HasPrefix(f, e.Package+" ") }) {
 			r.failures = append(r.failures, e.Package+" (build error, crash, timeout or TestMain)")
@@ -142,7 +153,7 @@ func (r *report) endPackage(e event) {
 }
 
 func (r *report) printOutput(pkg, test string, lines []string) {
-	if !r.verbose {
+	if !r.verbose && len(lines) > 0 {
 		fmt.Fprintf(r.out, "=== %s %s\n%s", pkg, test, strings.Join(lines, ""))
 	}
 }
