@@ -145,7 +145,9 @@ func (s *session) announce(stream Stream, prefix string) error {
 func (s *session) subscribe(ctx context.Context, sub *subscription) error {
 	sub.session, sub.sequence = s, s.groupCount.Load()
 	sub.ctx, sub.cancel = context.WithCancel(ctx)
-	_, err := sub.request.Write(subscribeReply(s.conn.Protocol(), sub.sequence))
+	// The reply is only queued, so that it shares a write with the first frames.
+	reply := writer{buffers: [][]byte{subscribeReply(s.conn.Protocol(), sub.sequence)}}
+	err := reply.writeTo(sub.request, false)
 	if err == nil {
 		err = s.add(sub)
 	}
