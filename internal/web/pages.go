@@ -15,6 +15,7 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 			h.allowFraming(w.Header(), r)
 		}
 		if name == "watch" || name == "embed" {
+			crowd.count()
 			h.arrivals.wait(r.Context(), cpuBusy)
 		}
 		if !h.pages.Exists(r.Context(), kind, r.PathValue("ref")) {
