@@ -125,6 +125,28 @@ func TestPushedState(t *testing.T) {
 	}
 }
 
+// TestInterpretationIsQuietInBreak checks that a language's own socket stops its pings too.
+func TestInterpretationIsQuietInBreak(t *testing.T) {
+	parallelHeavy(t, 15*time.Second)
+	e := newInterpretedEvent(t, map[string]any{"absenceTimeout": 900})
+	e.goLive()
+	p := browser.StartLowCPU(t).Open(t, browser.Emulation{Width: 390, Height: 700})
+	p.AddInitScript(countSockets + `; delete window.RTCPeerConnection`)
+	p.Goto(e.node.URL("/hall/" + e.uuid))
+	clickShown(p, "#channels [value=fr]")
+	awaitUnmuted(p, "audio")
+	p.Wait(waitTimeout, `socketMessages > 0`)
+
+	e.mustCall(http.MethodPut, "/api/v1/shoal/lives/"+e.uuid+"/break", map[string]any{"message": "Coffee"}, nil)
+	e.waitFor("the socket is quiet", func() bool {
+		p.Do(`socketMessages = 0`)
+		e.sleep(2 * time.Second)
+		return browser.Eval[bool](p, `socketMessages === 0`)
+	})
+	e.resume(e.uuid)
+	awaitUnmuted(p, "audio")
+}
+
 // TestGuestWithoutSocketsChangesRooms checks that polling starts playback where WebSockets fail, and
 // that a guest stops counting in the room that they leave.
 func TestGuestWithoutSocketsChangesRooms(t *testing.T) {

@@ -4,6 +4,8 @@ export interface Target {
   audio: HTMLAudioElement;
   /** Returns how far behind the live edge to play, in s. */
   delay(): number;
+  /** Returns whether the server has said that nobody is speaking. */
+  idle(): boolean;
   /** Reports that the connection has ended, or could not be made. */
   closed(): void;
 }

@@ -13,9 +13,10 @@ const maxLead = 0.4;
 
 const ignore = () => undefined;
 
-export const connectPush: Connect = (url, { audio, delay, closed }) => {
+export const connectPush: Connect = (url, { audio, delay, idle, closed }) => {
   const options = {
     endpoint: { url: url.href },
+    idle,
     timeout: 5000,
     holdBack,
     margin: () => Math.max(0, delay() - holdBack),

@@ -144,6 +144,7 @@ export class Receiver {
     const connection: Connection = transport.connect(url, {
       audio: this.audio,
       delay: () => video?.delay() ?? 0,
+      idle: () => !this.channel?.speaking,
       closed: () => this.connection === connection && this.retry(),
     });
     this.connection = connection;

@@ -19,6 +19,8 @@ export interface Options {
   endpoint: Endpoint;
   /** Receives the stream's state over this source's session. */
   channel?: StateChannel | undefined;
+  /** For a source without a channel: whether the server has said that no media is to be expected. */
+  idle?(): boolean;
   /** The server must reply within this many ms, and media must be buffered within as many again. */
   timeout: number;
   /** The least distance to the live edge at which this browser plays smoothly, in s. */
@@ -330,7 +332,8 @@ export class PushSource implements Source {
     // The first pings measure the round trip. Without media, later ones show that the connection is alive.
     this.idleFor = this.bytes === 0 ? this.idleFor + interval : 0;
     // During a break, the pushed state shows that instead.
-    if (this.options.channel?.state?.details.status.onBreak) this.watchdog.received(false);
+    const { channel, idle } = this.options;
+    if (channel?.state?.details.status.onBreak || idle?.()) this.watchdog.received(false);
     else if ((count < 16 && count % 4 === 3) || this.idleFor > interval) void this.route.ping();
     if (this.idleFor > outage) this.watchdog.reset(); // the stalls before it were not this transport's fault
     if (count > 0) this.listener.loaded(this.bytes, interval);
