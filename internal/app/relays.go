@@ -69,7 +69,7 @@ func (n *streams) streamsForRelays() (all []link.Stream) {
 			_, held := n.hub.Stream(id)
 			all = append(all, link.Stream{
 				ID: id, Title: v.Name, State: state.String(), Unlisted: v.Privacy != catalog.Public, Held: held,
-				Captions: n.captions.Languages(context.Background(), id),
+				Captions: n.captions.Languages(context.Background(), id), EmbeddedLanguage: n.captions.EmbeddedLanguage(id),
 			})
 		}
 	}

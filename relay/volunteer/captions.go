@@ -6,6 +6,7 @@ import (
 	"net"
 
 	"shoal/internal/media"
+	"shoal/relay/volunteer/link"
 )
 
 // captionSource returns the node that supplies a stream's captions, or nil. It is the preferred source
@@ -28,6 +29,17 @@ func (r *Relay) captionSource(id media.LiveID) *node {
 func (r *Relay) hasCaptions(id media.LiveID) bool {
 	s, _ := r.stream(id)
 	return len(s.Captions) > 0
+}
+
+// declareCaptions updates the language that the streams' playlists give for CEA-608 captions.
+func (r *Relay) declareCaptions(streams []link.Stream) {
+	for _, s := range streams {
+		current, _ := r.stream(s.ID)
+		r.Streams.Hub.ExpectClosedCaptions(s.ID, current.EmbeddedLanguage)
+		if held, ok := r.Streams.Hub.Stream(s.ID); ok {
+			held.SetCaptionLanguage(current.EmbeddedLanguage)
+		}
+	}
 }
 
 func (r *Relay) openCaptions(ctx context.Context, id media.LiveID) (net.Conn, error) {

@@ -175,6 +175,8 @@ func (r *Relay) readDirectives(n *node, config *tls.Config) error {
 	var useTCP sync.Once
 	for {
 		r.forgetWithdrawn()
+		listed := n.directive.Streams
+		r.declareCaptions(listed)
 		d, err := link.ReadMessage(n.conn, n.control, link.ParseDirective)
 		if err != nil {
 			return err
@@ -182,6 +184,7 @@ func (r *Relay) readDirectives(n *node, config *tls.Config) error {
 		r.mu.Lock()
 		n.directive, r.knownNodes = d, d.Nodes
 		r.mu.Unlock()
+		r.declareCaptions(listed) // forgets those that are no longer listed
 		if d.Lossy {
 			useTCP.Do(func() { r.tasks.Go(func() { r.maintainMedia(n, config, d.Nodes) }) })
 		}

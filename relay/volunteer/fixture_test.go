@@ -227,7 +227,7 @@ func (in *instance) start(n *testNode) {
 			return all
 		},
 		Streams: func() []link.Stream {
-			return []link.Stream{{ID: streamID, Title: "Concert", State: "live", Unlisted: in.unlisted.Load()}}
+			return []link.Stream{{ID: streamID, Title: "Concert", State: "live", Unlisted: in.unlisted.Load(), EmbeddedLanguage: "fr"}}
 		},
 	})
 	transport := &quic.Transport{Conn: n.conn}

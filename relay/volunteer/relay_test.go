@@ -33,6 +33,9 @@ func TestRelayServesItsNetworkUntilRevoked(t *testing.T) {
 		if reply := r.call("GET", "/api/v1/shoal/lives/"+string(streamID), nil).Body.String(); !strings.Contains(reply, `"state":"live"`) {
 			t.Errorf("playback details: %s", reply)
 		}
+		if s, _ := r.Streams.Hub.Stream(streamID); s.CaptionLanguage() != "fr" {
+			t.Errorf("the captions' language is %q, want fr", s.CaptionLanguage())
+		}
 		await(t, "the admin to see a viewer", func() bool {
 			r.call("POST", "/api/v1/videos/"+string(streamID)+"/views", strings.NewReader(`{"sessionId":"one"}`))
 			c := in.status().Connection

@@ -28,7 +28,7 @@ func (s *Service) decodeEmbedded(ctx context.Context, decoders map[*live.Stream]
 		if stream.Window(media.Main) == nil || !stream.HasClosedCaptions() {
 			continue
 		}
-		language := s.embeddedLanguage(ctx, stream.ID())
+		language := s.guessLanguage(ctx, stream.ID())
 		stream.SetCaptionLanguage(language)
 		frames, d := stream.TakeCaptionFrames(), decoders[stream]
 		if len(frames) == 0 && d == nil || !s.opts.Lives.IsLocal(stream.ID()) {
@@ -60,8 +60,18 @@ func (s *Service) decodeEmbedded(ctx context.Context, decoders map[*live.Stream]
 	}
 }
 
-// embeddedLanguage guesses the language of CC1, which does not declare one.
-func (s *Service) embeddedLanguage(ctx context.Context, id media.LiveID) string {
+// EmbeddedLanguage returns the language of a stream's CEA-608 captions, or "" if it has had none.
+func (s *Service) EmbeddedLanguage(id media.LiveID) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if st := s.streams[id]; st != nil {
+		return st.embedded
+	}
+	return ""
+}
+
+// guessLanguage guesses the language of CC1, which does not declare one.
+func (s *Service) guessLanguage(ctx context.Context, id media.LiveID) string {
 	if v, ok := s.opts.Library.Video(string(id)); ok {
 		if language, ok := parseLanguage(v.Language); ok {
 			return language

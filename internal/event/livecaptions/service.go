@@ -113,6 +113,7 @@ type stream struct {
 	session   string // the open one, or ""
 	activeAt  time.Time
 	languages []string
+	embedded  string  // the language of the CEA-608 captions
 	held      []entry // waiting for delayed media
 	input     input
 }
@@ -177,6 +178,7 @@ func (s *Service) add(e entry, delayed bool) {
 		st.languages = append(st.languages, e.Cue.Language)
 	}
 	if e.Cue.Embedded {
+		st.embedded = e.Cue.Language
 		s.opts.Hub.ExpectClosedCaptions(e.Stream, e.Cue.Language)
 	}
 	if e.Save {

@@ -113,6 +113,8 @@ type Stream struct {
 	First uint64 `json:"first,omitempty"`
 	// Captions lists the languages of the live captions. If it is empty, they must not be requested.
 	Captions []string `json:"captions,omitempty"`
+	// EmbeddedLanguage is the language of the CEA-608 captions, or "" if the video has none.
+	EmbeddedLanguage string `json:"embeddedLanguage,omitempty"`
 	// Held means that the sender has the stream in memory.
 	Held bool `json:"held,omitempty"`
 	// Parent, if set, is the relay that supplies the stream's chunks. Digests still come from a
