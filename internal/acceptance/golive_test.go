@@ -6,7 +6,6 @@ package acceptance
 
 import (
 	"context"
-	"flag"
 	"net/http"
 	"slices"
 	"sync"
@@ -21,20 +20,19 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-var goLiveShare = flag.Float64("go-live-share", 0.125, "the node's share of a core in the Go live benchmark; use TestPhoneRush's allowance")
-
 // firstFrame holds when the encoder sent a guest's first frame, and when the guest had all of it.
 type firstFrame struct{ sent, received time.Time }
 
-// TestGoLiveWithWaitingGuests presses Go live while guests wait on their sockets. The broadcast
-// starts at the encoder's next keyframe, because earlier frames belong to the rehearsal. The limit
-// applies from that keyframe on.
+// TestGoLiveWithWaitingGuests is the short form of TestPhoneRush's Go live case.
 func TestGoLiveWithWaitingGuests(t *testing.T) {
 	parallel(t, 5*time.Second)
-	guests := 30
-	if testenv.Bench() {
-		guests = 300
-	}
+	goLiveWithGuests(t, 30, 1)
+}
+
+// goLiveWithGuests presses Go live while guests wait on their sockets at a node that has a share of
+// a core. The broadcast starts at the encoder's next keyframe, because earlier frames belong to the
+// rehearsal. The limit applies from that keyframe on.
+func goLiveWithGuests(t *testing.T, guests int, share float64) {
 	h := newSite(t, node.Options{Args: []string{"--moq.max-connections", "1000"}, Env: []string{"GOMAXPROCS=1"}})
 	v, in := h.createLive("Opening", map[string]any{"rehearsal": true})
 	runPublisher(t, &encoder.Publisher{URL: in.address(), Source: paddedClip(t, 8*time.Second, 900).Loop(), Mark: true})
@@ -54,8 +52,8 @@ func TestGoLiveWithWaitingGuests(t *testing.T) {
 		})
 	}
 	h.awaitMetricValue("shoal_moq_waiting_sessions", float64(guests))
-	if testenv.Bench() {
-		running.Go(func() { limitCPU(ctx, t, h.node.PID(), *goLiveShare) })
+	if share < 1 {
+		running.Go(func() { limitCPU(ctx, t, h.node.PID(), share) })
 		h.sleep(time.Second)
 	}
 	pressed := time.Now()

@@ -87,6 +87,9 @@ func TestPhoneRush(t *testing.T) {
 			testenv.Within(t, "the slowest start", rush(t, node, allowance), c.maxStart)
 		})
 	}
+	if allowance > 0 {
+		t.Run("Go live", func(t *testing.T) { goLiveWithGuests(t, 300, allowance) })
+	}
 }
 
 // rushServer is a process that phones visit.
