@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -76,6 +77,23 @@ func enterPullField(p *browser.Page, field, text, want string) {
 	p.Click("#panel-pull [name=" + field + "]")
 	p.Press(text + "\r")
 	p.Wait(waitTimeout, fmt.Sprintf(`document.querySelector('#panel-pull').innerText.includes(%q)`, want))
+}
+
+func TestPullPanelNamesFailedPart(t *testing.T) {
+	parallel(t, 8*time.Second)
+	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/live.m3u8" {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		fmt.Fprint(w, "#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=500000\nvideo.m3u8\n")
+	}))
+	defer origin.Close()
+	h := newSite(t, node.Options{})
+	v, _ := h.createLive("Hall", nil)
+	p := openPullPanel(h, v.UUID)
+	enterPullField(p, "url", origin.URL+"/live.m3u8", "the playlist that it leads to cannot be loaded")
+	keepScreenshot(t, "studio-pull-error.png", p)
 }
 
 // TestPullPanel sets up a camera in the studio. The camera is another stream of the same node.

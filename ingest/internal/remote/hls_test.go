@@ -102,6 +102,11 @@ func TestHLSFormats(t *testing.T) {
 		format, _, _ := strings.Cut(name, "-")
 		formats[name] = formats[format]
 	}
+	// These servers have a backup. The main server's files with the given prefix fail after 7 s.
+	outages := map[string]string{"ts-video-fails": "v0", "ts-audio-fails": "v1", "ts-both-fail": "v"}
+	for name := range outages {
+		formats[name] = separate
+	}
 	dir := t.TempDir()
 	args := []string{"-v", "error", "-i", clips.File(t, "-f lavfi -i testsrc2=160x90:r=25 -f lavfi -i sine=r=48000 -t 12 "+
 		"-c:v libx264 -preset ultrafast -bf 2 -g 50 -c:a aac -aac_coder fast clip.mp4")}
@@ -122,6 +127,21 @@ func TestHLSFormats(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				start, r := time.Now(), new(recorder)
 				err := newSource(t, "/"+name+"/master", func(w http.ResponseWriter, r *http.Request) {
+					if prefix, ok := outages[name]; ok {
+						file := filepath.Base(r.URL.Path)
+						isMain := strings.Contains(r.URL.Path, "/main/")
+						switch {
+						case file == "master":
+							for _, server := range []string{"main", "backup"} {
+								fmt.Fprint(w, audioEntry(server, server+"/v1.m3u8"), variantEntry(90, server+"/v0.m3u8"))
+							}
+							return
+						case isMain && strings.HasPrefix(file, prefix) && time.Since(start) > 7*time.Second:
+							w.WriteHeader(http.StatusServiceUnavailable)
+							return
+						}
+						r.URL.Path = "/" + name + "/" + file
+					}
 					if ext := filepath.Ext(r.URL.Path); changes[name] != nil && (ext == ".ts" || ext == ".m4s") {
 						data, _ := os.ReadFile(dir + r.URL.Path)
 						_, _ = w.Write(changes[name](data))
