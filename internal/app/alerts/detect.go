@@ -23,7 +23,6 @@ import (
 	"shoal/internal/network/acme"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/retention"
-	"shoal/internal/storage/trim"
 )
 
 // lowDiskBytes is the threshold for the low-disk warning, measured as free space above the reserve.
@@ -41,7 +40,7 @@ type Detector struct {
 	Capacity  *capacity.Limiter
 	Retention *retention.Enforcer
 	Mistakes  *limit.Mistakes
-	Trims     *trim.Store
+	Trims     interface{ FailedSplits() map[string]error }
 	// NetworkFailures explains which network settings failed to start. It is "" if none did.
 	NetworkFailures string
 	Catalog         *catalog.Catalog
