@@ -168,14 +168,7 @@ func (c *call) trimOf(v *catalog.Video) (trim.Trim, error) {
 // trimCaptions converts the timestamps of stored captions from the untrimmed to the trimmed video.
 func (c *call) trimCaptions(v *catalog.Video, vtt []byte) ([]byte, error) {
 	t, err := c.trimOf(v)
-	vtt = captions.DropLiveAcross(vtt, t.Gaps.ToRecordingTime(t.Start), t.Gaps.ToRecordingTime(t.End))
-	if len(t.Gaps) > 0 {
-		vtt = captions.Remap(vtt, t.Gaps.ToReplayTime)
-	}
-	if err != nil || t.Start+t.End == 0 {
-		return vtt, err
-	}
-	return captions.Shift(vtt, -t.Start, t.Length()), nil
+	return t.Captions(vtt), err
 }
 
 // untrimCaptions is the inverse of trimCaptions, for a file that is being uploaded.

@@ -98,6 +98,8 @@ type myVideosQuery struct {
 	ChannelID *int64 `json:"channelId" rule:"min=1"`
 	SkipCount bool   `json:"skipCount"`
 
+	PrivacyOneOf []int64 `json:"privacyOneOf" rule:"max=5" enum:"1,2,3,4,5"`
+
 	ExceptTracks          bool `json:"exceptTracks" doc:"Leave out private audio uploads, which /api/v1/shoal/tracks lists."`
 	IncludeCollaborations bool `json:"includeCollaborations" doc:"Include the channels in whose crew you are."`
 }
@@ -107,6 +109,9 @@ func (a *API) getMyVideos(c *call, q *myVideosQuery, _ *None) (shape.Page[shape.
 		Viewer: c.Viewer(), OwnedBy: c.User.ID, States: allStates(), IsLive: q.IsLive, Search: q.Search, Sort: q.Sort, ExceptTracks: q.ExceptTracks,
 	}
 	f.Start, f.Count = q.bounds()
+	for _, p := range q.PrivacyOneOf {
+		f.Privacies = append(f.Privacies, catalog.Privacy(p))
+	}
 	if q.IncludeCollaborations {
 		f.OrCrew = c.User.Crew
 	}

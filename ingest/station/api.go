@@ -10,6 +10,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog/stations"
+	"shoal/internal/sys/spreadsheet"
 )
 
 // Operations implements api.Routes.
@@ -20,7 +21,7 @@ func (s *Service) Operations() []api.Operation {
 	program := op("getProgram", "GET", "program", "List what a stream has scheduled for the next seven days.")
 	program.Access = api.Anyone
 	export := op("exportPlayLog", "GET", "plays.csv", "Export a station's play log as CSV, oldest first.")
-	export.Query, export.Reply, export.ReplyType = api.TypeOf[exportQuery](), api.TypeOf[api.Raw](), typeCSV
+	export.Query, export.Reply, export.ReplyType = api.TypeOf[exportQuery](), api.TypeOf[api.Raw](), spreadsheet.ContentType
 	export.Status, export.Run = http.StatusOK, s.exportPlays
 	return slices.Concat(
 		[]api.Operation{

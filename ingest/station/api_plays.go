@@ -2,23 +2,19 @@ package station
 
 import (
 	"cmp"
-	"encoding/csv"
-	"io"
 	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
-	"unicode"
 
 	"shoal/internal/api"
 	"shoal/internal/api/schema"
 	"shoal/internal/catalog/stations"
+	"shoal/internal/sys/spreadsheet"
 )
 
 const (
-	typeCSV = "text/csv; charset=utf-8"
 	// recentPlays is how many entries listPlays returns.
 	recentPlays = 50
 )
@@ -77,12 +73,10 @@ func (s *Service) exportPlays(c *api.Call) error {
 	}
 	s.opts.PlayLog.flush(ctx)
 	h := c.Writer.Header()
-	h.Set("Content-Type", typeCSV)
+	h.Set("Content-Type", spreadsheet.ContentType)
 	h.Set("Content-Disposition", `attachment; filename="play-log.csv"`)
 	h.Set("Cache-Control", "private, no-store")
-	_, _ = io.WriteString(c.Writer, "\ufeff") // or Excel does not read it as UTF-8
-	out := csv.NewWriter(c.Writer)
-	out.UseCRLF = true
+	out := spreadsheet.NewWriter(c.Writer)
 	_ = out.Write(playColumns)
 	for p, err := range s.opts.Store.Plays(ctx, id, from, to) {
 		if err != nil {
@@ -105,36 +99,17 @@ func playRow(p *stations.Play, zone *time.Location) []string {
 		played = strconv.FormatFloat(p.Played, 'f', 0, 64)
 	}
 	return []string{
-		at.Format(time.DateTime), at.Format("UTC-07:00"), escapeCell(p.Title), p.Source, escapeCell(p.Name), strconv.Itoa(p.Listeners),
-		escapeCell(p.Artist), escapeCell(p.Track), escapeCell(p.Album), escapeISRC(p.ISRC), played,
+		at.Format(time.DateTime), at.Format("UTC-07:00"), spreadsheet.Text(p.Title), p.Source, spreadsheet.Text(p.Name), strconv.Itoa(p.Listeners),
+		spreadsheet.Text(p.Artist), spreadsheet.Text(p.Track), spreadsheet.Text(p.Album), escapeISRC(p.ISRC), played,
 	}
 }
 
-// isrcPattern matches a recording code. Some, such as DECA12600001, look like a date to escapeCell.
+// isrcPattern matches a recording code. Some, such as DECA12600001, look like a date to spreadsheet.Text.
 var isrcPattern = regexp.MustCompile(`^[A-Z]{2}[A-Z0-9]{3}\d{7}$`)
 
 func escapeISRC(cell string) string {
 	if isrcPattern.MatchString(cell) {
 		return cell
 	}
-	return escapeCell(cell)
-}
-
-// spreadsheetFormula matches the start of a formula, either at the start of a cell or after a
-// semicolon. Spreadsheets that expect semicolons as separators would start a new cell there.
-var spreadsheetFormula = regexp.MustCompile(`(^|;)([\s"]*[=+\-@＝＋－＠])`)
-
-// spreadsheetValue matches text that an English-language spreadsheet would convert to a boolean, a
-// date or a time, such as "True", "May 4" and "3 AM".
-var spreadsheetValue = regexp.MustCompile(`(?i)^\s*(true|false|[\d\W]*(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\W*\d[\d\W]*|` +
-	`\d[\d\W]*((jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*|[ap]m?)|#n/a)\s*$`)
-
-// escapeCell inserts apostrophes where a spreadsheet would see a formula, a number or a date.
-func escapeCell(cell string) string {
-	cell = spreadsheetFormula.ReplaceAllString(cell, "$1'$2")
-	_, parseErr := strconv.ParseFloat(cell, 64)
-	if cell != "" && cell[0] != '\'' && (parseErr == nil || spreadsheetValue.MatchString(cell) || !strings.ContainsFunc(cell, unicode.IsLetter)) {
-		return "'" + cell
-	}
-	return cell
+	return spreadsheet.Text(cell)
 }

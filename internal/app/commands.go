@@ -79,6 +79,7 @@ func commands(version string) *state.Registry {
 	catalog.RegisterOutcomes(reg)
 	catalog.RegisterReplayCaptions(reg)
 	talks.RegisterEndings(reg)
+	talks.RegisterDetails(reg)
 	reg.MarkEssential(essentialCommands...)
 	return reg
 }

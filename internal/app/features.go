@@ -13,7 +13,6 @@ import (
 	"shoal/ingest/pull"
 	"shoal/ingest/station"
 	"shoal/internal/app/streammon"
-	"shoal/internal/catalog/attendance"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/tracks"
 	"shoal/internal/event/program"
@@ -66,6 +65,7 @@ func newFeatures(o *outputs) *features {
 	n.monitor = n.attachStreamMonitor(deadAir)
 	n.attachAlerts(deadAir)
 	n.attachAttendance()
+	n.attachArchive()
 	n.attachDelay()
 	n.attachLanguages()
 	n.programs = n.attachTalks()
@@ -122,16 +122,6 @@ func (n *streams) attachDeadAir(stations *station.Service) *deadair.Monitor {
 	n.mount(deadair.Routes)
 	n.serve(untilCanceled("dead air", monitor.Run))
 	return monitor
-}
-
-// attachAttendance records the audience of broadcasts and reports it to their owners.
-func (n *services) attachAttendance() {
-	recorder := attendance.New(attendance.Options{
-		Proposer: n.cluster, Reader: n.cluster, Sessions: n.catalog.OpenSessions, IsLeader: n.cluster.Leads, Now: n.cluster.Now, Log: n.log,
-		Viewers: n.viewerCount,
-	})
-	n.mount(attendance.Routes{Recorder: recorder})
-	n.serve(untilCanceled("audience history", recorder.Run))
 }
 
 // webhookNodes lists the nodes whose outages webhooks report. It is empty for a single node.

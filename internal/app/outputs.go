@@ -78,6 +78,7 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 	}
 	replays.EnableForwarding(n.replicas) // forwards requests for recordings on other nodes
 	replays.ListCaptions(n.replayCaptions)
+	replays.TagDownloads(n.downloadTags)
 	server, err := hls.New(n.source.Lives, n.source.Gate, replays, n.cfg.HLS, n.metrics)
 	if err != nil {
 		return nil, nil, err

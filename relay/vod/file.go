@@ -15,6 +15,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
 	"shoal/internal/storage/recording"
+	"shoal/internal/sys/filename"
 	"shoal/relay"
 )
 
@@ -300,6 +301,9 @@ func (s *Server) serveDownload(ex *exchange, res *resource) error {
 	if errors.Is(err, recording.ErrEmpty) {
 		return errNoDownload
 	}
+	if err == nil {
+		mp4, err = s.addTags(ex, res, mp4)
+	}
 	if err != nil {
 		return fmt.Errorf("session %s: %w", recs[0].session, err)
 	}
@@ -307,7 +311,7 @@ func (s *Server) serveDownload(ex *exchange, res *resource) error {
 	defer file.Close()
 	content := &errorRecorder{ReadSeeker: file}
 	if res.download {
-		ex.w.Header().Set("Content-Disposition", attachment(video.Name, suffix))
+		ex.w.Header().Set("Content-Disposition", filename.Attachment(video.Name, suffix))
 	}
 	ex.serveContent(content, contentHeaders{
 		contentType: contentType, publicCacheControl: cacheRevalidate, privateCacheControl: privateRevalidate,

@@ -32,6 +32,7 @@ type Server struct {
 	capacity relay.Capacity
 	captions CaptionLister // may be nil
 	pacer    DownloadPacer // may be nil
+	tagger Tagger // may be nil
 
 	deriver *hls.Deriver
 	cache   *playlistCache
@@ -143,9 +144,13 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, res *resource) er
 	if err := s.admitNewViewer(r, res); err != nil {
 		return err
 	}
-	ex := &exchange{w: w, r: r, token: token}
-	if s.isPaced(r, res) {
-		paced, done := s.pacer(r.Context(), w, s.BitRate(res.uuid))
+	return s.respond(&exchange{w: w, r: r, token: token}, res)
+}
+
+// respond answers a request that has been admitted.
+func (s *Server) respond(ex *exchange, res *resource) error {
+	if s.isPaced(ex.r, res) {
+		paced, done := s.pacer(ex.r.Context(), ex.w, s.BitRate(res.uuid))
 		defer done()
 		ex.w = paced
 	}

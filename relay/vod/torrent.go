@@ -12,6 +12,7 @@ import (
 	"shoal/internal/network/forward"
 	"shoal/internal/network/httpd"
 	"shoal/internal/storage/recording"
+	"shoal/internal/sys/filename"
 	"shoal/relay/hls"
 )
 
@@ -104,7 +105,7 @@ func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) err
 		return fmt.Errorf("session %s: %w", recs[0].session, err)
 	}
 	if res.download {
-		w.Header().Set("Content-Disposition", attachment(video.Name, ".torrent"))
+		w.Header().Set("Content-Disposition", filename.Attachment(video.Name, ".torrent"))
 	}
 	file := fileVersion{recs[0].session + "-" + string(rendition), mp4.Size()}
 	t.writeTorrent(ex, &res, mp4, file, !video.Download || !t.opts.Public(res.uuid))

@@ -12,17 +12,18 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/event/talks"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
 
 func register(reg *state.Registry) {
-	catalogtest.Register(reg)
+	catalogtest.Register(reg, catalog.RegisterWithheld, talks.Register)
 	Register(reg)
 }
 
 func TestCorpus(t *testing.T) {
-	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "attendance-1", Run: script})
+	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "attendance-1", Run: script}, fsmtest.Script{Name: "attendance-2", Run: watchTimeScript})
 }
 
 func TestRecorder(t *testing.T) { script(t, fsmtest.New(t, register)) }

@@ -21,6 +21,11 @@ const (
 	saveInterval = 10 * time.Minute
 	retryDelay   = 30 * time.Second
 	saveTimeout  = 2 * time.Second
+	// offlineMinutes is how many minutes a board collects before it queues them, since its queue
+	// has a limited number of entries.
+	offlineMinutes = 30
+	// maxSampleGap is the longest time that one sample stands for. A longer gap is a clock step.
+	maxSampleGap = 15 * time.Second
 	// maxAge is how long counts that cannot be saved stay in memory.
 	maxAge = 24 * time.Hour
 )
@@ -35,6 +40,9 @@ type Options struct {
 	Viewers func(video string) int
 	// IsLeader reports whether this node is the leader.
 	IsLeader func() bool
+	// IsOffline, if set, reports whether the leader cannot see this node's viewers, and Proposer
+	// queues commands for it.
+	IsOffline func() bool
 	// Now returns the cluster's time, which is also the source of broadcast timestamps. It defaults
 	// to time.Now.
 	Now func() time.Time
@@ -43,10 +51,12 @@ type Options struct {
 
 // Recorder samples the audience of running broadcasts. Every node keeps the counts in memory until
 // they are saved, and only the leader saves them, so no counts are lost when one node fails.
+// A venue's board also saves what it has counted without the leader.
 type Recorder struct {
 	opts         Options
 	index        uint64 // state index at which the open sessions were read
 	openSessions []catalog.Session
+	lastSample time.Time
 
 	mu      sync.Mutex
 	unsaved map[string]*batch // by session
@@ -54,15 +64,19 @@ type Recorder struct {
 
 // batch holds the unsaved counts of one broadcast.
 type batch struct {
-	counts   Counts
+	counts   minutes
 	nextSave time.Time // time of the next attempt to save
 	ended    bool
+	offline bool // the leader may have missed some of the counts
 }
 
 // New returns a Recorder, which samples once Run is called.
 func New(o Options) *Recorder {
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if o.IsOffline == nil {
+		o.IsOffline = func() bool { return false }
 	}
 	return &Recorder{opts: o, unsaved: map[string]*batch{}}
 }
@@ -73,8 +87,12 @@ func (r *Recorder) Run(ctx context.Context) error {
 		r.sample(ctx, r.opts.Now())
 		r.flush(ctx, r.opts.Now())
 	}
-	// Pass a future time, so that every batch is due and is saved before the node stops.
-	r.flush(context.WithoutCancel(ctx), r.opts.Now().Add(saveInterval))
+	// Save every batch before the node stops.
+	now := r.opts.Now()
+	for _, b := range r.unsaved {
+		b.ended, b.nextSave = true, now
+	}
+	r.flush(context.WithoutCancel(ctx), now)
 	return nil
 }
 
@@ -83,14 +101,14 @@ func (r *Recorder) Run(ctx context.Context) error {
 func (r *Recorder) Counts(ctx context.Context, session string) (Counts, error) {
 	unsaved := r.pending(session) // read first, or a concurrent save could hide counts
 	counts, err := loadCounts(ctx, r.opts.Reader, session, 0)
-	for minute, viewers := range unsaved {
-		counts[minute] = max(counts[minute], viewers)
+	for minute, c := range unsaved {
+		counts[minute] = max(counts[minute], c.viewers)
 	}
 	return counts, err
 }
 
 // pending returns a copy of a broadcast's unsaved counts.
-func (r *Recorder) pending(session string) Counts {
+func (r *Recorder) pending(session string) minutes {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if b := r.unsaved[session]; b != nil {
@@ -107,6 +125,12 @@ func (r *Recorder) sample(ctx context.Context, now time.Time) {
 			r.index, r.openSessions = index, open
 		}
 	}
+	elapsed := now.Sub(r.lastSample)
+	if elapsed < 0 || elapsed > maxSampleGap {
+		elapsed = sampleInterval
+	}
+	r.lastSample = now
+	offline := r.opts.IsOffline()
 	viewers := map[string]int{}
 	for _, s := range r.openSessions {
 		viewers[s.UUID] = r.opts.Viewers(s.Video)
@@ -118,12 +142,16 @@ func (r *Recorder) sample(ctx context.Context, now time.Time) {
 			continue
 		}
 		if r.unsaved[session] == nil {
-			r.unsaved[session] = &batch{counts: Counts{}, nextSave: now.Add(saveInterval)}
+			r.unsaved[session] = &batch{counts: minutes{}, nextSave: now.Add(saveInterval)}
 		}
 		counts := r.unsaved[session].counts
-		counts[minuteOf(now)] = max(counts[minuteOf(now)], n)
+		c := counts[minuteOf(now)]
+		c.viewers = max(c.viewers, n)
+		c.watched += time.Duration(n) * elapsed
+		counts[minuteOf(now)] = c
 	}
 	for session, b := range r.unsaved {
+		b.offline = b.offline || offline
 		if _, running := viewers[session]; !running && !b.ended {
 			b.ended, b.nextSave = true, now
 		}
@@ -140,41 +168,65 @@ func (r *Recorder) flush(ctx context.Context, now time.Time) {
 		if wait := b.nextSave.Sub(now); wait > 0 && wait <= saveInterval {
 			continue
 		}
-		lastSaved, err := r.save(ctx, session, b.counts)
-		if err != nil && !errors.Is(err, state.ErrNotYet) {
-			r.opts.Log.Debug("failed to save audience history", "session", session, "error", err)
+		if b.ended || len(b.counts) > offlineMinutes || !r.opts.IsOffline() {
+			r.flushBatch(ctx, session, b, now)
 		}
-		lastSaved = max(lastSaved, minuteOf(now.Add(-maxAge)))
-		r.mu.Lock()
-		maps.DeleteFunc(b.counts, func(minute int64, _ int) bool { return minute <= lastSaved })
-		if b.nextSave = now.Add(retryDelay); len(b.counts) == 0 {
-			delete(r.unsaved, session)
-		}
-		r.mu.Unlock()
 	}
 }
 
-// save proposes the counts if this node is the leader. On any other node, it checks which of the
-// counts the leader has saved. It returns the last minute that is in the replicated state.
-func (r *Recorder) save(ctx context.Context, session string, counts Counts) (lastSaved int64, err error) {
+func (r *Recorder) flushBatch(ctx context.Context, session string, b *batch, now time.Time) {
+	due := maps.Clone(b.counts)
+	if !b.ended {
+		delete(due, minuteOf(now)) // its watch time is still growing
+	}
+	lastSaved, err := r.save(ctx, session, due, b.offline || r.opts.IsLeader())
+	if err != nil && !errors.Is(err, state.ErrNotYet) {
+		r.opts.Log.Debug("failed to save audience history", "session", session, "error", err)
+	}
+	lastSaved = max(lastSaved, minuteOf(now.Add(-maxAge)))
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	b.nextSave = now.Add(saveInterval)
+	b.offline = b.offline && err != nil
+	for minute := range due {
+		if minute <= lastSaved {
+			delete(b.counts, minute)
+		} else {
+			b.nextSave = now.Add(retryDelay)
+		}
+	}
+	if len(b.counts) == 0 {
+		delete(r.unsaved, session)
+	}
+}
+
+// save proposes the counts, or else checks which of them the leader has saved. It returns the last
+// minute that is in the replicated state.
+func (r *Recorder) save(ctx context.Context, session string, counts minutes, propose bool) (lastSaved int64, err error) {
+	if len(counts) == 0 {
+		return 0, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
-	minutes := slices.Sorted(maps.Keys(counts))
-	if !r.opts.IsLeader() {
-		saved, err := loadCounts(ctx, r.opts.Reader, session, minutes[0])
+	sorted := slices.Sorted(maps.Keys(counts))
+	if !propose {
+		saved, err := loadCounts(ctx, r.opts.Reader, session, sorted[0])
 		for minute, viewers := range saved {
-			if viewers >= counts[minute] { // a lower count was saved before the minute was over
+			if viewers >= counts[minute].viewers { // a lower count was saved before the minute was over
 				lastSaved = max(lastSaved, minute)
 			}
 		}
 		return lastSaved, err
 	}
-	cmd := saveCounts{Session: session}
-	for _, minute := range minutes {
-		cmd.Counts = append(cmd.Counts, [2]int64{minute, int64(counts[minute])})
+	cmd := saveCountsV2{Session: session}
+	for _, minute := range sorted {
+		c := counts[minute]
+		seconds := c.watched.Round(time.Second) / time.Second
+		cmd.Counts = append(cmd.Counts, [3]int64{minute, int64(c.viewers), int64(seconds)})
 	}
-	if _, err := r.opts.Proposer.Propose(ctx, cmd); err != nil {
+	if _, err := state.Newest(ctx, r.opts.Proposer, cmd, cmd.withoutWatchTime()); err != nil {
 		return 0, err
 	}
-	return minutes[len(minutes)-1], nil
+	return sorted[len(sorted)-1], nil
 }

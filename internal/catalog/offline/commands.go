@@ -42,6 +42,7 @@ type rule struct {
 // cannot roll back a single command, so none of them may widen an audience and then be refused.
 var rules = map[string]rule{
 	"moderation.log.note": {released: true, automatic: true, bulky: true},
+	"attendance.save":     {automatic: true, bulky: true},
 	"stations.plays.add":  {released: true, automatic: true, bulky: true},
 
 	"catalog.live.create": {subject: newStream, label: "new stream", released: true},

@@ -27,6 +27,7 @@ func newRoom(t *testing.T) *room {
 		Register(reg)
 		catalog.RegisterOutcomes(reg)
 		RegisterEndings(reg)
+		RegisterDetails(reg)
 	})
 	r := &room{t: t, catalog: catalog.New(db, db), talks: New(db, db), now: db.Now()}
 	ctx := t.Context()

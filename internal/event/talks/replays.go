@@ -32,14 +32,16 @@ type Replay struct {
 	HasCut   bool // it directly follows another replay
 }
 
+// followsReplay is Replay.HasCut for session s.
+const followsReplay = `EXISTS (SELECT 1 FROM session_continuation k CROSS JOIN session p ON p.uuid = k.previous WHERE k.session = s.uuid AND p.replay <> '')`
+
 // Replays lists a stream's latest replays, oldest first.
 func (s *Store) Replays(ctx context.Context, stream int64) ([]Replay, error) {
 	all, err := state.Get(ctx, s.reader, func(q state.Querier) ([]Replay, error) {
 		return state.List(ctx, q, "replays of talks", func(row state.Row) (r Replay, err error) {
 			err = row.Scan(&r.UUID, &r.Talk, &r.Name, &r.Privacy, &r.Duration, &r.HasCut)
 			return r, err
-		}, `SELECT v.uuid, coalesce(m.talk, ''), v.name, v.privacy, v.duration,
-				EXISTS (SELECT 1 FROM session_continuation k CROSS JOIN session p ON p.uuid = k.previous WHERE k.session = s.uuid AND p.replay <> '')`+
+		}, `SELECT v.uuid, coalesce(m.talk, ''), v.name, v.privacy, v.duration, `+followsReplay+
 			sessionTables+` CROSS JOIN video v ON v.uuid = s.replay
 			WHERE s.video_id = ?1 AND v.account_id = (SELECT account_id FROM video WHERE id = ?1) ORDER BY s.id DESC LIMIT ?2`, stream, maxReplays)
 	})

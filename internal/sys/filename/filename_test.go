@@ -1,4 +1,4 @@
-package vod
+package filename
 
 import (
 	"mime"
@@ -21,12 +21,12 @@ func TestAttachment(t *testing.T) {
 		"\xff\xfe":               `attachment; filename="video.mp4"`,
 		"a\r\nSet-Cookie: x\x00": `attachment; filename="a Set-Cookie- x.mp4"`,
 	} {
-		if got := attachment(name, ".mp4"); got != want {
+		if got := Attachment(name, ".mp4"); got != want {
 			t.Errorf("%q: got  %s\nwant %s", name, got, want)
 		}
 	}
 	for _, long := range []string{strings.Repeat("a", 300), strings.Repeat("é", 300), strings.Repeat("𝄞", 300)} {
-		if n := fileName(long); len(n) > maxFileNameLength || len(n) < maxFileNameLength-4 || !utf8.ValidString(n) {
+		if n := Safe(long); len(n) > maxFileNameLength || len(n) < maxFileNameLength-4 || !utf8.ValidString(n) {
 			t.Errorf("%d bytes of %d", len(n), len(long))
 		}
 	}
@@ -36,9 +36,9 @@ func FuzzAttachment(f *testing.F) {
 	f.Add("Été: a « live »")
 	f.Add("..\\\"%")
 	f.Fuzz(func(t *testing.T, name string) {
-		field := attachment(name, ".mp4")
+		field := Attachment(name, ".mp4")
 		kind, params, err := mime.ParseMediaType(field)
-		if err != nil || kind != "attachment" || params["filename"] != fileName(name)+".mp4" {
+		if err != nil || kind != "attachment" || params["filename"] != Safe(name)+".mp4" {
 			t.Errorf("%q gives %s: %q, %v, %v", name, field, kind, params, err)
 		}
 		for i := range len(field) {

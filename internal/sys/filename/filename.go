@@ -1,6 +1,8 @@
-package vod
+// Package filename turns users' titles into the names of downloaded files.
+package filename
 
 import (
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -10,11 +12,14 @@ import (
 // number to make the name unique.
 const maxFileNameLength = 200
 
-// attachment returns a Content-Disposition value for a download named after the video, with the
+// deviceName matches the names that Windows reserves, whatever extension follows them.
+var deviceName = regexp.MustCompile(`(?i)^(con|prn|aux|nul|(com|lpt)[0-9¹²³]) *(\.|$)`)
+
+// Attachment returns a Content-Disposition value for a download named after the video, with the
 // given suffix (RFC 6266). A non-ASCII name is given twice: in ASCII for old clients, and in full
 // (RFC 8187).
-func attachment(title, suffix string) string {
-	name := fileName(title) + suffix
+func Attachment(title, suffix string) string {
+	name := Safe(title) + suffix
 	plain := toASCII(name)
 	field := `attachment; filename="` + plain + `"`
 	if plain != name {
@@ -23,9 +28,9 @@ func attachment(title, suffix string) string {
 	return field
 }
 
-// fileName turns a user's text into a safe file name. It removes path separators, characters that
+// Safe turns a user's text into a safe file name. It removes path separators, characters that
 // Windows (the strictest system) rejects, and characters that could disguise the extension.
-func fileName(s string) string {
+func Safe(s string) string {
 	s = strings.Map(func(r rune) rune {
 		switch {
 		case r == utf8.RuneError:
@@ -40,6 +45,9 @@ func fileName(s string) string {
 		return r
 	}, s)
 	s = strings.Trim(strings.Join(strings.Fields(s), " "), ". ")
+	if deviceName.MatchString(s) {
+		s = "_" + s
+	}
 	for len(s) > maxFileNameLength {
 		_, n := utf8.DecodeLastRuneInString(s)
 		s = s[:len(s)-n]

@@ -1,0 +1,61 @@
+package app
+
+import (
+	"context"
+	"net/http"
+
+	"shoal/internal/catalog/attendance"
+	"shoal/internal/event/report"
+	"shoal/internal/storage/archive"
+	"shoal/internal/storage/recording"
+	"shoal/relay/vod"
+)
+
+// attachAttendance records the audience of broadcasts and reports it to their owners.
+func (n *services) attachAttendance() {
+	recorder := attendance.New(attendance.Options{
+		Proposer:  n.queue,
+		Reader:    n.queue,
+		Sessions:  n.catalog.OpenSessions,
+		Viewers:   n.viewerCount,
+		IsLeader:  n.cluster.Leads,
+		IsOffline: func() bool { return n.cluster.Isolated() && n.queue.AcceptsSessions() },
+		Now:       n.cluster.Now,
+		Log:       n.log,
+	})
+	n.mount(attendance.Routes{Recorder: recorder})
+	n.mount(report.Routes{Talks: n.register.Talks, Attendance: recorder})
+	n.serve(untilCanceled("audience history", recorder.Run))
+}
+
+// attachArchive lets owners download their videos.
+func (n *outputs) attachArchive() {
+	n.mount(archive.Routes{
+		Talks: n.register.Talks,
+		Trims: n.trims,
+		Log:   n.log,
+		ServeMP4: func(w http.ResponseWriter, r *http.Request, file archive.MP4) error {
+			return n.replays.ServeExport(w, r, vod.Export(file))
+		},
+	})
+}
+
+// downloadTags implements vod.Tagger.
+func (n *streams) downloadTags(ctx context.Context, uuid string) (*recording.Tags, error) {
+	v, ok := n.library.Video(uuid)
+	if !ok {
+		return nil, vod.ErrUnavailable
+	}
+	talk, err := n.register.Talks.Details(ctx, v)
+	if talk == nil {
+		return nil, err
+	}
+	return &recording.Tags{
+		Title:       v.Name,
+		Artist:      talk.Speakers,
+		Album:       talk.Room,
+		Description: talk.Abstract,
+		Date:        talk.Date,
+		Modified:    v.Updated,
+	}, nil
+}

@@ -1,0 +1,96 @@
+package attendance
+
+import (
+	"context"
+	"time"
+
+	"shoal/cluster/state"
+)
+
+// watchTimeTable holds the audience of conference talks. Unlike the table attendance, it keeps a
+// talk that has no replay. Other streams are left out, because a station would fill it forever.
+const watchTimeTable = `
+CREATE TABLE watch_time (
+	session TEXT NOT NULL REFERENCES session (uuid) ON DELETE CASCADE,
+	minute INTEGER NOT NULL, -- only tells a session's rows apart, so clock corrections ignore it
+	viewers INTEGER NOT NULL,
+	seconds INTEGER NOT NULL, -- of all viewers together
+	PRIMARY KEY (session, minute)
+) STRICT, WITHOUT ROWID;`
+
+// count is the audience of one minute.
+type count struct {
+	viewers int           // the highest number at once
+	watched time.Duration // by all viewers together
+}
+
+// minutes maps minutes since 1970 to their audience.
+type minutes map[int64]count
+
+// saveCountsV2 is like saveCounts, and also stores a talk's watch time.
+type saveCountsV2 struct {
+	Session string     `json:"session"`
+	Counts  [][3]int64 `json:"counts"` // minute, viewers and seconds watched
+}
+
+func (saveCountsV2) Kind() string { return "attendance.save/2" }
+
+func (c saveCountsV2) withoutWatchTime() saveCounts {
+	old := saveCounts{Session: c.Session}
+	for _, count := range c.Counts {
+		old.Counts = append(old.Counts, [2]int64{count[0], count[1]})
+	}
+	return old
+}
+
+func (c saveCountsV2) Apply(tx *state.Tx) (any, error) {
+	for _, table := range []string{"watch_time", "talk_session"} {
+		if err := tx.RequireTable(table); err != nil {
+			return nil, err
+		}
+	}
+	for _, count := range c.Counts {
+		_, err := tx.Exec(`INSERT INTO watch_time SELECT uuid, ?2, ?3, ?4 FROM session
+			WHERE uuid = ?1 AND EXISTS (SELECT 1 FROM talk_session WHERE session = ?1)
+			ON CONFLICT DO UPDATE SET viewers = max(viewers, excluded.viewers), seconds = max(seconds, excluded.seconds)`,
+			c.Session, count[0], count[1], count[2])
+		if err != nil {
+			return nil, err
+		}
+	}
+	return c.withoutWatchTime().Apply(tx)
+}
+
+// Total is the live audience of a talk.
+type Total struct {
+	Peak    int           // the highest number of viewers at once
+	Watched time.Duration // by all viewers together; 0 if Shoal 0.4.0 did the counting
+}
+
+// Total returns the audience of a talk's session, including the counts that are not saved yet.
+func (r *Recorder) Total(ctx context.Context, session string) (total Total, err error) {
+	unsaved := r.pending(session) // read first, or a concurrent save could hide counts
+	err = state.TableReader(r.opts.Reader, "watch_time").Read(ctx, func(q state.Querier) error {
+		return state.Each(ctx, q, "watch time", func(row state.Row) error {
+			var minute int64
+			var saved count
+			err := row.Scan(&minute, &saved.viewers, &saved.watched)
+			total.Peak = max(total.Peak, saved.viewers, unsaved[minute].viewers)
+			total.Watched += max(saved.watched, unsaved[minute].watched)
+			delete(unsaved, minute)
+			return err
+		}, `SELECT minute, viewers, seconds * 1000000000 FROM watch_time WHERE session = ?`, session)
+	})
+	for _, c := range unsaved {
+		total.Peak = max(total.Peak, c.viewers)
+		total.Watched += c.watched
+	}
+	if err != nil || total.Peak > 0 {
+		return total, err
+	}
+	older, err := loadCounts(ctx, r.opts.Reader, session, 0)
+	for _, viewers := range older {
+		total.Peak = max(total.Peak, viewers)
+	}
+	return total, err
+}

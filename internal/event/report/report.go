@@ -1,0 +1,121 @@
+// Package report lists the talks that an event has broadcast, with their live audience and their
+// replays. It has totals only, and nothing about individual viewers.
+package report
+
+import (
+	"context"
+	"time"
+
+	"shoal/internal/catalog/attendance"
+	"shoal/internal/event/talks"
+)
+
+// maxSessions limits the talks and pauses in one report.
+const maxSessions = 2000
+
+type eventReport struct {
+	Talks     []*reportedTalk `json:"talks" doc:"Oldest first."`
+	Truncated bool            `json:"truncated" doc:"Older talks were left out. Choose a room or a shorter period."`
+}
+
+type reportedTalk struct {
+	Room        string           `json:"room" doc:"The stream's UUID."`
+	RoomName    string           `json:"roomName"`
+	Talk        string           `json:"talk" doc:"Its ID in the program. Empty for a replay of the time between talks."`
+	Title       string           `json:"title"`
+	Speakers    string           `json:"speakers"`
+	DoNotRecord bool             `json:"doNotRecord"`
+	Running     bool             `json:"running"`
+	Start       time.Time        `json:"start"`
+	Duration    float64          `json:"duration" doc:"Seconds on the air."`
+	Peak        int              `json:"peak" doc:"The highest number of simultaneous live viewers."`
+	Watched     *float64         `json:"watched" doc:"Seconds watched live by all viewers together. Null if an earlier version did the counting."`
+	Replays     []reportedReplay `json:"replays" doc:"A talk that was interrupted has several."`
+}
+
+type reportedReplay struct {
+	ID       int64   `json:"id"`
+	UUID     string  `json:"uuid"`
+	Name     string  `json:"name"`
+	Privacy  int     `json:"privacy" enum:"1,2,3,4,5"`
+	Duration float64 `json:"duration" doc:"In seconds."`
+	HasCut   bool    `json:"hasCut" doc:"It directly follows another replay; see moveCut."`
+}
+
+// build joins the sessions of each talk.
+func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.Time) (eventReport, error) {
+	filter.Limit = maxSessions + 1
+	sessions, err := r.Talks.History(ctx, filter)
+	if err != nil {
+		return eventReport{}, err
+	}
+	report := eventReport{Talks: []*reportedTalk{}, Truncated: len(sessions) > maxSessions}
+	type key struct{ room, talk string }
+	seen := map[key]*reportedTalk{}
+	for _, s := range sessions {
+		if s.Talk == "" && s.ReplayID == 0 {
+			continue
+		}
+		audience, err := r.Attendance.Total(ctx, s.Session)
+		if err != nil {
+			return eventReport{}, err
+		}
+		talk := seen[key{s.Room, s.Talk}]
+		if talk == nil || s.Talk == "" {
+			talk = newTalk(&s)
+			seen[key{s.Room, s.Talk}] = talk
+			report.Talks = append(report.Talks, talk)
+		}
+		talk.addSession(&s, now)
+		talk.addAudience(audience)
+	}
+	return report, nil
+}
+
+func newTalk(s *talks.Aired) *reportedTalk {
+	t := &reportedTalk{
+		Room:        s.Room,
+		RoomName:    s.RoomName,
+		Talk:        s.Talk,
+		Title:       s.Title,
+		Speakers:    s.Speakers,
+		DoNotRecord: s.Unrecorded,
+		Start:       s.Start,
+		Watched:     new(0.0),
+		Replays:     []reportedReplay{},
+	}
+	if s.ReplayID != 0 && !s.Unrecorded {
+		t.Title = s.Replay.Name // the owner may have corrected it
+	}
+	return t
+}
+
+func (t *reportedTalk) addSession(s *talks.Aired, now time.Time) {
+	end := s.End
+	t.Running = end.IsZero()
+	if t.Running {
+		end = now
+	}
+	t.Duration += max(end.Sub(s.Start), 0).Seconds()
+	if s.ReplayID == 0 {
+		return
+	}
+	t.Replays = append(t.Replays, reportedReplay{
+		ID:       s.ReplayID,
+		UUID:     s.Replay.UUID,
+		Name:     s.Replay.Name,
+		Privacy:  int(s.Replay.Privacy),
+		Duration: s.Replay.Duration.Seconds(),
+		HasCut:   s.Replay.HasCut,
+	})
+}
+
+func (t *reportedTalk) addAudience(a attendance.Total) {
+	t.Peak = max(t.Peak, a.Peak)
+	if a.Peak > 0 && a.Watched == 0 {
+		t.Watched = nil
+	}
+	if t.Watched != nil {
+		*t.Watched += a.Watched.Seconds()
+	}
+}

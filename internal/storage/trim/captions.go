@@ -1,0 +1,15 @@
+package trim
+
+import "shoal/internal/media/captions"
+
+// Captions converts the timestamps of stored captions from the untrimmed to the trimmed video.
+func (t Trim) Captions(vtt []byte) []byte {
+	vtt = captions.DropLiveAcross(vtt, t.Gaps.ToRecordingTime(t.Start), t.Gaps.ToRecordingTime(t.End))
+	if len(t.Gaps) > 0 {
+		vtt = captions.Remap(vtt, t.Gaps.ToReplayTime)
+	}
+	if t.Start+t.End == 0 {
+		return vtt
+	}
+	return captions.Shift(vtt, -t.Start, t.Length())
+}
