@@ -233,7 +233,7 @@ func (d *offlineDay) nextTalk(room, title string) {
 func (d *offlineDay) end() {
 	d.crew.press("#end")
 	d.crew.press("dialog[open] .danger")
-	d.crew.awaitText("#replay", "Watch the replay")
+	d.crew.Wait(waitTimeout, `document.querySelector("#summary a[href^='/w/']")?.checkVisibility()`)
 }
 
 // runMainHall gives a stream that the server knows a program with an unrecorded talk.

@@ -5,6 +5,7 @@ package acceptance
 import (
 	"bytes"
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 
@@ -57,6 +58,7 @@ func (c *probeClient) checkCrew(nodeIndex int) {
 	if v.key != "" {
 		expect(crew.accepted, http.MethodGet, "/api/v1/shoal/studio/"+v.uuid)
 	}
+	c.checkOwnerRoutes(nodeIndex)
 	if v.privacy.reaches("login") || v.running == nil && v.recorded == nil {
 		return
 	}
@@ -78,6 +80,39 @@ func (c *probeClient) checkCrew(nodeIndex int) {
 			}
 		}
 		c.observed[probeOutcome{"crew", false}]++
+	}
+}
+
+// checkOwnerRoutes checks that reports and owners' downloads are closed to everyone but the crew, even
+// for a public video.
+func (c *probeClient) checkOwnerRoutes(nodeIndex int) {
+	uuid := c.video.uuid
+	for route, hasMedia := range map[string]bool{
+		"event-report?room=" + uuid:     false,
+		"event-report.csv?room=" + uuid: false,
+		"archive?videos=" + uuid:        false,
+		"archive.zip?videos=" + uuid:    true,
+		"videos/" + uuid + "/download":  true,
+	} {
+		path := "/api/v1/shoal/" + route
+		asUser := func() (status int, body []byte) {
+			resp, err := c.crew.account.At(c.node).Send(c.t.Context(), http.MethodGet, path, nil, nil, 0)
+			fatalIf(c.t, err)
+			defer resp.Body.Close()
+			body, _ = io.ReadAll(resp.Body) // a replica can still be growing
+			return resp.StatusCode, body
+		}
+		if c.get(path, "") != nil {
+			c.t.Errorf("LEAK on node %d: %s needs no login", nodeIndex, path)
+		}
+		if c.crew.accepted && hasMedia && c.video.recorded != nil {
+			c.waitFor("the crew to get "+path, func() bool {
+				_, body := asUser()
+				return slices.Contains(c.watermarks(body), c.video.recorded)
+			})
+		} else if status, _ := asUser(); c.crew.accepted == (status == http.StatusForbidden) {
+			c.t.Errorf("node %d: %s, in the crew: %v; got status %d", nodeIndex, path, c.crew.accepted, status)
+		}
 	}
 }
 

@@ -62,6 +62,7 @@ var mediaProbes = []mediaProbe{
 	{name: "replay hashes", replay: true, run: probeIndex("{uuid}-segments-sha256.json")},
 	{name: "replay file", replay: true, run: probeFile("{uuid}-180-fragmented.mp4")},
 	{name: "download", replay: true, run: probeFile("/download/streaming-playlists/hls/videos/{uuid}-180-fragmented.mp4")},
+	{name: "tagged file", replay: true, run: probeFile("{uuid}-180-fragmented.mp4?tags=1")},
 	{name: "podcast episode", replay: true, run: probeFile("{uuid}-audio.m4a")},
 	{name: "torrent", replay: true, run: probeTorrent("/lazy-static/torrents/")},
 	{name: "torrent download", replay: true, run: probeTorrent("/download/torrents/")},
@@ -117,7 +118,11 @@ func (c *probeClient) get(path, accept string) []byte {
 	path = strings.ReplaceAll(path, "{uuid}", c.video.uuid)
 	path = strings.ReplaceAll(path, "{origin}", c.origin)
 	path = strings.ReplaceAll(path, "{channel}", strconv.FormatInt(c.owner.channel, 10))
-	resp, err := c.node.Anonymous().Send(c.t.Context(), http.MethodGet, path+c.query, http.Header{"Accept": {accept}}, nil, 0)
+	query := c.query
+	if strings.Contains(path, "?") {
+		query = strings.Replace(query, "?", "&", 1)
+	}
+	resp, err := c.node.Anonymous().Send(c.t.Context(), http.MethodGet, path+query, http.Header{"Accept": {accept}}, nil, 0)
 	if err != nil {
 		c.t.Fatal(err)
 	}

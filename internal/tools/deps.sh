@@ -235,7 +235,7 @@ linters)
 ci)
 	# The race detector is linked with cgo.
 	packages gcc libc6-dev qemu-user-static gstreamer1.0-{tools,libav} gstreamer1.0-plugins-{base,good,bad,ugly}
-	packages icecast2 libnginx-mod-rtmp
+	packages icecast2 libnginx-mod-rtmp unzip python3
 	tools github.com/versity/versitygw/cmd/versitygw@v1.8.0
 	promtool
 	miniupnpd_daemon

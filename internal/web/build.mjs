@@ -23,7 +23,7 @@ const languages = await readLanguages(join(here, "ui/locales"));
 const english = textsOf(languages[0]);
 const pages = [
   ...["home", "watch", "embed", "channel", "search", "about", "notfound", "login", "setup", "welcome"],
-  ...["studio", "live", "videos", "video", "upload", "library", "account"],
+  ...["studio", "live", "videos", "eventreport", "video", "upload", "library", "account"],
   ...["crew", "monitor"],
   ...["register", "notifications", "subscriptions", "playlists", "playlist", "mutes", "myreports", "reports", "blocks", "registrations", "log"],
   "station",
@@ -58,7 +58,7 @@ const icon = `data:image/svg+xml;base64,${await readFile(join(here, "ui/style/ic
 async function bundle() {
   const result = await build({
     absWorkingDir: here,
-    entryPoints: [...pages.map(entryOf), "ui/style/style.css", "ui/style/station-pages.css"],
+    entryPoints: [...pages.map(entryOf), "ui/style/style.css", "ui/style/station-pages.css", "ui/style/afterwards.css"],
     plugins: [await playerCore(here, entryOf("watch"), { whole: true }), await playerCore(here, entryOf("embed"), { whole: false })],
     outdir: "dist/assets",
     entryNames: "[name]-[hash]",

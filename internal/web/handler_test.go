@@ -15,7 +15,7 @@ import (
 var allPages = []string{
 	"/", "/about", "/search", "/no", "/w/" + liveUUID, "/videos/embed/" + liveUUID, "/c/root_channel", "/a/root", "/login", "/setup",
 	"/search-index", "/admin/search",
-	"/studio", "/studio/" + liveUUID, "/my/videos", "/my/videos/" + otherUUID, "/my/upload", "/my/library", "/my/account",
+	"/studio", "/studio/" + liveUUID, "/my/videos", "/my/videos/" + otherUUID, "/my/upload", "/my/library", "/my/event-report", "/my/account",
 	"/admin/edge",
 	"/admin/users", "/admin/limits", "/admin/storage", "/admin/nodes", "/admin/federation", "/admin/instance",
 	"/admin/board", "/admin/updates", "/admin/plugins", "/admin/delivery", "/admin/signup", "/admin/webhooks", "/admin/overview", "/admin/alerts",

@@ -151,6 +151,7 @@ func rootPages(c *community) []pageCase {
 		{"desk-waiting", "/studio/" + otherUUID, `document.querySelector('#code .qr') && !document.querySelector('#declared').hidden && document.querySelector('#source-capture')`},
 		{"upload", "/my/upload", `document.querySelector('#upload-privacy').value`},
 		{"library", "/my/library", `document.querySelector('#library-total').textContent`},
+		{"event-report", "/my/event-report", visible("#report-none")},
 		{"my-videos", "/my/videos", `document.querySelectorAll('#videos .row').length === 4`},
 		{"my-video", "/my/videos/" + c.replay, `document.querySelector('#video-name').value && document.querySelector('#poster img').complete`},
 		{"crew", "/my/crew", `!document.querySelector('#members-none').hidden`},

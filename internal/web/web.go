@@ -93,6 +93,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 
 		"/my/notifications": "notifications",
 		"/my/subscriptions": "subscriptions",
+		"/my/event-report":  "eventreport",
 		"/my/library":       "library",
 		"/my/playlists":     "playlists",
 

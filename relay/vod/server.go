@@ -32,7 +32,7 @@ type Server struct {
 	capacity relay.Capacity
 	captions CaptionLister // may be nil
 	pacer    DownloadPacer // may be nil
-	tagger Tagger // may be nil
+	tagger   Tagger        // may be nil
 
 	deriver *hls.Deriver
 	cache   *playlistCache

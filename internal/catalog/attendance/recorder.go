@@ -56,7 +56,7 @@ type Recorder struct {
 	opts         Options
 	index        uint64 // state index at which the open sessions were read
 	openSessions []catalog.Session
-	lastSample time.Time
+	lastSample   time.Time
 
 	mu      sync.Mutex
 	unsaved map[string]*batch // by session
@@ -67,7 +67,7 @@ type batch struct {
 	counts   minutes
 	nextSave time.Time // time of the next attempt to save
 	ended    bool
-	offline bool // the leader may have missed some of the counts
+	offline  bool // the leader may have missed some of the counts
 }
 
 // New returns a Recorder, which samples once Run is called.

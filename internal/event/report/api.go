@@ -51,8 +51,8 @@ func (r Routes) get(c *api.Call, q *reportQuery, _ *api.None) (eventReport, erro
 		return eventReport{}, err
 	}
 	report, err := r.build(c.Context(), filter, c.Now)
-	for _, talk := range report.Talks {
-		talk.Start = talk.Start.In(zone)
+	for i, talk := range report.Talks {
+		report.Talks[i].Start = talk.Start.In(zone)
 	}
 	return report, err
 }

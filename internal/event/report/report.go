@@ -14,8 +14,8 @@ import (
 const maxSessions = 2000
 
 type eventReport struct {
-	Talks     []*reportedTalk `json:"talks" doc:"Oldest first."`
-	Truncated bool            `json:"truncated" doc:"Older talks were left out. Choose a room or a shorter period."`
+	Talks     []reportedTalk `json:"talks" doc:"Oldest first."`
+	Truncated bool           `json:"truncated" doc:"Older talks were left out. Choose a room or a shorter period."`
 }
 
 type reportedTalk struct {
@@ -49,9 +49,9 @@ func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.
 	if err != nil {
 		return eventReport{}, err
 	}
-	report := eventReport{Talks: []*reportedTalk{}, Truncated: len(sessions) > maxSessions}
+	report := eventReport{Talks: []reportedTalk{}, Truncated: len(sessions) > maxSessions}
 	type key struct{ room, talk string }
-	seen := map[key]*reportedTalk{}
+	positions := map[key]int{}
 	for _, s := range sessions {
 		if s.Talk == "" && s.ReplayID == 0 {
 			continue
@@ -60,20 +60,20 @@ func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.
 		if err != nil {
 			return eventReport{}, err
 		}
-		talk := seen[key{s.Room, s.Talk}]
-		if talk == nil || s.Talk == "" {
-			talk = newTalk(&s)
-			seen[key{s.Room, s.Talk}] = talk
-			report.Talks = append(report.Talks, talk)
+		i, seen := positions[key{s.Room, s.Talk}]
+		if !seen || s.Talk == "" {
+			i = len(report.Talks)
+			positions[key{s.Room, s.Talk}] = i
+			report.Talks = append(report.Talks, newTalk(&s))
 		}
-		talk.addSession(&s, now)
-		talk.addAudience(audience)
+		report.Talks[i].addSession(&s, now)
+		report.Talks[i].addAudience(audience)
 	}
 	return report, nil
 }
 
-func newTalk(s *talks.Aired) *reportedTalk {
-	t := &reportedTalk{
+func newTalk(s *talks.Aired) reportedTalk {
+	t := reportedTalk{
 		Room:        s.Room,
 		RoomName:    s.RoomName,
 		Talk:        s.Talk,

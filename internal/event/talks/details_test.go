@@ -47,8 +47,7 @@ func TestDetails(t *testing.T) {
 		"Hall\n\nText":              {"", "Text"},
 		"Rewritten · by\nthe owner": {"", "Rewritten · by\nthe owner"},
 	} {
-		talk.Description = description
-		d, err := r.talks.Details(ctx, talk)
+		d, err := r.talks.Details(ctx, &catalog.Video{UUID: talk.UUID, Description: description})
 		r.must(err)
 		if d.Speakers != want[0] || d.Abstract != want[1] || d.Room != "Hall" {
 			t.Errorf("%q: got %+v, want %q", description, d, want)

@@ -14,4 +14,3 @@ func TestText(t *testing.T) {
 		}
 	}
 }
-

@@ -4,6 +4,7 @@
 import type about from "./locales/en/about.json";
 import type admin from "./locales/en/admin.json";
 import type backup from "./locales/en/backup.json";
+import type afterwards from "./locales/en/afterwards.json";
 import type alerts from "./locales/en/alerts.json";
 import type overview from "./locales/en/overview.json";
 import type phonetest from "./locales/en/phonetest.json";
@@ -74,6 +75,7 @@ export type Key =
   | keyof typeof about
   | keyof typeof admin
   | keyof typeof backup
+  | keyof typeof afterwards
   | keyof typeof alerts
   | keyof typeof overview
   | keyof typeof phonetest

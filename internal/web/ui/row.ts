@@ -16,7 +16,7 @@ export function row({ uuid }: Video, href: string, ...more: (Node | undefined)[]
     node: el("li", { class: "row", "data-uuid": uuid }, seen, el("div", { class: "row-text" }, link, facts), el("div", { class: "actions" }, ...more.filter((n) => n !== undefined))),
     update: (video) => {
       const { state, duration, poster, mediaMissing = false } = cardOf(video);
-      const views = video.isLive ? undefined : video.views;
+      const views = video.isLive || video.views === 0 ? undefined : video.views;
       if (link.textContent !== video.name) link.textContent = video.name;
       refill(seen, poster, () => [picture({ uuid, poster })]);
       refill(facts, [state, duration, mediaMissing, video.privacy.id, video.publishedAt, views, language()], () => {

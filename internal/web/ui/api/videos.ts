@@ -92,7 +92,7 @@ export function getChannelsOf(account: string): Promise<List<Owner>> {
   return call("GET", `${path`/api/v1/accounts/${account}/video-channels`}?start=0&count=100`);
 }
 
-export function getMyVideos(filter: Range & { search?: string; isLive?: boolean; sort?: string; exceptTracks?: boolean; includeCollaborations?: boolean }): Promise<List<Video>> {
+export function getMyVideos(filter: Range & { search?: string; isLive?: boolean; sort?: string; privacyOneOf?: string; exceptTracks?: boolean; includeCollaborations?: boolean }): Promise<List<Video>> {
   return call("GET", `/api/v1/users/me/videos${query({ sort: "-createdAt", ...filter })}`);
 }
 

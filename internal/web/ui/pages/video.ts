@@ -97,7 +97,15 @@ function startTrim(video: Video): void {
     find("#poster").replaceChildren(picture(cardOf(now)));
   };
   const editor = find("#trim-editor");
-  editor.addEventListener("toggle", () => void import("../replay/trim.ts").then((t) => t.showTrim(editor, video.uuid, saved)), { once: true });
+  const open = () => void import("../replay/trim.ts").then((t) => t.showTrim(editor, video.uuid, saved));
+  editor.addEventListener("toggle", open, { once: true });
+  // After a cut has moved, the trim editor's times are those of the old recording.
+  const moved = () => {
+    editor.removeEventListener("toggle", open);
+    editor.replaceChildren(find("summary", editor));
+    open();
+  };
+  if (!video.isLive) import("../afterwards/cut-offer.ts").then((c) => c.offerCut(find("#trim"), video.uuid, moved)).catch(() => undefined);
 }
 
 function name(text: string): void {

@@ -1,10 +1,13 @@
 // My videos: lives and replays, to be found, watched and edited.
+import { getMe } from "../api/session.ts";
 import { getTracks } from "../api/tracks.ts";
 import { getMaking } from "../api/uploads.ts";
-import { getMyVideos, stateOf } from "../api/videos.ts";
+import { stateOf } from "../api/videos.ts";
 import { el, find, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { bytes, percent, say } from "../i18n.ts";
+import { startBulkActions } from "../myvideos/actions.ts";
+import { VideoFilter } from "../myvideos/filter.ts";
 import { pageOf, showPager } from "../pager.ts";
 import { row } from "../row.ts";
 import "../words/library.ts";
@@ -16,19 +19,30 @@ const size = 20;
 /** ms between two looks at what is in the making. */
 const every = 5000;
 
-const me = await startMyPage();
-const search = new URLSearchParams(location.search).get("search")?.trim() ?? "";
-const page = pageOf(location.search);
+let me = await startMyPage();
+const filter = new VideoFilter(() => {
+  bulk.clear();
+  void look();
+});
+const bulk = startBulkActions(filter, async () => {
+  me = (await getMe().catch(() => undefined)) ?? me;
+  showQuota();
+  await look();
+});
 
 /** The videos on this page that are in the making. */
 let making: string[] = [];
 
 async function look(): Promise<void> {
   try {
-    const { total, data } = await getMyVideos({ start: (page - 1) * size, count: size, exceptTracks: true, includeCollaborations: true, ...(search ? { search } : {}) });
+    const { search } = location;
+    const page = pageOf(search);
+    const { total, data } = await filter.page({ start: (page - 1) * size, count: size });
+    if (search !== location.search) return;
+    find("#bulk").hidden = data.every((v) => v.isLive);
     const none = find("#videos-none");
     none.hidden = total > 0;
-    say(none, search ? "videos.none.found" : "videos.none");
+    say(none, filter.isActive ? "after.noMatch" : "videos.none");
     making = data.filter((v) => stateOf(v) === "making").map((v) => v.uuid);
     refill(find("#videos"), [data, document.documentElement.lang], () =>
       data.map((v) => {
@@ -39,6 +53,8 @@ async function look(): Promise<void> {
         if (studio) say(studio, "nav.studio");
         const { node, update } = row(v, `/my/videos/${v.uuid}`, studio, watch);
         update(v);
+        node.prepend(bulk.checkbox(v));
+        find(".facts", node).append(...filter.facts(v));
         if (stateOf(v) === "making") find(".badge", node).after(el("span", { class: "done" }));
         return node;
       }),
@@ -69,13 +85,6 @@ function showQuota(): void {
   else say(find("#quota"), "videos.used.of", { used: bytes(me.used), quota: bytes(me.quota) });
 }
 
-const form = find<HTMLFormElement>("#search-form");
-find<HTMLInputElement>("#search").value = search;
-form.addEventListener("submit", (e) => {
-  e.preventDefault();
-  const wanted = find<HTMLInputElement>("#search").value.trim();
-  location.assign(location.pathname + (wanted ? `?search=${encodeURIComponent(wanted)}` : ""));
-});
 document.addEventListener("shoal:language", () => {
   showQuota();
   void look();

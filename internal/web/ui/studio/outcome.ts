@@ -67,6 +67,7 @@ function showProblems(report: Report | undefined): void {
 
 function showUpload(upload: Report["upload"]): void {
   find("#upload").hidden = !upload;
+  find("#replay").classList.toggle("has-upload", Boolean(upload));
   if (!upload) return;
   const { server: name, done, connected, held, percent: share } = upload;
   const bar = find<HTMLProgressElement>("#upload progress");

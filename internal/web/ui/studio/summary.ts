@@ -1,4 +1,4 @@
-// The studio's view after a broadcast: duration, audience, problems, and the replay with its editor.
+// The studio's view after a broadcast: duration, audience, problems, and the replay or the room's talks.
 import type { Live } from "../api/lives.ts";
 import type { Studio } from "../api/studio.ts";
 import { copyField } from "../clipboard.ts";
@@ -15,17 +15,36 @@ const audienceDelays = [0, 3000, 12_000];
 export class Summary {
   /** The video whose audience and editor are shown. */
   private loaded = "";
+  private latest: Studio | undefined;
   private readonly outcome = new Outcome();
 
   /** Follows every poll, because the last broadcast's figures may be gone by the time they are shown. */
   show(s: Studio, shown: boolean): void {
-    const { live, session } = s;
+    const { session } = s;
     // Between broadcasts, the session may be a rehearsal's.
     if (session && (isOpen(s) || (s.state === "ended" && !s.rehearsalRunning))) {
       find("#summary-duration").textContent = figures(session.seconds);
     }
-    if (shown) this.draw(live.uuid, s.state === "replay" ? live.uuid : live.nextRef, s.saveReplay);
+    this.latest = shown ? s : undefined;
+    if (shown) void this.showEnded(s);
     else this.reset();
+  }
+
+  private async showEnded(s: Studio): Promise<void> {
+    const { uuid, nextRef } = s.live;
+    const isRoom = s.permanent && (await showTalks(uuid, nextRef).catch(() => false));
+    if (s !== this.latest) return;
+    find("#summary").classList.toggle("has-talks", isRoom);
+    if (!isRoom) {
+      this.draw(uuid, s.state === "replay" ? uuid : nextRef, s.saveReplay);
+      return;
+    }
+    const version = `talks up to ${nextRef}`;
+    if (version === this.loaded) return;
+    this.reset();
+    this.loaded = version;
+    this.outcome.follow(uuid);
+    find("#trim").hidden = true;
   }
 
   showReplay(replay: Live): void {
@@ -71,6 +90,13 @@ export class Summary {
       // The rest of the summary works without it.
     }
   }
+}
+
+/** Lists a room's talks. Resolves to false if the last broadcast had no program. */
+async function showTalks(room: string, lastReplay: string | undefined): Promise<boolean> {
+  const { showAired } = await import("../afterwards/room.ts");
+  const talks = await showAired(find("#summary-talks"), room, `ended with ${lastReplay}`);
+  return talks.some((talk) => !lastReplay || talk.replays.some((replay) => replay.uuid === lastReplay));
 }
 
 function replayLinks(uuid: string): Node[] {

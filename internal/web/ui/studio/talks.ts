@@ -1,10 +1,9 @@
 // The studio's Talks tab, and the bar with Next talk above the preview.
-import { getProgram, type Program, saveProgram, startTalk, type Talk, type TalkReplay } from "../api/talks.ts";
+import { showAired } from "../afterwards/room.ts";
+import { getProgram, type Program, saveProgram, startTalk, type Talk } from "../api/talks.ts";
 import { el, find, refill } from "../dom.ts";
-import { figures } from "../duration.ts";
 import { showFailure } from "../failure.ts";
 import { type Key, language, t } from "../i18n.ts";
-import { editCut } from "../talks/cut.ts";
 import { editTalk } from "../talks/edit.ts";
 import { importTalks } from "../talks/import.ts";
 import { describeTalk, listByDay, nowAndNext } from "../talks/view.ts";
@@ -70,8 +69,7 @@ const make: MakePanel = ({ uuid, studio }) => {
   );
   const noReplays = text("p", "talkedit.noReplays", { class: "notice", hidden: true });
   const list = el("div", { id: "talk-program" });
-  const replays = el("ol", { id: "talk-replays", class: "talk-list" });
-  const replaysHeading = text("h2", "talkedit.replays", { hidden: true });
+  const replays = el("div");
   const element = el(
     "div",
     { class: "talk-panel" },
@@ -80,25 +78,8 @@ const make: MakePanel = ({ uuid, studio }) => {
     noReplays,
     el("div", { class: "form-actions" }, add, importButton),
     list,
-    replaysHeading,
     replays,
   );
-
-  function replayRow(replay: TalkReplay): HTMLElement {
-    const name = replay.talk ? replay.name : t("talkedit.between");
-    return el(
-      "li",
-      {},
-      el(
-        "div",
-        { class: "talk" },
-        el("a", { href: `/w/${replay.uuid}`, target: "_blank" }, name),
-        el("span", { class: "hint" }, figures(replay.duration)),
-        replay.private && text("span", "talkedit.private", { class: "badge" }),
-      ),
-      replay.hasCut && rowButton("talkedit.cut", `cut-${replay.uuid}`, name, () => editCut({ ...replay, name })),
-    );
-  }
 
   function draw(p: Program): void {
     program = p;
@@ -106,7 +87,6 @@ const make: MakePanel = ({ uuid, studio }) => {
     bar.hidden = p.talks.length === 0;
     finish.hidden = !p.now;
     next.hidden = !p.next;
-    replaysHeading.hidden = p.replays.length === 0;
     refill(current, [p.now, p.next, language()], () =>
       nowAndNext(p.now ? describeTalk(p.now) : text("span", "talkedit.none"), p.next),
     );
@@ -118,7 +98,6 @@ const make: MakePanel = ({ uuid, studio }) => {
         ),
       ]),
     );
-    refill(replays, [p.replays, language()], () => p.replays.map(replayRow));
     if (focused && !focused.isConnected) document.getElementById(focused.id)?.focus();
     else if (bar.contains(focused) && focused?.matches("[hidden]")) (next.hidden ? finish : next).focus();
   }
@@ -135,6 +114,7 @@ const make: MakePanel = ({ uuid, studio }) => {
     element,
     show: ({ state, saveReplay }) => {
       noReplays.hidden = saveReplay;
+      if (!element.closest("[hidden]")) void showAired(replays, uuid);
       const due = nextPoll + (program?.revision === 0 ? idleInterval : 0);
       if (state !== "replay" && performance.now() >= due) void poll();
     },

@@ -8,10 +8,11 @@ import { figures } from "../duration.ts";
 import { Mistake, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
 import { row, text } from "../studio/panel.ts";
+import "../words/talkedit.ts";
 
 const pollInterval = 1000; // ms
 
-export async function editCut(replay: TalkReplay): Promise<void> {
+export async function editCut(replay: Pick<TalkReplay, "uuid" | "name">, moved?: () => void): Promise<void> {
   let cut = await getCut(replay.uuid);
   const video = el("video", { controls: true, playsinline: true, preload: "metadata" });
   const slider = el("input", { name: "offset", type: "range", min: "0" });
@@ -75,6 +76,7 @@ export async function editCut(replay: TalkReplay): Promise<void> {
       await settle();
       const key = failure();
       if (key) throw new Mistake(slider, key);
+      moved?.();
     },
   });
   openDialog("cut-dialog", { key: "talkedit.cut" }, form);

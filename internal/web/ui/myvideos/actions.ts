@@ -1,0 +1,92 @@
+// Downloading, restricting and deleting several videos at once.
+import { offerArchive } from "../afterwards/download.ts";
+import { type Privacy, privacy } from "../api/lives.ts";
+import { getMe } from "../api/session.ts";
+import { changeVideo, deleteVideo, type Video } from "../api/videos.ts";
+import { fillPrivacies } from "../choices.ts";
+import { confirmed } from "../confirm.ts";
+import { openDialog } from "../dialog.ts";
+import { el, find } from "../dom.ts";
+import { explain, showFailure } from "../failure.ts";
+import { number, say } from "../i18n.ts";
+import { text } from "../studio/text.ts";
+import { BulkActions } from "./bulk.ts";
+import type { VideoFilter } from "./filter.ts";
+
+/** @param reload redraws the list */
+export function startBulkActions(filter: VideoFilter, reload: () => Promise<void>): BulkActions {
+  const matching = async () => (await filter.all()).filter((video) => !video.isLive);
+  const bulk = new BulkActions(matching);
+  const apply = async (videos: Video[], change: (uuid: string) => Promise<void>) => {
+    bulk.clear();
+    await applyToEach(videos, change);
+    await reload();
+  };
+
+  find("#download-all").addEventListener("click", () => {
+    matching().then(download, (error) => showFailure(find("#failure"), error));
+  });
+  bulk.add("after.download", "bulk-download", download);
+  bulk.add("after.privacy", "bulk-privacy", (videos) => {
+    const withheld = videos.filter((video) => filter.isWithheld(video)).length;
+    askPrivacy(videos.length, withheld, (chosen) => apply(videos, (uuid) => changeVideo(uuid, { privacy: chosen })));
+  });
+  const remove = bulk.add("video.delete", "bulk-delete", async (videos) => {
+    const args = { n: number(videos.length) };
+    const agreed = await confirmed({
+      title: "after.delete.title",
+      text: "after.delete.text",
+      args,
+      yes: "video.delete",
+    });
+    if (agreed) await apply(videos, deleteVideo);
+  });
+  remove.classList.add("danger");
+  return bulk;
+}
+
+function download(videos: Video[]): Promise<void> {
+  return offerArchive(videos.map((video) => ({ id: video.id, privacy: video.privacy.id })));
+}
+
+function askPrivacy(count: number, withheld: number, apply: (chosen: Privacy) => unknown): void {
+  const select = el("select", { id: "bulk-privacy-choice" });
+  fillPrivacies(select, privacy.private, false);
+  const form = el(
+    "form",
+    { class: "form" },
+    text("p", "after.selected", {}, { n: number(count) }),
+    withheld > 0 && text("p", "after.privacy.withheld", { class: "notice" }, { n: number(withheld) }),
+    el("div", { class: "form-row" }, text("label", "video.privacy", { for: select.id }), select),
+    el("div", { class: "form-actions" }, text("button", "form.save", { type: "submit", class: "button strong" })),
+  );
+  form.addEventListener("submit", (event) => {
+    event.preventDefault();
+    form.closest("dialog")?.close();
+    apply(Number(select.value) as Privacy);
+  });
+  openDialog("privacy-dialog", { key: "after.privacy" }, form);
+}
+
+/** Changes one video at a time, and lists those that fail. */
+async function applyToEach(videos: Video[], change: (uuid: string) => Promise<void>): Promise<void> {
+  const total = number(videos.length);
+  const progress = text("p", "after.done", {}, { n: number(0), total });
+  const result = find("#bulk-result");
+  result.replaceChildren(progress);
+  result.focus();
+  let done = 0;
+  for (const video of videos) {
+    try {
+      await change(video.uuid);
+      done++;
+      say(progress, "after.done", { n: number(done), total });
+    } catch (error) {
+      const { key, args } = explain(error);
+      result.append(el("p", { class: "notice" }, el("strong", {}, video.name), text("span", key, {}, args)));
+    }
+  }
+  const me = await getMe().catch(() => undefined);
+  if (done > 0 && me?.noQuorum && me.queuesChanges)
+    result.append(text("p", "video.saved.noUplink", { class: "notice" }));
+}
