@@ -5,6 +5,7 @@ import (
 	"context"
 	"path/filepath"
 
+	"shoal/federation/notices"
 	"shoal/internal/app/alerts"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/siteconfig"
@@ -22,6 +23,7 @@ func (n *features) attachAlerts(deadAir *deadair.Monitor) {
 	}
 	o := alerts.Options{
 		Self: n.agent.ID(), NodeName: n.agent.Name, Open: n.agent.Open, Detect: detector.Detect, Log: n.log,
+		OnSourceLost: n.ownerNotifier(notices.NoSource),
 		Peers: func() []string {
 			if !n.agent.Several() { // there are no other nodes
 				return nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/media"
 	"shoal/internal/network/rpc"
 	"shoal/internal/sys/retry"
 )
@@ -34,6 +35,8 @@ type Options struct {
 	// Doctor, if set, runs the machine checks of package doctor and returns their findings. If
 	// thorough is true, it may also run checks that put load on the machine.
 	Doctor func(ctx context.Context, thorough bool) []Problem
+	// OnSourceLost, if set, is called once when a stream has lacked its source for long enough to alert.
+	OnSourceLost func(context.Context, media.LiveID)
 	// Peers returns the IDs of the other nodes that are connected.
 	Peers func() []string
 	Open  rpc.Open // connects to another node
@@ -91,7 +94,11 @@ func (m *Monitor) Run(ctx context.Context) error {
 	wg.Go(func() { m.runSender(ctx) })
 	wg.Go(func() { m.runDoctor(ctx) })
 	for range retry.Poll(ctx, detectInterval) {
-		m.detect(ctx)
+		for _, stream := range m.detect(ctx) {
+			if m.opts.OnSourceLost != nil {
+				wg.Go(func() { m.opts.OnSourceLost(ctx, stream) }) // it may wait for quorum
+			}
+		}
 	}
 	wg.Wait()
 	return nil
@@ -107,8 +114,8 @@ func (m *Monitor) withDefaultSubject(p Problem) Problem {
 }
 
 // detect updates the active problems, and drops a problem once it has been absent for its policy's
-// hold time.
-func (m *Monitor) detect(ctx context.Context) {
+// hold time. It returns the streams whose loss of their source has just reached its policy's delay.
+func (m *Monitor) detect(ctx context.Context) (lost []media.LiveID) {
 	found, now := m.opts.Detect(ctx), time.Now()
 	for i, p := range found {
 		found[i] = m.withDefaultSubject(p)
@@ -120,6 +127,10 @@ func (m *Monitor) detect(ctx context.Context) {
 		if !ok {
 			tracked.firstSeen = now
 		}
+		due := tracked.firstSeen.Add(policies[p.Kind].delay)
+		if p.Kind == SourceLost && tracked.lastSeen.Before(due) && !now.Before(due) {
+			lost = append(lost, media.LiveID(p.Subject))
+		}
 		m.active[p.key()] = trackedProblem{p, tracked.firstSeen, now}
 	}
 	for key, tracked := range m.active {
@@ -127,6 +138,7 @@ func (m *Monitor) detect(ctx context.Context) {
 			delete(m.active, key)
 		}
 	}
+	return lost
 }
 
 // runDoctor runs the doctor's checks on request and stores their findings, until ctx ends.
