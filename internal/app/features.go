@@ -15,6 +15,7 @@ import (
 	"shoal/internal/app/streammon"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/tracks"
+	"shoal/internal/event/crew"
 	"shoal/internal/event/program"
 	"shoal/internal/event/rooms"
 	"shoal/internal/live/breaks"
@@ -41,6 +42,7 @@ func newFeatures(o *outputs) *features {
 	n.mount(replay.Routes)
 	n.mount(capacity.Routes{Limiter: n.capacity, NodeName: n.nameInCluster, UplinkConfigured: n.cfg.Limits.Uplink > 0})
 	n.mount(rooms.Routes{Catalog: n.catalog, Now: n.cluster.Now, MaxStreams: n.capacity.MaxStreams, OnReplay: n.gallery.Want})
+	n.mount(crew.Routes{Catalog: n.catalog, Auth: n.auth, Store: n.siteConfig})
 	n.mount(floating.API{Manager: n.floating, Board: n.statusBoard})
 	n.attachRestream()
 	n.mount(n.ladder.Register(n.jobs, n.metrics, n.ownerNotifier(notices.RungDropped)))
