@@ -68,6 +68,7 @@ func (c *call) me() (shape.Me, error) {
 		Appliance:          c.api.BoardControl != nil && auth.CanAdminister(c.Caller()),
 	}
 	m.Stations = c.myStations()
+	m.Sections = c.sectionsInUse()
 	channels, err := c.channelsOf(u)
 	if err != nil {
 		return m, err

@@ -89,6 +89,7 @@ func TestBrowserHTTPS(t *testing.T) {
 	p.Wait(waitTimeout, `location.protocol === "http:" && document.querySelector("#https-mode").value === "off" && document.querySelector("#network-progress").hidden`)
 
 	p.Goto(n.origin + "/studio")
+	p.press("#create-more summary")
 	p.press("#live-rehearsal")
 	p.enter("#live-name", "Spring concert\r")
 	p.Wait(waitTimeout, `location.pathname.startsWith("/studio/")`)
@@ -147,7 +148,7 @@ func TestBrowserPortsTaken(t *testing.T) {
 	p.Goto(n.origin + "/studio")
 	p.enter("#live-name", "Spring concert\r")
 	p.press("#source-browser")
-	p.press("#browser-setup-start")
+	p.press("#browser-speech")
 	p.awaitText("#browser-setup .outcome.bad", "failed to start")
 	p.checkLayout("ports-taken-studio")
 	p.Goto(n.origin + "/admin/overview")
@@ -178,6 +179,7 @@ func TestBrowserLockout(t *testing.T) {
 	p := v.openNetworkSettings("http://live.example.org:8080")
 	// Nodes of a cluster adopt its domain, which must not bring the URL back.
 	second := v.open(v.startNode("second").origin, "/setup")
+	second.press("#purposes-other summary")
 	second.press("#purpose-join")
 	second.awaitText("#join-code code", "-")
 	p.Goto("http://live.example.org:8080/admin/nodes#add=" + browser.Eval[string](second.Page, `document.querySelector("#join-code code").textContent`))

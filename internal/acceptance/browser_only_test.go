@@ -139,8 +139,8 @@ func (v venueLAN) startOn(host *testnet.Host, name string, o node.Options) lanNo
 	return n
 }
 
-// startUnconfigured starts a node without a password, and logs in with the one that it prints.
-func (v venueLAN) startUnconfigured(name string) (origin string, p adminTab) {
+// startNew starts a node without a password, and returns the one that it prints.
+func (v venueLAN) startNew(name string) (origin, password string) {
 	n := v.startWith(name, node.Options{Env: []string{"SHOAL_ROOT_PASSWORD="}})
 	ctx, cancel := context.WithTimeout(v.t.Context(), waitTimeout)
 	defer cancel()
@@ -148,13 +148,19 @@ func (v venueLAN) startUnconfigured(name string) (origin string, p adminTab) {
 	if err != nil {
 		v.t.Fatal(err)
 	}
+	return n.origin, strings.Fields(line)[1]
+}
+
+// startUnconfigured starts a new node and logs in.
+func (v venueLAN) startUnconfigured(name string) (origin string, p adminTab) {
+	origin, password := v.startNew(name)
 	p = adminTab{v.chromium.Open(v.t, laptopWindow), v.t}
-	p.Goto(n.origin + "/login")
+	p.Goto(origin + "/login")
 	p.awaitText("#login-first", "")
 	p.checkLayout("first-login")
 	p.enter("#username", "root")
-	p.enter("#password", strings.Fields(line)[1]+"\r")
-	return n.origin, p
+	p.enter("#password", password+"\r")
+	return origin, p
 }
 
 // TestBrowserOnly sets up three new nodes on a LAN without editing a file or running a command.
@@ -164,12 +170,11 @@ func TestBrowserOnly(t *testing.T) {
 	p.enter("#instance-name", "Old Mill")
 	p.expectRejected("#new-password", "short", "at least 8")
 	p.enter("#new-password", node.RootPassword)
-	p.Wait(waitTimeout, `document.querySelector("#channel-name").value === "old_mill"`)
 	p.checkLayout("setup")
 	p.press("#setup-form [type=submit]")
 	watch := goLiveAtVenue(p)
 
-	if !strings.HasPrefix(watch, first+"/w/") {
+	if watch != first+"/s/spring-concert" {
 		t.Fatalf("the QR code leads to %s, want plain HTTP at %s", watch, first)
 	}
 	guest := browser.StartInNamespace(t, v.client.Namespace(), "no-proxy-server").Open(t, smallWindow)
@@ -182,6 +187,7 @@ func TestBrowserOnly(t *testing.T) {
 	printPoster(p, first, watch)
 
 	_, second := v.startUnconfigured("second")
+	second.press("#purposes-other summary")
 	second.press("#purpose-join")
 	second.awaitText("#join-instances a", "Old Mill")
 	second.checkLayout("join")
@@ -213,12 +219,16 @@ func TestBrowserOnly(t *testing.T) {
 // goLiveAtVenue creates a stream, goes live from the browser, and returns the QR code's URL.
 func goLiveAtVenue(p adminTab) string {
 	p.enter("#live-name", "Spring concert")
+	p.press(`#live-privacy [value="1"]`)
+	p.press("#create-more summary")
 	p.press("#live-rehearsal")
 	p.press("#create-form [type=submit]")
 	p.press("#source-browser")
 	p.awaitText("#browser-setup", "Guests do not see this warning")
 	p.checkLayout("prepare")
-	p.press("#browser-setup-start")
+	p.press("#browser-music")
+	p.awaitText("#browser-devices", "")
+	p.awaitText("#browser-music[aria-pressed=true]", "") // the answer has survived the move to HTTPS
 	p.press("#browser-start")
 	p.awaitText("#browser-status", "You are live")
 	p.press("[aria-controls=pane-share]")
@@ -228,8 +238,8 @@ func goLiveAtVenue(p adminTab) string {
 }
 
 func printPoster(p adminTab, origin, watch string) {
-	p.Goto(strings.Replace(watch, "/w/", "/poster/", 1))
-	p.awaitText("#poster-url", origin+"/w/")
+	p.Goto(origin + browser.Eval[string](p.Page, `document.querySelector("#share-poster").pathname`))
+	p.awaitText("#poster-url", watch)
 	p.press("#wifi summary")
 	p.enter("#wifi-name", "Mill guests")
 	p.enter("#wifi-password", "flour and water")
@@ -264,6 +274,7 @@ func turnOnSRTAndFederation(p adminTab, origin string) {
 
 // restoreOnSetupPage restores a backup, given in Base64, after trying half of it.
 func restoreOnSetupPage(p adminTab, backup string) {
+	p.press("#purposes-other summary")
 	p.press("#purpose-restore")
 	p.awaitText("#restore-file", "")
 	p.Do(fmt.Sprintf(`window.backup = Uint8Array.from(atob(%q), (c) => c.charCodeAt(0)), 0`, backup))

@@ -20,12 +20,10 @@ func TestBrowserPurposes(t *testing.T) {
 	first := v.startNode("first")
 	p := v.open(first.origin, "/setup")
 	p.press("#purpose-radio")
-	p.enter("#instance-name", "Radio Mill")
-	p.expectRejected("#channel-name", "Not Valid", "")
-	p.expectRejected("#channel-name", "root", "")
+	p.expectRejected("#instance-name", " ", "required")
 	p.checkLayout("setup-radio-invalid")
-	p.enter("#channel-name", "radio_mill\r")
-	p.Wait(restartPatience, `location.pathname === "/studio" && document.querySelector("#live-radio input").checked`)
+	p.enter("#instance-name", "Radio Mill\r")
+	p.Wait(restartPatience, `location.pathname === "/station/on-air"`)
 	p.Goto(first.origin + "/admin/network")
 	p.awaitText("#protocol-icecast-state", "Listening")
 
@@ -42,6 +40,7 @@ func TestBrowserPurposes(t *testing.T) {
 	p.checkLayout("nodes-invitations")
 
 	relay := v.open(v.startNode("relay").origin, "/setup")
+	relay.press("#purposes-other summary")
 	relay.press("#purpose-relay")
 	relay.expectRejected("#relay-invitation", "SHOALRELAY1-", "")
 	relay.checkLayout("setup-relay-invalid")
@@ -54,6 +53,7 @@ func TestBrowserPurposes(t *testing.T) {
 
 	secondNode := v.startNode("second")
 	second := v.open(secondNode.origin, "/setup")
+	second.press("#purposes-other summary")
 	second.press("#purpose-join")
 	second.expectRejected("#join-token", token[:len(token)/2], "whole token")
 	second.enter("#join-token", token)

@@ -46,7 +46,7 @@ func TestCaptionPages(t *testing.T) {
 		}
 	}
 	typist := h.openStudio(v.UUID, laptop)
-	typist.Click("[aria-controls=pane-delivery]")
+	typist.Click("[aria-controls=pane-languages]")
 	typist.Click("#panel-captions summary")
 	typist.Wait(waitTimeout, `document.querySelector('#panel-captions form:not([hidden])')`)
 	typist.Click("#panel-captions [type=submit]")

@@ -22,7 +22,7 @@ import (
 // Pages and federation routes have no published index, so TestCompatRoutes requests each of these
 // paths. Add new routes here.
 const (
-	pageRoutes = `/ /about /search /login /register /setup /welcome /studio /studio/{public} /remote-interaction
+	pageRoutes = `/ /about /search /login /register /invitation /setup /welcome /studio /studio/{public} /remote-interaction
 		/w/{upload} /w/p/{playlist} /c/concerts /a/streamer /videos/embed/{upload} /video-playlists/embed/{playlist}
 		/videos/watch/{upload} /video-playlists/{playlist} /video-channels/concerts /accounts/streamer
 		/c/concerts/videos /c/concerts/video-playlists /a/streamer/videos /a/streamer/video-channels

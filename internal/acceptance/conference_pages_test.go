@@ -54,8 +54,7 @@ func TestRoomPages(t *testing.T) {
 	owner.Goto(h.node.URL("/login"))
 	owner.logIn()
 	owner.Goto(h.node.URL("/studio"))
-	owner.addCrew("camera")
-	crew.Goto(h.node.URL("/login"))
+	crew.Goto(h.node.URL(owner.addCrew()))
 	crew.joinCrew("camera")
 	source := h.tinyClip("-r 5 -g 5")
 	h.publishUntilEnd(hall.UUID, hallIngest, source.Loop())
@@ -67,6 +66,7 @@ func TestRoomPages(t *testing.T) {
 
 	h.createLive("Library", nil)
 	owner.Goto(h.node.URL("/studio"))
+	owner.press("#create-link")
 	owner.awaitText("#create-limit", "stream number 4, but only 3")
 }
 

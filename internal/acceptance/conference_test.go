@@ -61,7 +61,11 @@ func (h *site) decodeTalks(replays []talkReplay) (sum mediacheck.Decoded) {
 // createRoom creates a stream on the list of streams, and returns there.
 func (p adminTab) createRoom(name string) (ref string) {
 	p.t.Helper()
+	p.awaitText("#create, #create-link", "")
+	p.Do(`document.querySelector("#create-link").click()`) // an empty list shows the form at once
 	p.enter("#live-name", name)
+	p.press(`#live-privacy [value="1"]`)
+	p.press("#create-more summary")
 	p.press("#live-rehearsal")
 	p.press("#create-form [type=submit]")
 	p.awaitText("#name", name)
@@ -127,15 +131,15 @@ func TestConferenceInBrowser(t *testing.T) {
 	owner.logIn()
 	owner.Goto(h.node.URL("/setup"))
 	owner.press("#purpose-event")
-	owner.enter("#setup-form [name=channelName]", "root_channel\r")
+	owner.enter("#instance-name", "Conference\r")
 	var rooms []string
 	for _, name := range []string{"Main hall", "Workshop", "Library", "Courtyard"} {
 		rooms = append(rooms, h.video(owner.createRoom(name)).UUID)
 	}
 	hall := rooms[0]
-	owner.addCrew("stage")
+	invitation := owner.addCrew()
 
-	crew := open("/login")
+	crew := open(invitation)
 	crew.joinCrew("stage")
 	source := h.tinyClip("-r 5 -g 5")
 	for _, room := range rooms {

@@ -97,23 +97,22 @@ func TestCrewContinuesStream(t *testing.T) {
 	}
 }
 
-// addCrew creates an account and invites it. It starts on the list of streams.
-func (p adminTab) addCrew(name string) {
+// addCrew creates an invitation, and returns its path. It starts on the list of streams.
+func (p adminTab) addCrew() string {
 	p.t.Helper()
 	p.press("#crew-link")
-	p.enter("#crew-name", name)
-	p.enter("#crew-password", crewPassword+"\r")
-	p.awaitText("#members li", "Invited")
+	p.awaitText("#members-none", "")
+	p.press("#link-form [type=submit]")
+	p.awaitText("#invitation code", "")
+	return "/invitation" + browser.Eval[string](p.Page, `new URL(document.querySelector("#invitation code").textContent).hash`)
 }
 
-// joinCrew logs in and accepts the invitation. It starts on the login page, and ends on the list of streams.
+// joinCrew creates an account. It starts on an invitation's page, and ends on the list of streams.
 func (p adminTab) joinCrew(name string) {
 	p.t.Helper()
 	p.enter("#username", name)
-	p.enter("#password", crewPassword+"\r")
-	p.awaitText(".crew-invitation", "invites you")
 	p.checkLayout("crew-invitation")
-	p.press(".crew-invitation .strong")
+	p.enter("#password", crewPassword+"\r")
 	p.awaitText("#lives .row", "")
 }
 
@@ -159,16 +158,18 @@ func TestCrewPages(t *testing.T) {
 	owner := open("/login")
 	owner.logIn()
 	owner.Goto(h.node.URL("/studio"))
+	owner.press("#create-link")
 	owner.awaitText("#create-limit", "stream number 5, but only 3")
 	owner.checkLayout("crew-limit")
 	owner.Goto(h.node.URL("/setup"))
 	owner.press("#purpose-event")
-	owner.enter("#setup-form [name=channelName]", "root_channel\r")
-	owner.addCrew("camera")
+	owner.enter("#instance-name", "Conference\r")
+	invitation := owner.addCrew()
+	owner.press("#crew-by-name summary")
 	owner.expectRejected("#crew-name", "nobody", "no such user")
 	owner.checkLayout("crew")
 
-	crew := open("/login")
+	crew := open(invitation)
 	crew.joinCrew("camera")
 	var crash func()
 	source := h.tinyClip("-r 5 -g 5")

@@ -93,6 +93,9 @@ func (e *evening) announce() {
 	p.Wait(waitTimeout, `document.querySelector("#login-form button")`)
 	p.Click("#username")
 	p.Press("root\t" + node.RootPassword + "\r")
+	p.Wait(waitTimeout, hasText("#create-more", ""))
+	p.Click(`#live-privacy [value="1"]`)
+	p.Click("#create-more summary")
 	p.Wait(waitTimeout, hasText("#live-start-hint", "Time zone"))
 	p.Click("#live-name")
 	p.Press(eveningTitle)
@@ -115,7 +118,7 @@ func (e *evening) share() {
 	p.Wait(waitTimeout, hasText("#share-name", ""))
 	p.Click("#share-name")
 	p.Press("spring\r")
-	p.Wait(waitTimeout, hasText("#share-links", "/s/spring"))
+	p.Wait(waitTimeout, `document.querySelector("#share-links code")?.textContent === "/s/spring"`)
 	e.checkLayout(p, "02-share")
 	p.Do(`scrollTo(0, 0)`)
 
@@ -154,7 +157,7 @@ func (e *evening) soundCheck() {
 
 func (e *evening) goLive() {
 	e.releasedAt = time.Now()
-	e.confirm("#go-live")
+	e.organizer.Click("#go-live")
 	e.viewer.Wait(waitTimeout, hasText("#badge", "Live")+" && "+isPlaying)
 	e.organizer.Wait(waitTimeout, hasText("#state", "Live")+" && "+hasText("#recording-state", "Recording:")+" && "+isPlaying)
 	e.awaitEvent(e.stream.UUID, "four seconds are recorded", func(s eventState) bool { return s.Recording.Seconds >= 4 })

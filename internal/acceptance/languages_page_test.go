@@ -53,7 +53,7 @@ func selectOption(p *browser.Page, selector, value string) {
 
 // addLanguage adds a language on a stream's studio page, and returns the interpreter's link.
 func addLanguage(studio *browser.Page, code string) string {
-	clickShown(studio, "#tab-delivery")
+	clickShown(studio, "#tab-languages")
 	if !browser.Eval[bool](studio, `!!document.querySelector("#panel-languages")?.open`) {
 		clickShown(studio, "#panel-languages > summary")
 	}

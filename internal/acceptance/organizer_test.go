@@ -40,18 +40,20 @@ func TestOrganizer(t *testing.T) {
 	press("#password", node.RootPassword+"\r")
 	p.Wait(waitTimeout, `location.pathname === "/setup" && !document.querySelector("#content").hidden`)
 	press("#instance-name", "The Old Mill")
-	press("#channel-display", "Evenings at the mill")
 	keepScreenshot(t, "setup.png", p)
 	p.Click("#setup-form button[type=submit]")
 	p.Wait(waitTimeout, `location.pathname === "/studio" && !document.querySelector("#content").hidden`)
 	press("#live-name", "Spring concert")
-	p.Wait(waitTimeout, `document.querySelector("#live-channel").selectedOptions[0].textContent === "Evenings at the mill"`)
+	p.Wait(waitTimeout, `document.querySelector("#live-channel").selectedOptions[0].textContent === "The Old Mill"`)
+	p.Click(`#live-privacy [value="1"]`)
+	p.Click("#create-more summary")
 	p.Click("#live-rehearsal") // TestEvening rehearses
 	keepScreenshot(t, "studio.png", p)
 	p.Click("#create-form button[type=submit]")
 	p.Wait(waitTimeout, `location.pathname.startsWith("/studio/") && document.querySelector("#name").textContent === "Spring concert"`)
 	v := h.video(path.Base(browser.Eval[string](p, `location.pathname`)))
 	in := h.ingestOf(v.UUID)
+	p.Click("#source-encoder")
 	p.Wait(waitTimeout, `[...document.querySelectorAll("#encoder-fields input, #encoder-fields code, #encoder-fields output")].some((e) => (e.value ?? e.textContent).startsWith("rtmp://"))`)
 	if text := browser.Eval[string](p, `document.body.innerText`); strings.Contains(text, in.Key) {
 		t.Error("the stream key is visible by default")
@@ -117,7 +119,7 @@ func TestOrganizer(t *testing.T) {
 	p.Goto(h.node.URL("/studio"))
 	p.Wait(waitTimeout, `document.querySelector("#bell")?.getAttribute("aria-label") === "Notifications: 1 unread"`)
 	p.Click("#bell")
-	p.Wait(waitTimeout, `document.querySelector("#notifications a")?.textContent === "“Spring concert” is ready to watch"`)
+	p.Wait(waitTimeout, `document.querySelector("#notifications a")?.textContent === "“Spring concert” is ready"`)
 	keepScreenshot(t, "notifications.png", p)
 	p.Click("#notifications a")
 	p.Wait(waitTimeout, `location.pathname === "/w/`+v.UUID+`" && document.querySelector("#bell")?.getAttribute("aria-label") === "Notifications"`)
@@ -127,7 +129,7 @@ func TestOrganizer(t *testing.T) {
 	press("#video-name", "Spring concert, recorded")
 	p.Click("#video-form button[type=submit]")
 	h.awaitVideo(v.UUID, "renamed", func(v video) bool { return v.Name == "Spring concert, recorded" })
-	for _, page := range []string{"/", "/my/videos", "/my/account", "/admin/users", "/admin/limits", "/admin/storage", "/admin/instance", "/about", "/c/root_channel", "/a/root"} {
+	for _, page := range []string{"/", "/my/videos", "/my/account", "/admin/users", "/admin/limits", "/admin/storage", "/admin/instance", "/about", "/c/the_old_mill", "/a/root"} {
 		p.Goto(h.node.URL(page))
 		p.Wait(waitTimeout, `document.querySelector("#main") && !document.querySelector("#content")?.hidden`)
 		if wide := browser.Eval[int](p, `document.documentElement.scrollWidth - document.documentElement.clientWidth`); wide > 0 {

@@ -109,7 +109,7 @@ func TestStudioLayout(t *testing.T) {
 				check(protocol)
 			}
 			p.Do(`for (const d of document.querySelectorAll('.feature')) d.open = true`)
-			for _, id := range []string{"source-browser", "source-pull", "source-capture", "tab-health", "tab-share", "tab-delivery", "tab-settings"} {
+			for _, id := range []string{"source-browser", "source-pull", "source-capture", "tab-health", "tab-share", "tab-languages", "tab-delivery", "tab-settings"} {
 				p.Click("#" + id)
 				check(id)
 			}

@@ -117,7 +117,8 @@ func TestRelayPages(t *testing.T) {
 
 	board := node.Start(t, node.Options{})
 	p := open(board, "/setup", browser.Emulation{Width: 390, Height: 800})
-	p.Wait(waitTimeout, `document.querySelector('#purpose-relay')?.checkVisibility()`)
+	p.Wait(waitTimeout, `document.querySelector('#purposes-other')?.checkVisibility()`)
+	p.Click("#purposes-other summary")
 	p.Click("#purpose-relay")
 	enter(p, "#relay-invitation", invitation[:80])
 	p.Click("#relay-start")

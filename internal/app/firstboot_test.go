@@ -280,8 +280,9 @@ func TestWelcomePage(t *testing.T) {
 	p.Goto(b.url)
 	p.Wait(time.Minute, `location.pathname === '/welcome' && document.activeElement.id === 'password'`)
 	p.Press("mon mot de passe\r")
-	p.Wait(time.Minute, `location.pathname === '/setup' && document.querySelector('#instance-name').value && document.querySelector('#setup-password').hidden`)
-	p.Click("#setup-form button[type=submit]")
+	p.Wait(time.Minute, `location.pathname === '/setup' && document.querySelector('#purposes').checkVisibility() && document.querySelector('#setup-password').hidden`)
+	p.Click("#instance-name")
+	p.Press("Le moulin\r")
 	p.Wait(time.Minute, `location.pathname === '/studio'`)
 	b.wantLogin("mon mot de passe")
 }

@@ -22,6 +22,7 @@ func TestAddAndRevokeNode(t *testing.T) {
 	logInAt(setup, server.URL(""), "root")
 	setup.Goto(server.URL("/setup"))
 	setup.Wait(waitTimeout, `document.querySelector('#purpose-join')`)
+	setup.Click("#purposes-other summary")
 	setup.Click("#purpose-join")
 	setup.Wait(waitTimeout, `document.querySelector('#join-code code') && `+contains("#setup-join", "no automatic failover"))
 	code := browser.Eval[string](setup, `document.querySelector('#join-code code').textContent`)

@@ -15,11 +15,15 @@ func TestLanguagePages(t *testing.T) {
 	openPanel := func() {
 		p.Goto(n.URL + "/studio/" + liveUUID)
 		p.Wait(waitTimeout, `document.querySelector('#panel-languages')`)
-		p.Click("#tab-delivery")
+		p.Click("#tab-languages")
 		p.Click("#panel-languages > summary")
 		p.Wait(waitTimeout, `document.querySelector('#languages-code [value=fr]')`)
 	}
 	openPanel()
+	p.Wait(waitTimeout, `['#languages-code', '#panel-captions select'].every((menu) => {
+		const options = [...document.querySelector(menu).options];
+		return new Set(options.map((o) => o.text)).size === options.length && options.every((o) => o.text !== o.value);
+	})`)
 	p.Do(`document.querySelector('#languages-code').value = 'fr', document.querySelector('#languages-name').value = '<b>Cabine</b>'`)
 	submit(p, "#panel-languages form")
 	p.Wait(waitTimeout, `document.querySelector('[data-code=fr] strong')?.textContent === '<b>Cabine</b>'`)

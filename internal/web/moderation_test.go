@@ -56,7 +56,7 @@ func TestModerators(t *testing.T) {
 		p.Do(`[...document.querySelectorAll('` + in + ` button')].find((b) => b.textContent === ` + quote(text) + `).click()`)
 	}
 	p.Goto(s.URL + "/moderation/reports")
-	p.Wait(waitTimeout, `document.querySelectorAll('#reports > li').length === 2 && document.querySelector('.tabs .admin-only').hidden && !document.querySelector('.tabs .moderator-only').hidden`)
+	p.Wait(waitTimeout, `document.querySelectorAll('#reports > li').length === 2 && document.querySelector('.tabs .admin-only').hidden && !document.querySelector('.tabs [data-section=moderation]').hidden`)
 	p.Do(`for (const d of document.querySelectorAll('#reports details')) d.open = true`)
 	first, second := fmt.Sprintf(`[data-report="%d"]`, c.videoReport), fmt.Sprintf(`[data-report="%d"]`, c.accountReport)
 	p.Do(fill(first+" form", map[string]string{"note": "He is right"}))

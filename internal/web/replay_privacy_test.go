@@ -30,7 +30,10 @@ func TestReplayPrivacy(t *testing.T) {
 
 	// A private stream gets a private replay by default.
 	p.Wait(waitTimeout, sameAsStream)
-	p.Do(fill("#create-form", map[string]string{"name": "Rehearsal", "privacy": "3"}))
+	p.Click("#create-link")
+	p.Do(fill("#create-form", map[string]string{"name": "Rehearsal"}))
+	p.Click(`#live-privacy [value="3"]`)
+	p.Click("#create-more summary")
 	p.Click("#live-rehearsal")
 	p.Do(fill("#create-form", map[string]string{"absence": "0"}))
 	submit(p, "#create-form")

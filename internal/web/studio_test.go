@@ -63,10 +63,12 @@ func TestStudio(t *testing.T) {
 		p.Wait(waitTimeout, `document.activeElement.textContent === 'Harbour festival, the second day'`)
 	})
 	t.Run("create", func(t *testing.T) {
+		p.Click("#create-link")
 		p.Do(fill("#create-form", map[string]string{"name": "ab"}))
 		submit(p, "#create-form")
 		p.Wait(waitTimeout, formResult("#create-form", "Enter at least 3 characters."))
-		p.Do(fill("#create-form", map[string]string{"name": "Evening on the pier", "privacy": "5"}))
+		p.Do(fill("#create-form", map[string]string{"name": "Evening on the pier"}))
+		p.Click(`#live-privacy [value="5"]`)
 		p.Wait(waitTimeout, `!document.querySelector('#live-passwords-row').hidden`)
 		submit(p, "#create-form")
 		p.Wait(waitTimeout, formResult("#create-form", "This field is required.")+` && document.activeElement.id === 'live-passwords'`)
@@ -85,6 +87,7 @@ func TestStudio(t *testing.T) {
 	key := `document.querySelector('#stream-key')`
 	t.Run("the key is hidden by default", func(t *testing.T) {
 		p.Wait(waitTimeout, `document.querySelector('#state').dataset.state === 'waiting' && `+key)
+		p.Click("#source-encoder")
 		if body := browser.Eval[string](p, `document.body.innerText`); strings.Contains(body, streamKey) {
 			t.Error("the key is on the screen")
 		}

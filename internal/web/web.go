@@ -90,6 +90,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 		"/my/mutes":   "mutes",
 		"/my/reports": "myreports",
 		"/register":   "register",
+		"/invitation": "invitation",
 
 		"/my/notifications": "notifications",
 		"/my/subscriptions": "subscriptions",

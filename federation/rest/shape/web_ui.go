@@ -190,6 +190,7 @@ type Me struct {
 
 	Stations []MyStation  `json:"stations,omitempty" doc:"The radio stations that the user owns or is in the crew of."`
 	Crews    []Membership `json:"crews,omitempty"`
+	Sections []string     `json:"sections,omitempty" doc:"The optional parts of the navigation that have content: rooms, subscriptions, playlists, moderation."`
 
 	UnsynchronizedTime *time.Time `json:"unsynchronizedTime,omitempty" doc:"The system clock. Present only for administrators of an appliance that has no time server."`
 	Appliance          bool       `json:"appliance,omitempty" doc:"Whether the node runs the appliance image. Present only for administrators."`

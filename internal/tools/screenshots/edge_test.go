@@ -34,7 +34,7 @@ func TestEdge(t *testing.T) {
 	url := "https://" + https
 	s.shown = [][2]string{{"http://" + origin, "https://tube.example.org"}, {origin, "tube.example.org"}, {https, "live.example.org"}}
 	p := s.logIn(s.url)
-	p.click("Offload another server")
+	p.click("Other", "Offload another server")
 	p.fill("Name", "Example Edge")
 	p.click("Finish setup")
 	p.await("Add an origin")

@@ -12,7 +12,7 @@ func TestRelay(t *testing.T) {
 	instance := startSite(t, "--webrtc", foreign.FreeAddress(t))
 	admin := instance.setUp("Events", "Town Hall")
 	admin.fill("Title", "Spring concert")
-	admin.click("Rehearse before going live", "Create")
+	admin.click("Public", "Start time and more options", "Rehearse before going live", "Create", "Encoder")
 	instance.ffmpeg("-re", "-stream_loop", "-1", "-i", demoClip, "-c", "copy", "-f", "flv", instance.node.Server()+"/"+admin.streamKey())
 
 	admin.Goto(instance.url + "/studio")
@@ -27,7 +27,7 @@ func TestRelay(t *testing.T) {
 	relay := startSite(t)
 	relay.shown = [][2]string{{"127.0.0.1", "live.example.org"}}
 	p := relay.logIn(relay.url)
-	p.click("A relay for someone else")
+	p.click("Other", "A relay for someone else")
 	p.fill("Invitation", invitation)
 	p.fill("Upload limit", "20")
 	p.click("Start relaying")

@@ -100,7 +100,7 @@ func (s *site) setUp(purpose, name string) tab {
 	p.click(purpose)
 	p.fill("Name", name)
 	p.click("Finish setup")
-	p.await("New live stream")
+	p.Wait(timeout, `location.pathname !== "/setup"`)
 	return p
 }
 

@@ -34,8 +34,6 @@ func TestStation(t *testing.T) {
 	s.shown = append(s.shown, [2]string{"127.0.0.1", "shoal.local"})
 	p := s.setUp("A radio station", "Harbor FM")
 
-	p.fill("Title", "Harbor FM live")
-	p.click("Create")
 	p.await("Put your station on the air")
 	uuid := browser.Eval[string](p.Page, `new URLSearchParams(location.search).get("station")`)
 	p.checkLayout("first-steps")

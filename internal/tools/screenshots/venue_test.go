@@ -20,14 +20,12 @@ func TestVenue(t *testing.T) {
 
 	p.click("Studio")
 	p.fill("Title", "Spring concert")
+	p.click("Public", "Start time and more options")
 	p.fill("Start time", time.Now().Add(2*time.Hour).Format("2006-01-02T15:00"))
 	p.click("Create")
-	p.click("Share")
-	p.fill("Short link", "concert")
-	p.click("Create link")
-	p.await("/s/concert")
+	p.await("/s/spring-concert")
 	studio := browser.Eval[string](p.Page, "location.href")
-	p.click("Printable poster")
+	p.click("Poster")
 	p.await("Other devices cannot open") // the node listens only on loopback
 	// Behind a proxy, guests' links name the machine's own address.
 	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
@@ -40,12 +38,12 @@ func TestVenue(t *testing.T) {
 	s.shown = [][2]string{{host, "192.168.0.10"}}
 	p.shoot("venue-poster", ".poster-sheet")
 
-	phone := s.open(s.url+"/s/concert", browser.Emulation{Width: 360, Height: 560, Phone: true})
+	phone := s.open(s.url+"/s/spring-concert", browser.Emulation{Width: 360, Height: 560, Phone: true})
 	phone.await("Add to calendar")
 	phone.shoot("venue-phone", "")
 
 	p.Goto(studio)
-	p.click("Source")
+	p.click("Encoder")
 	encode := []string{"-re", "-stream_loop", "-1", "-i", demoClip, "-c", "copy", "-f", "flv", s.node.Server() + "/" + p.streamKey()}
 	encoder := s.ffmpeg(encode...)
 	p.await("You are rehearsing")
@@ -54,7 +52,7 @@ func TestVenue(t *testing.T) {
 	p.shoot("venue-rehearsal", "")
 	phone.await("Add to calendar")
 
-	p.confirm("Go live")
+	p.click("Go live")
 	phone.awaitPlayback()
 	p.Reload()
 	p.await("Live for")
@@ -76,6 +74,6 @@ func TestVenue(t *testing.T) {
 
 	p.confirm("End stream")
 	p.await("Trim the replay")
-	phone.Goto(s.url + "/s/concert")
+	phone.Goto(s.url + "/s/spring-concert")
 	phone.Wait(timeout, `document.querySelector("#badge.replay")`)
 }

@@ -4,6 +4,7 @@ import { el, find } from "./dom.ts";
 import { showFailure } from "./failure.ts";
 import { field, Mistake, onSubmit } from "./form.ts";
 import { label, language, say } from "./i18n.ts";
+import { namedLanguages } from "./languages/menu.ts";
 import "./words/upload.ts";
 
 /** A language's name in the language of the page. */
@@ -23,9 +24,9 @@ export function startCaptions(uuid: string, spoken: string): void {
   let all: Caption[] = [];
 
   const show = () => {
-    const named = codes.map((code) => [code, languageName(code)] as const).sort((a, b) => a[1].localeCompare(b[1], language()));
+    const named = namedLanguages(codes, language());
     const chosen = choice.value || spoken || language();
-    choice.replaceChildren(...named.map(([value, name]) => el("option", { value }, name)));
+    choice.replaceChildren(...named.map(({ code, name }) => el("option", { value: code }, name)));
     choice.value = chosen;
     find("#captions-none").hidden = all.length > 0;
     find("#captions").replaceChildren(...all.map(entry));

@@ -2,6 +2,7 @@
 import { privacy, type Privacy } from "./api/lives.ts";
 import type { MyChannel } from "./api/session.ts";
 import type { LiveSetting } from "./api/videos.ts";
+import { worded } from "./controls.ts";
 import { el, find } from "./dom.ts";
 import { entries, field, Mistake } from "./form.ts";
 import { say, type Key } from "./i18n.ts";
@@ -31,13 +32,19 @@ export function fillPrivacies(select: HTMLSelectElement, chosen: Privacy, all = 
   select.value = String(chosen);
 }
 
+function privacyCard(value: Privacy, checked: boolean): HTMLElement {
+  const input = el("input", { type: "radio", name: "privacy", value: String(value), checked });
+  const hint = worded("span", privacyHints[value], { class: "hint" });
+  return el("label", { class: "option-card" }, input, worded("strong", privacyWords[value]), hint);
+}
+
 /**
  * The choice of who may see a video, with its hint, and the passwords that one of the choices needs.
  * @param kept it has passwords, which stay if none are typed
  */
 export class PrivacyChoice {
-  private readonly select: HTMLSelectElement;
-  private readonly hint: HTMLElement;
+  private readonly control: HTMLSelectElement | RadioNodeList;
+  private readonly hint: HTMLElement | undefined;
   private readonly passwords: HTMLTextAreaElement;
   private readonly row: HTMLElement;
 
@@ -46,17 +53,27 @@ export class PrivacyChoice {
     chosen: Privacy,
     private kept: boolean,
   ) {
-    this.select = field<HTMLSelectElement>(form, "privacy");
-    this.hint = find(`#${this.select.getAttribute("aria-describedby")}`);
+    const place = find(".privacy-cards, [name=privacy]", form);
+    if (place instanceof HTMLSelectElement) {
+      fillPrivacies(place, chosen);
+      this.hint = find<HTMLElement>(`#${place.getAttribute("aria-describedby")}`, form);
+    } else {
+      place.append(...order.map((p) => privacyCard(p, p === chosen)));
+    }
+    this.control = form.elements.namedItem("privacy") as HTMLSelectElement | RadioNodeList;
     this.passwords = field<HTMLTextAreaElement>(form, "passwords");
     this.row = this.passwords.closest<HTMLElement>(".form-row")!;
-    fillPrivacies(this.select, chosen);
-    this.select.addEventListener("change", () => this.show());
+    place.addEventListener("change", () => this.show());
     this.show();
   }
 
   get value(): Privacy {
-    return Number(this.select.value) as Privacy;
+    return Number(this.control.value) as Privacy;
+  }
+
+  set value(chosen: Privacy) {
+    this.control.value = String(chosen);
+    this.show();
   }
 
   /** The passwords to send; undefined where there are none to send. Throws a Mistake where one is needed. */
@@ -77,7 +94,7 @@ export class PrivacyChoice {
   }
 
   private show(): void {
-    say(this.hint, privacyHints[this.value]);
+    if (this.hint) say(this.hint, privacyHints[this.value]);
     this.row.hidden = this.value !== privacy.protected;
     const passwordHint = this.row.querySelector(".hint");
     if (passwordHint) say(passwordHint, this.kept ? "video.passwords.keep" : "video.passwords.hint");

@@ -8,17 +8,19 @@ export interface Question {
   text: Key;
   args?: Args;
   yes: Key;
+  /** Agreeing deletes and interrupts nothing. */
+  harmless?: boolean;
 }
 
 /** Resolves to true if the person agrees. Escape and a click beside the dialog are a no. */
-export function confirmed({ title, text, args, yes }: Question): Promise<boolean> {
+export function confirmed({ title, text, args, yes, harmless }: Question): Promise<boolean> {
   const heading = el("h2", { id: "confirm-heading" });
   say(heading, title, args);
   const words = el("p", { id: "confirm-text" });
   say(words, text, args);
   const no = el("button", { type: "button", class: "button", id: "confirm-no" });
   say(no, "form.cancel");
-  const agree = el("button", { type: "button", class: "button danger", id: "confirm-yes" });
+  const agree = el("button", { type: "button", class: harmless ? "button strong" : "button danger", id: "confirm-yes" });
   say(agree, yes);
   const dialog = el(
     "dialog",

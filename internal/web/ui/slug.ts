@@ -12,10 +12,10 @@ export function slug(text: string): string {
 }
 
 /** Lets the name in addresses follow the other until somebody types it. */
-export function follow(display: HTMLInputElement, name: HTMLInputElement, derive = slug): void {
-  let own = name.value !== "" && name.value !== derive(display.value);
+export function follow(display: HTMLInputElement, name: HTMLInputElement): void {
+  let own = name.value !== "" && name.value !== slug(display.value);
   name.addEventListener("input", () => (own = name.value !== ""));
   display.addEventListener("input", () => {
-    if (!own) name.value = derive(display.value);
+    if (!own) name.value = slug(display.value);
   });
 }

@@ -6,6 +6,8 @@ export type Member = Reply<"listCollaborators">["data"][number];
 
 const url = (channel: string) => path`/api/v1/video-channels/${channel}/collaborators`;
 
+export const crewLinksUrl = (channel: string): string => path`/api/v1/shoal/video-channels/${channel}/crew-links`;
+
 export async function getCrew(channel: string): Promise<Member[]> {
   return (await call<Reply<"listCollaborators">>("GET", url(channel))).data;
 }

@@ -25,6 +25,7 @@ export interface Me {
   account: Named & { description?: string | null };
   channels: MyChannel[];
   crews?: Reply<"getSession">["crews"];
+  sections?: Reply<"getSession">["sections"];
   /** Bytes, -1 for no limit. */
   quota: number;
   used: number;
@@ -107,7 +108,6 @@ export interface SetUp {
   channel: Actor;
   password?: string;
   replays: boolean;
-  sharing: string;
   events: boolean;
 }
 

@@ -5,7 +5,7 @@ import type { Query, Reply } from "./types.ts";
 export type Program = Reply<"getTalks">;
 export type Talk = Program["talks"][number];
 export type TalkReplay = Program["replays"][number];
-export type ImportedProgram = Reply<"importTalks">;
+export type ImportedProgram = Reply<"readProgram">;
 export type Cut = Reply<"getCut">;
 
 export const maxTalks = 120;
@@ -29,10 +29,10 @@ export function startTalk(stream: string, talk: string): Promise<Program> {
   return call("PUT", `${base(stream)}/now`, { json: { talk } });
 }
 
-export function readProgramFile(stream: string, file: Blob, dates: Query<"importTalks">): Promise<ImportedProgram> {
+export function readProgramFile(file: Blob, dates: Query<"readProgram">): Promise<ImportedProgram> {
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   const body = new Blob([file], { type: "application/octet-stream" });
-  return call("POST", `${base(stream)}/import${query({ ...dates, timeZone })}`, { body, patience: 60_000 });
+  return call("POST", `/api/v1/shoal/program/import${query({ ...dates, timeZone })}`, { body, patience: 60_000 });
 }
 
 export function getCut(replay: string): Promise<Cut> {

@@ -6,7 +6,7 @@ import { el, find } from "../dom.ts";
 import "../words/crew.ts";
 
 export function showInvitations(me: Me): void {
-  for (const { id, accepted, channel, owner } of me.crews ?? []) {
+  for (const { id, accepted, channel } of me.crews ?? []) {
     if (accepted) continue;
     const result = outcome();
     const accept = button("crew.accept", "strong", result, async () => {
@@ -17,7 +17,7 @@ export function showInvitations(me: Me): void {
       await answerInvitation(channel.name, id, "reject");
       notice.remove();
     });
-    const text = words("p", "crew.invitation", { name: owner, channel: channel.displayName });
+    const text = words("p", "crew.invitation", { channel: channel.displayName });
     const actions = el("div", { class: "form-actions" }, accept, decline, result);
     const notice: HTMLElement = el("div", { class: "sheet crew-invitation" }, text, actions);
     find("#content").prepend(notice);

@@ -64,7 +64,10 @@ export async function startMyPage(allowed: (me: Me) => boolean = () => true): Pr
         return new Promise(() => undefined);
       }
       for (const link of document.querySelectorAll<HTMLElement>(".tabs .admin-only")) link.hidden = me.role !== role.admin;
-      for (const link of document.querySelectorAll<HTMLElement>(".tabs .moderator-only")) link.hidden = me.role === role.user;
+      // The account menu leads to the sections that have no content.
+      for (const tab of document.querySelectorAll<HTMLElement>(".tabs li[data-section]")) {
+        tab.hidden = !me.sections?.includes(tab.dataset["section"] ?? "") && !tab.querySelector("[aria-current]");
+      }
       for (const link of document.querySelectorAll<HTMLElement>(".appliance-only")) link.hidden = !me.appliance;
       if (me.stations) document.querySelector(".station-only")?.closest(".tabs")?.classList.add("with-station");
       markTabs();
@@ -142,7 +145,8 @@ function logInLink(): HTMLElement {
   return link;
 }
 
-function menu({ name, role: as, account = name, avatar, station }: Known): HTMLElement {
+function menu({ name: own, role: as, account = own, avatar, station }: Known): HTMLElement {
+  const name = own === "root" ? t("nav.admin") : own; // until the setup has named the account
   const entry = (href: string, words: Key) => {
     const link = el("a", { href });
     say(link, words);
@@ -171,6 +175,7 @@ function menu({ name, role: as, account = name, avatar, station }: Known): HTMLE
     station && entry("/station/on-air", "nav.onAir"),
     entry("/studio", "nav.studio"),
     entry("/my/videos", "nav.videos"),
+    entry("/my/crew", "nav.crew"),
     entry("/my/subscriptions", "nav.subscriptions"),
     entry("/my/playlists", "nav.playlists"),
     entry("/my/account", "nav.account"),
@@ -179,6 +184,10 @@ function menu({ name, role: as, account = name, avatar, station }: Known): HTMLE
     el("li", {}, out, said),
   );
   const root = el("details", { class: "menu" }, summary, list);
+  summary.addEventListener("click", () => {
+    const tabs = [...document.querySelectorAll<HTMLElement>(".tabs a")].filter((tab) => tab.offsetParent);
+    for (const item of list.querySelectorAll("li")) item.hidden = tabs.some((tab) => tab.textContent === item.textContent);
+  });
   document.addEventListener("click", (e) => {
     if (e.target instanceof Node && !root.contains(e.target)) root.open = false;
   });

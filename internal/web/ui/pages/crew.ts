@@ -1,15 +1,15 @@
 // The crews of the user's channels, and those that the user has joined (/my/crew).
-import { call, failed } from "../api/call.ts";
+import { failed } from "../api/call.ts";
 import { getCrew, invite, type Member, removeMember } from "../api/crew.ts";
-import { role } from "../api/session.ts";
 import { button, outcome, words } from "../buttons.ts";
 import { fillChannels } from "../choices.ts";
 import { confirmed } from "../confirm.ts";
 import { checkbox, worded } from "../controls.ts";
+import { CrewLinks } from "../crew/links.ts";
 import { openDialog } from "../dialog.ts";
 import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
-import { addReveal, field, Mistake, onSubmit } from "../form.ts";
+import { field, Mistake, onSubmit } from "../form.ts";
 import { label, say } from "../i18n.ts";
 import { type Kept, keyed } from "../keyed.ts";
 import "../words/crew.ts";
@@ -23,10 +23,10 @@ const accepted = 2; // PeerTube's state
 const me = await startMyPage();
 if (me.crews) void import("../crew/invitations.ts").then((m) => m.showInvitations(me));
 const form = find<HTMLFormElement>("#crew-form");
-const choice = field<HTMLSelectElement>(form, "channel");
-const [username, password] = [field(form, "username"), field(form, "password")];
-const createsUsers = me.role !== role.user;
+const choice = find<HTMLSelectElement>("#crew-channel");
+const username = field(form, "username");
 const chosenChannel = () => me.channels[choice.selectedIndex]?.name ?? "";
+const links = new CrewLinks(chosenChannel);
 const showMembers = keyed<Member>(find("#members"), (m) => String(m.id), memberRow);
 
 function memberRow({ id, account }: Member): Kept<Member> {
@@ -65,7 +65,7 @@ function askToRemove(channel: string, id: number, name: string, hasJoined: boole
 async function refresh(): Promise<void> {
   const channel = chosenChannel();
   try {
-    const crew = await getCrew(channel);
+    const [crew] = await Promise.all([getCrew(channel), links.refresh()]);
     if (channel !== chosenChannel()) return;
     showMembers(crew);
     find("#members-none").hidden = crew.length > 0;
@@ -89,17 +89,12 @@ for (const { id, channel } of me.crews?.filter((crew) => crew.accepted) ?? []) {
 
 fillChannels(choice, me.channels);
 choice.addEventListener("change", refresh);
-find("#crew-password-row").hidden = !createsUsers;
-addReveal(password);
 onSubmit(form, {
   send: async () => {
     const name = username.value.trim().toLowerCase();
     if (name === me.username) throw new Mistake(username, "crew.self");
-    // A taken name fails here, so that a stranger who has it is not invited by mistake.
-    if (password.value) await call("POST", "/api/v1/users", { json: { username: name, password: password.value } });
-    password.value = "";
     await invite(chosenChannel(), name).catch((error: unknown) => {
-      throw failed(error, 404) ? new Mistake(username, createsUsers ? "crew.unknown.create" : "crew.unknown") : error;
+      throw failed(error, 404) ? new Mistake(username, "crew.unknown") : error;
     });
     username.value = "";
     await refresh();

@@ -4,7 +4,6 @@ import type { Studio } from "../api/studio.ts";
 import { find } from "../dom.ts";
 import { Actions } from "../studio/actions.ts";
 import { Dock } from "../studio/dock.ts";
-import { Encoder } from "../studio/encoder.ts";
 import { Header } from "../studio/header.ts";
 import { Monitor } from "../studio/monitor.ts";
 import { OnAir } from "../studio/onair.ts";
@@ -27,7 +26,7 @@ const header = new Header(() => dock.select("health", true));
 const actions = new Actions(ref, refresh);
 const reopenOffer = new ReopenOffer(ref);
 const sources = new Sources();
-const encoder = new Encoder(ref, admin, refresh);
+const encoder = import("../studio/encoder.ts").then(({ Encoder }) => new Encoder(ref, admin, refresh));
 const panels = new Panels(admin, sources, dock);
 const monitor = new Monitor(ref);
 const onAir = new OnAir(() => last && show(last));
@@ -58,7 +57,7 @@ function show(change: Change): void {
   // Leaving the page would cut off a stream that it sends.
   for (const link of ["#watch", "#edit"])
     find<HTMLAnchorElement>(link).target = sources.sendingFromHere ? "_blank" : "";
-  encoder.show(studio, radio);
+  void encoder.then((e) => e.show(studio, radio));
   void panels.show(studio);
   monitor.show(studio, view === "live", radio);
   onAir.show(studio, radio);
@@ -68,6 +67,7 @@ function show(change: Change): void {
 function setView(next: View, studio: Studio): void {
   const holdsKey = studio.streamKey !== "";
   dock.offer("source", holdsKey);
+  dock.offer("languages", holdsKey);
   dock.offer("delivery", holdsKey);
   if (next === view) return;
   view = next;

@@ -14,7 +14,8 @@ const form = find<HTMLFormElement>("#login-form");
 const name = field(form, "username");
 const password = field(form, "password");
 addReveal(password);
-name.focus();
+const next = new URLSearchParams(location.search).get("next");
+(next === "/setup" ? password : name).focus();
 find("#login-forgot-command").textContent = "shoal password root";
 const node = getNode().catch(() => undefined);
 void node.then((n) => (find("#login-first").hidden = n?.setUp !== false));
@@ -30,12 +31,12 @@ async function onward(me: Me): Promise<string> {
   // Neither of these forms can be saved without quorum.
   if (!me.noQuorum && me.role === role.admin && (await node)?.setUp === false) return "/setup";
   if (!me.noQuorum && me.mustChange) return "/my/account";
-  return safeNext(new URLSearchParams(location.search).get("next"), location.origin, "/studio");
+  return safeNext(next, location.origin, "/studio");
 }
 
 onSubmit(form, {
   send: async () => {
-    location.assign(await onward(await logIn(name.value.trim(), password.value)));
+    location.assign(await onward(await logIn(name.value.trim() || "root", password.value)));
   },
   explain: (f) => {
     if (failed(f, 401) || failed(f, 400)) return { key: "login.wrong" };

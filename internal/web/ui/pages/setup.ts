@@ -1,14 +1,12 @@
 // The first set-up: what the admin is asked once.
-import { Failure } from "../api/call.ts";
-import { setUp } from "../api/session.ts";
 import { getNode } from "../api/lives.ts";
 import { getNetworkSettings } from "../api/network.ts";
 import { find } from "../dom.ts";
-import { addReveal, field, Mistake, onSubmit } from "../form.ts";
+import { addReveal, field, onSubmit } from "../form.ts";
 import { applyNetwork } from "../network/apply.ts";
 import { startChooser } from "../setup/chooser.ts";
+import { createFirstStation, setUpSite } from "../setup/site.ts";
 import { offerStoredBackup } from "../setup/stored.ts";
-import { follow, slug } from "../slug.ts";
 import "../words/errors.ts";
 import "../words/login.ts";
 import { isAdmin, startMyPage } from "./common.ts";
@@ -22,38 +20,13 @@ field(form, "username").value = me.username;
 find("#setup-password").hidden = !me.mustChange;
 password.disabled = !me.mustChange;
 
-const display = field(form, "channelDisplay");
-const name = field(form, "channelName");
 const instanceName = field(form, "instanceName");
 const node = await getNode().catch(() => undefined);
 find("#setup-again").hidden = node?.setUp !== true;
 form.hidden = node?.setUp === true;
-if (node) instanceName.value = node.name;
-field(form, "sharing").value = node?.sharing ?? "off";
+if (node && node.name !== "Shoal") instanceName.value = node.name;
 const purpose = form.hidden ? undefined : startChooser(me, form);
 if (purpose) offerStoredBackup().catch(console.error);
-
-/** The handles of the server itself, and the admin's. */
-const taken = ["shoal", "peertube", me.username];
-
-/** Suggests a handle that is free, also for a name without Latin letters. */
-function handleFor(text: string): string {
-  const handle = slug(text);
-  return handle === "" || taken.includes(handle) ? "main_channel" : handle;
-}
-
-// The account's generated channel is no suggestion. It stays, because its handle may be known elsewhere.
-const own = me.channels.find((channel) => channel.name !== `${me.username}_channel`);
-display.value = own?.displayName ?? instanceName.value;
-name.value = own?.name ?? handleFor(display.value);
-follow(display, name, handleFor);
-let named = own !== undefined;
-display.addEventListener("input", () => (named = display.value !== instanceName.value));
-instanceName.addEventListener("input", () => {
-  if (named) return;
-  display.value = instanceName.value;
-  display.dispatchEvent(new Event("input"));
-});
 
 /** Turns on those of the protocols that are off, unless that would interrupt a stream. */
 async function openProtocols(names: string[]): Promise<void> {
@@ -69,21 +42,18 @@ async function openProtocols(names: string[]): Promise<void> {
 
 onSubmit(form, {
   send: async () => {
-    if (taken.includes(name.value)) throw new Mistake(name, "error.name_taken");
-    await setUp({
-      instanceName: instanceName.value.trim(),
-      short: field(form, "short").value.trim(),
-      channel: { name: name.value, displayName: display.value.trim() },
+    const name = instanceName.value.trim();
+    await setUpSite(me, {
+      instanceName: name,
+      short: node?.short ?? "",
       ...(me.mustChange ? { password: password.value } : {}),
-      replays: field(form, "replays").checked,
-      sharing: field(form, "sharing").value,
+      replays: true,
       events: purpose?.()?.id === "event",
-    }).catch((e: unknown) => {
-      throw e instanceof Failure && e.code === "name_taken" ? new Mistake(name, "error.name_taken") : e;
     });
     const { protocols = [], next = "/studio" } = purpose?.() ?? {};
     // The setup is complete by now, and the studio offers a protocol that is still off.
     await openProtocols(protocols).catch(console.error);
-    location.assign(next);
+    const station = purpose?.()?.id === "radio" && (await createFirstStation(name).catch(console.warn));
+    location.assign(station || next);
   },
 });

@@ -1,9 +1,8 @@
 // The studio: one's lives, and a new one.
 import { getSettings } from "../api/admin.ts";
-import { call, path } from "../api/call.ts";
 import { privacy } from "../api/lives.ts";
 import { role } from "../api/session.ts";
-import { createLive, getMyVideos, isReplayMorePublic, type Video } from "../api/videos.ts";
+import { getMyVideos, isReplayMorePublic, type Video } from "../api/videos.ts";
 import { fillChannels, LiveSettings, PrivacyChoice } from "../choices.ts";
 import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
@@ -15,6 +14,8 @@ import { pageOf, showPager } from "../pager.ts";
 import { ReplayPrivacyField } from "../replayprivacy.ts";
 import { row } from "../row.ts";
 import { brief, getStatuses, type Statuses } from "../studio/brief.ts";
+import { createStation, createStream } from "../studio/create.ts";
+import { suggestSource } from "../studio/sources.ts";
 import { EventFields } from "../studio/eventfields.ts";
 import "../words/studio.ts";
 import { startMyPage, whileSeen } from "./common.ts";
@@ -52,14 +53,19 @@ async function warnAboutReplay(uuid: string, place: HTMLElement): Promise<void> 
   place.append(warning);
 }
 
+function showForm(shown: boolean): void {
+  find("#create").hidden = !shown;
+  find("#create-link").hidden = shown;
+}
+
 async function look(): Promise<void> {
   try {
     const [{ total, data }, latest] = await Promise.all([getMyVideos({ start: (page - 1) * size, count: size, isLive: true, includeCollaborations: true }), getStatuses()]);
     statuses = latest;
-    find("#lives-none").hidden = total > 0;
-    find("#create-link").hidden = total === 0;
-    find("#monitor-link").hidden = total < 2;
-    show(data);
+    find("#create-cancel").hidden = total === 0;
+    showForm(total === 0 || !find("#create").hidden);
+    // The first page has the newest streams. Within a page, rooms have the same order as for guests.
+    show(data.sort((a, b) => a.id - b.id));
     showPager(find("#pager"), page, size, total);
     showFailure(find("#failure"), undefined);
   } catch (e) {
@@ -73,7 +79,7 @@ const joined = me.crews?.filter((crew) => crew.accepted).map((crew) => crew.chan
 const channels = me.used === 0 ? [...joined, ...me.channels] : [...me.channels, ...joined];
 fillChannels(field<HTMLSelectElement>(form, "channel"), channels);
 void import("../rooms/limit.ts").then((m) => m.warnOfLimit(field<HTMLSelectElement>(form, "channel"), channels, me.role === role.admin));
-const who = new PrivacyChoice(form, privacy.public, false);
+const who = new PrivacyChoice(form, privacy.unlisted, false);
 const settings = new LiveSettings(form);
 const replayPrivacy = new ReplayPrivacyField(form);
 const event = new EventFields(form);
@@ -85,7 +91,25 @@ find("#live-format").addEventListener("change", () => {
   find<HTMLInputElement>(isRadio() ? "#live-permanent" : "#live-short").checked = true;
   field(form, "rehearsal").checked = !isRadio();
 });
-if (new URLSearchParams(location.search).has("radio")) find("#live-radio input").click();
+if (new URLSearchParams(location.search).has("radio")) {
+  find("#live-radio input").click();
+  who.value = privacy.public;
+  showForm(true);
+}
+find("#create-link").addEventListener("click", () => {
+  showForm(true);
+  field(form, "name").focus();
+});
+find("#create-cancel").addEventListener("click", () => {
+  showForm(false);
+  find("#create-link").focus();
+});
+find("#import-program").hidden = false;
+find("#import-program").addEventListener("click", () =>
+  import("../talks/import-rooms.ts")
+    .then((m) => m.importRooms(channels))
+    .catch((e: unknown) => showFailure(find("#failure"), e)),
+);
 if (me.role === role.admin) {
   // Others learn it from the refusal.
   void getSettings()
@@ -99,7 +123,7 @@ if (me.role === role.admin) {
 onSubmit(form, {
   send: async () => {
     const passwords = who.typed();
-    const { uuid } = await createLive({
+    const stream = {
       name: field(form, "name").value.trim(),
       channelId: Number(field<HTMLSelectElement>(form, "channel").value),
       privacy: who.value,
@@ -107,16 +131,11 @@ onSubmit(form, {
       ...settings.value,
       ...replayPrivacy.change,
       ...event.change,
-    });
-    if (!isRadio()) return location.assign(`/studio/${uuid}`);
-    try {
-      await call("PUT", path`/api/v1/shoal/lives/${uuid}/station`, { json: { name: "", codec: "mp3" } });
-    } catch (failure) {
-      // An ordinary stream would publish the music.
-      await call("DELETE", path`/api/v1/videos/${uuid}`).catch(console.error);
-      throw failure;
-    }
-    location.assign(`/station/on-air?station=${uuid}`);
+    };
+    if (isRadio()) return location.assign(await createStation(stream));
+    const uuid = await createStream(stream);
+    suggestSource(uuid);
+    location.assign(`/studio/${uuid}`);
   },
   explain: (failure) => event.explain(failure),
 });

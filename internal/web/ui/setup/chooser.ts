@@ -44,7 +44,9 @@ export function startChooser(me: Me, instanceForm: HTMLElement): () => Purpose |
     });
     const title = worded("strong", purpose.title, { id: `${id}-title` });
     const text = worded("span", purpose.text, { id: `${id}-text`, class: "hint" });
-    find("#purposes").append(el("label", { class: "option-card" }, input, title, text));
+    const card = el("label", { class: "option-card" }, input, title, text);
+    if (purpose.common) find("#purposes-other").before(card);
+    else find("#purposes-other").append(card);
   }
   find("#purposes").hidden = false;
   return () => chosen;

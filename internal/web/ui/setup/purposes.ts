@@ -9,6 +9,8 @@ export interface Purpose {
   id: string;
   title: Key;
   text: Key;
+  /** The other purposes are folded away. */
+  common?: boolean;
   /** Loads a form that is shown in place of the instance's. It finishes the setup and leaves the page by itself. */
   form?: () => Promise<{ default: (me: Me) => HTMLElement | Promise<HTMLElement> }>;
   /** Turned on when the instance's form is sent. */
@@ -18,11 +20,12 @@ export interface Purpose {
 }
 
 export const purposes: Purpose[] = [
-  { id: "event", title: "setup.for.event", text: "setup.for.event.text" },
+  { id: "event", title: "setup.for.event", text: "setup.for.event.text", common: true },
   {
     id: "radio",
     title: "setup.for.radio",
     text: "setup.for.radio.text",
+    common: true,
     protocols: ["icecast"],
     next: "/studio?radio",
   },

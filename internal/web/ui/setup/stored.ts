@@ -27,6 +27,7 @@ export async function offerStoredBackup(): Promise<void> {
   const choose = button("setup.for.restore", "setup-found-restore");
   choose.addEventListener("click", () => {
     const choice = find("#purpose-restore");
+    find<HTMLDetailsElement>("#purposes-other").open = true;
     choice.click();
     choice.focus();
     choice.scrollIntoView();

@@ -30,7 +30,11 @@ export class SharePanel {
   private readonly failure = el("div", { class: "notice", role: "alert", hidden: true });
   private shown: Shareable | undefined;
 
-  constructor(private readonly uuid: string) {
+  /** @param onLink receives the link for guests and the URL of the poster */
+  constructor(
+    private readonly uuid: string,
+    private readonly onLink?: (url: string, poster: string) => void,
+  ) {
     const hint = worded("p", "share.name.hint", { id: "share-name-hint", class: "hint" });
     const form = el(
       "form",
@@ -89,6 +93,7 @@ export class SharePanel {
     this.access.row.hidden = access === "";
     this.consent.row.hidden = live.privacy === privacy.public;
     this.poster.href = `/poster/${live.uuid}${fragment ? "?access" : ""}`;
+    this.onLink?.(url, this.poster.href);
     this.list.replaceChildren(...links.map((link) => this.row(link)));
     this.list.hidden = links.length === 0;
     const hls = live.vodUrl || live.classicUrl;

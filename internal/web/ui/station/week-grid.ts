@@ -1,14 +1,15 @@
 // The schedule as a grid of days and hours. On a phone, the same elements form a list for each day.
 import { el, refill } from "../dom.ts";
-import { label, language, t } from "../i18n.ts";
+import { dateLocale, label, language, t } from "../i18n.ts";
 import type { Slot } from "./slot-editor.ts";
-import { type Block, blocksOf, dayName, fullHour, minutesPerDay, weekdays } from "./week.ts";
+import { type Block, blocksOf, dayName, fullHour, localClock, minutesPerDay, weekdays } from "./week.ts";
 
 interface Actions {
   edit: (index: number) => void;
   add: (day: number, hour?: number) => void;
 }
 
+const clock = (time: string) => localClock(time, dateLocale());
 const share = (minutes: number) => `${(100 * minutes) / minutesPerDay}%`;
 
 export class WeekGrid {
@@ -28,7 +29,7 @@ export class WeekGrid {
         "tall",
         this.entries.some(({ from, to }) => to - from < 60),
       );
-      const hours = Array.from({ length: 24 }, (_, hour) => el("span", {}, fullHour(hour)));
+      const hours = Array.from({ length: 24 }, (_, hour) => el("span", {}, clock(fullHour(hour))));
       return [
         el("div", { class: "week-hours", "aria-hidden": "true" }, ...hours),
         ...weekdays.map((day) => this.column(day)),
@@ -67,7 +68,9 @@ export class WeekGrid {
   private button(block: Block<Slot>): HTMLElement {
     const { slot, from, to } = block;
     const times =
-      to - from === minutesPerDay ? t("station.week.allDay") : `${from === 0 ? fullHour(0) : slot.start}–${slot.end}`;
+      to - from === minutesPerDay
+        ? t("station.week.allDay")
+        : `${clock(from === 0 ? fullHour(0) : slot.start)}–${clock(slot.end)}`;
     const details = [
       slot.show && (slot.presenters?.join(", ") || t("station.show")),
       slot.url && t("station.relay"),

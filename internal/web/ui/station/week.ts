@@ -27,6 +27,11 @@ export function fullHour(hour: number): string {
   return `${String(hour % 24).padStart(2, "0")}:00`;
 }
 
+/** Formats a time, given as HH:MM, with the locale's 12 or 24 hours. */
+export function localClock(time: string, locale: string): string {
+  return new Date(minutes(time) * 60_000).toLocaleTimeString(locale, { timeStyle: "short", timeZone: "UTC" });
+}
+
 /** Splits the entries at midnight, and sorts the parts by time. */
 export function blocksOf<T extends Period>(slots: T[]): Block<T>[] {
   const blocks = slots.flatMap((slot, index) => {

@@ -21,9 +21,16 @@ export class Actions {
     private readonly refresh: () => Promise<unknown>,
   ) {
     find("#go-live").addEventListener("click", async () => {
-      const text = this.studio?.rehearsalRunning ? "event.goLive.text" : "event.goLive.text.offline";
-      if (await confirmed({ title: "event.goLive.title", text, yes: "event.goLive" }))
-        await this.run(() => release(ref, true));
+      // During a rehearsal, the preview already shows what viewers will get.
+      const agreed =
+        this.studio?.rehearsalRunning ||
+        (await confirmed({
+          title: "event.goLive.title",
+          text: "event.goLive.text.offline",
+          yes: "event.goLive",
+          harmless: true,
+        }));
+      if (agreed) await this.run(() => release(ref, true));
     });
     find("#rehearse").addEventListener("click", () => void this.run(() => release(ref, false)));
     find("#break").addEventListener("click", () =>
@@ -55,6 +62,7 @@ export class Actions {
     const reusable = s.state === "waiting" || (s.state === "ended" && s.permanent);
     const before = s.rehearsal === true && reusable && !summarizing;
     find("#go-live").hidden = !(before && s.rehearsing && holdsKey);
+    find("#go-live").classList.toggle("on-air", s.rehearsalRunning === true);
     find("#rehearse").hidden = !(before && !s.rehearsing && !s.rehearsalRunning);
     find("#break").hidden = !(isOpen(s) && holdsKey);
     say(find("#break"), s.paused ? "room.break.edit" : "room.break");

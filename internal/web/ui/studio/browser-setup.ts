@@ -1,11 +1,13 @@
 // The one step that prepares a server and this page for going live from the browser, which needs WebRTC and HTTPS.
 import { getNode } from "../api/lives.ts";
 import { getNetworkSettings, type NetworkChange } from "../api/network.ts";
-import { button, outcome, words } from "../buttons.ts";
+import { outcome, words } from "../buttons.ts";
 import { el } from "../dom.ts";
+import { explain } from "../failure.ts";
 import { hush, say } from "../i18n.ts";
 import { applyNetwork, notListening } from "../network/apply.ts";
 import "../words/network.ts";
+import { keepSound, type Sound, SoundChoice } from "./browser-sound.ts";
 
 export interface Situation {
   admin: boolean;
@@ -22,46 +24,61 @@ function reopen(origin: string): void {
   location.assign(url);
 }
 
+/** Turns on WebRTC, and HTTPS if it is needed. Returns false if the admin declines to interrupt a stream. */
+export async function allowBrowserSources(needsHttps: boolean, progress: HTMLElement): Promise<boolean> {
+  const { protocols, https } = await getNetworkSettings();
+  const change: NetworkChange = {};
+  if (!protocols.some((p) => p.name === "webrtc" && p.on && !p.error))
+    change.protocols = [{ name: "webrtc", on: true }];
+  // A certificate that is already configured must not be replaced.
+  if (needsHttps && https.mode === "off" && !(await secureOrigin())) change.https = { mode: "local" };
+  progress.className = "outcome";
+  const settings = await applyNetwork(change, { onRestart: () => say(progress, "network.restarting") });
+  hush(progress);
+  if (needsHttps && settings?.https.failed) throw notListening();
+  return settings !== undefined;
+}
+
 /** Returns the step, or undefined if nothing is missing. */
 export function browserSetup({ admin, webrtc }: Situation): HTMLElement | undefined {
   if (webrtc && isSecureContext) return undefined;
   const root = el("div", { id: "browser-setup", class: "form" });
   const result = outcome();
+  const cameraOrigin = async () => (isSecureContext ? location.origin : await secureOrigin());
 
-  async function prepare(): Promise<void> {
-    const change: NetworkChange = webrtc ? {} : { protocols: [{ name: "webrtc", on: true }] };
-    if (!isSecureContext && !(await secureOrigin())) change.https = { mode: "local" };
-    if (Object.keys(change).length > 0) {
-      result.className = "outcome";
-      // Keeps a certificate that is already configured from being replaced.
-      if (change.https && (await getNetworkSettings()).https.mode !== "off") delete change.https;
-      if (!(await applyNetwork(change, { onRestart: () => say(result, "network.restarting") }))) return;
-      hush(result);
-    }
-    const origin = isSecureContext ? location.origin : await secureOrigin();
-    if (origin) reopen(origin);
-    else if ((await getNetworkSettings()).https.failed) throw notListening();
-    else say(result, "network.browser.noAddress");
+  async function prepare(sound: Sound, needsChange: boolean): Promise<void> {
+    if (needsChange && !(await allowBrowserSources(!isSecureContext, result))) return;
+    const origin = await cameraOrigin();
+    if (!origin) return say(result, "network.browser.noAddress");
+    keepSound(sound);
+    reopen(origin);
   }
 
   async function draw(): Promise<void> {
-    const origin = isSecureContext ? undefined : await secureOrigin().catch(() => undefined);
+    const origin = await cameraOrigin().catch(() => undefined);
     const needsChange = !webrtc || !origin;
     if (needsChange && !admin) {
       root.append(words("p", "network.browser.ask"));
       return;
     }
+    const choice = new SoundChoice(async (sound) => {
+      choice.element.disabled = true;
+      hush(result);
+      try {
+        await prepare(sound, needsChange);
+      } catch (error) {
+        const { key, args } = explain(error);
+        say(result, key, args);
+        result.className = "outcome bad";
+      }
+      choice.element.disabled = false;
+    });
     const local = !isSecureContext && (!origin || new URL(origin).hostname === location.hostname);
-    const start = button(needsChange ? "network.browser.start" : "network.browser.open", "strong", result, prepare);
-    start.id = "browser-setup-start";
-    const steps = el(
-      "ol",
-      { class: "setup-steps" },
-      needsChange && words("li", isSecureContext ? "network.browser.webrtc" : "network.browser.both"),
-      !isSecureContext && words("li", "network.browser.secure"),
-      local && words("li", "network.browser.warning"),
-    );
-    root.append(steps, el("div", { class: "form-actions" }, start, result));
+    root.append(choice.element);
+    if (needsChange) root.append(words("p", "network.browser.restart", {}, "hint"));
+    if (!isSecureContext) root.append(words("p", "network.browser.secure", {}, "hint"));
+    if (local) root.append(words("p", "network.browser.warning", {}, "notice"));
+    root.append(result);
   }
 
   void draw();

@@ -1,11 +1,14 @@
 // The panel "Go live from this browser".
+import type { Studio } from "../api/studio.ts";
 import { el } from "../dom.ts";
 import { addWords, bitRate, hush, type Key, label, say } from "../i18n.ts";
 import en from "../locales/en/browser.json";
 import { canShareScreen, Devices, type Source } from "./browser-devices.ts";
 import { browserSetup } from "./browser-setup.ts";
+import { SoundChoice, takeKeptSound } from "./browser-sound.ts";
 import { type Phase, Problem, Publisher, type Report, usableCodecs } from "./browser-whip.ts";
 import { type MakePanel, type Panel, row, sourceFrame, text } from "./panel.ts";
+import { viewOf } from "./status.ts";
 
 addWords(en);
 
@@ -18,7 +21,8 @@ class BrowserPanel {
   private readonly source = el("select", { id: "browser-source" });
   private readonly camera = el("select", { id: "browser-camera" });
   private readonly microphone = el("select", { id: "browser-microphone" });
-  private readonly speech = el("input", { type: "checkbox", id: "browser-speech", checked: true });
+  readonly sound = new SoundChoice(() => this.act(() => this.applySound()));
+  private readonly soundHint = text("p", "browser.sound.starts", { class: "hint" });
   private readonly cameraRow = row("browser.camera", this.camera);
   private readonly microphoneRow = row("browser.microphone", this.microphone);
   private readonly video = el("video", { class: "browser-preview", playsinline: true, autoplay: true });
@@ -31,15 +35,20 @@ class BrowserPanel {
   private readonly status = el("p", { id: "browser-status", class: "outcome", role: "status" });
   private readonly rate = el("p", { id: "browser-rate", class: "hint" });
   private readonly problem = el("p", { id: "browser-problem", class: "outcome bad", role: "alert" });
+  private readonly deviceChoice = el(
+    "details",
+    { id: "browser-devices", class: "more" },
+    text("summary", "browser.devices"),
+    el("div", { class: "form" }, row("browser.source", this.source), this.cameraRow, this.microphoneRow),
+  );
   private readonly form = el(
     "div",
     { class: "form" },
-    row("browser.source", this.source),
-    this.cameraRow,
-    this.microphoneRow,
-    row("browser.speech", this.speech, "browser.speech.hint"),
+    this.sound.element,
+    this.soundHint,
     this.video,
     this.meterRow,
+    this.deviceChoice,
     el("div", { class: "form-actions" }, this.start, this.stop, this.preview, this.mute),
   );
   readonly frame = sourceFrame("browser", "browser.title", this.form, this.problem, this.status, this.rate);
@@ -63,7 +72,6 @@ class BrowserPanel {
     this.source.addEventListener("change", reopen("video"));
     this.camera.addEventListener("change", reopen("video"));
     this.microphone.addEventListener("change", reopen("audio"));
-    this.speech.addEventListener("change", reopen("audio"));
     this.preview.addEventListener("click", () => this.act(() => this.open()));
     this.start.addEventListener("click", () => this.act(() => this.open().then(() => void this.publish())));
     this.stop.addEventListener("click", () => this.act(async () => this.close()));
@@ -95,7 +103,14 @@ class BrowserPanel {
 
   private fail(error: unknown): void {
     say(this.problem, error instanceof Problem ? error.key : "browser.error.device");
+    this.deviceChoice.open = true;
     this.draw();
+  }
+
+  /** Starts a rehearsal, but never a broadcast that viewers would see. */
+  private async applySound(): Promise<void> {
+    if (this.capturing || this.rehearsing) await this.open("audio");
+    if (this.rehearsing) void this.publish();
   }
 
   /** Opens the given kind of device again, and any that is not open. */
@@ -106,7 +121,7 @@ class BrowserPanel {
     try {
       if (changed === "video" || !devices.track("video")) await devices.openVideo(source, this.camera.value);
       if (changed === "audio" || !devices.track("audio")) {
-        await devices.openAudio(this.microphone.value, this.speech.checked).catch((error: Problem) => {
+        await devices.openAudio(this.microphone.value, this.sound.value === "speech").catch((error: Problem) => {
           if (source === "microphone" || error.key !== "browser.error.missing") throw error;
           say(this.problem, "browser.error.silent");
         });
@@ -207,11 +222,15 @@ class BrowserPanel {
       option.disabled = publishing && (option.value === "microphone") !== (source === "microphone");
     this.cameraRow.hidden = source !== "camera" || this.camera.length === 0;
     this.microphoneRow.hidden = this.microphone.length === 0;
-    this.video.hidden = !devices.track("video");
+    this.video.hidden = publishing || !devices.track("video"); // the studio's preview takes over
     this.meterRow.hidden = this.mute.hidden = !devices.track("audio");
-    this.start.hidden = publishing;
+    const awaitsAnswer = this.rehearsing && !this.sound.value && !publishing;
+    this.soundHint.hidden = !awaitsAnswer;
+    this.start.hidden = publishing || awaitsAnswer;
     this.stop.hidden = !capturing;
-    this.preview.hidden = capturing && devices.stream.getTracks().every((track) => track.readyState === "live");
+    this.preview.hidden = capturing
+      ? devices.stream.getTracks().every((track) => track.readyState === "live")
+      : awaitsAnswer;
     this.stop.classList.toggle("danger", publishing);
     say(
       this.stop,
@@ -242,15 +261,15 @@ const make: MakePanel = ({ studio, admin }): Panel => {
     (supported ? undefined : text("p", "browser.error.unsupported", { id: "browser-problem" }));
   if (obstacle) return { element: sourceFrame("browser", "browser.title", obstacle).element };
   const panel = new BrowserPanel(studio.streamKey);
-  return {
-    element: panel.frame.element,
-    active: () => panel.capturing,
-    show: ({ streamKey, state, rehearsing = false, absenceTimeout = 0 }) => {
-      panel.showEvent(rehearsing, absenceTimeout > 0);
-      panel.key = streamKey;
-      if (state === "replay") panel.release();
-    },
+  const show = (s: Studio) => {
+    panel.showEvent(s.rehearsing ?? false, (s.absenceTimeout ?? 0) > 0);
+    panel.key = s.streamKey;
+    if (viewOf(s, false) === "after") panel.release();
   };
+  show(studio);
+  const answer = takeKeptSound();
+  if (answer) panel.sound.choose(answer);
+  return { element: panel.frame.element, active: () => panel.capturing, show };
 };
 
 export default make;

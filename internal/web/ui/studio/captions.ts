@@ -6,6 +6,7 @@ import { languageName } from "../captions.ts";
 import { copyField } from "../clipboard.ts";
 import { el, refill } from "../dom.ts";
 import { language } from "../i18n.ts";
+import { namedLanguages } from "../languages/menu.ts";
 import { addressFor } from "../share.ts";
 import "../words/livecaptions.ts";
 import { type MakePanel, row, settingPanel, text } from "./panel.ts";
@@ -14,8 +15,7 @@ import { secretField } from "./secret.ts";
 const make: MakePanel = async (context) => {
   const [codes, address] = await Promise.all([getLanguages(), addressFor(context.uuid)]);
   const { origin } = new URL(address ?? location.href);
-  const options = codes.map((value) => el("option", { value }, languageName(value)));
-  options.sort((a, b) => a.text.localeCompare(b.text, language()));
+  const options = namedLanguages(codes, language()).map(({ code, name }) => el("option", { value: code }, name));
   const choice = el("select", { name: "language", required: true }, ...options);
   const renew = el("input", { name: "renew", type: "checkbox" });
   const renewRow = row("panel.captions.renew", renew);
@@ -30,9 +30,12 @@ const make: MakePanel = async (context) => {
     name: "captions",
     title: "transcript.title",
     hint: "panel.captions.hint",
+    on: "room.protocol.on",
     fields: [row("transcript.language", choice), links, renewRow],
     fill: (value) => {
-      choice.value = value?.language ?? language();
+      const code = value?.language ?? language();
+      choice.value = code;
+      if (choice.value !== code) choice.append(el("option", { value: code, selected: true }, languageName(code)));
       renew.checked = false;
     },
     status: ({ value }) => {

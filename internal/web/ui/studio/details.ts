@@ -1,5 +1,6 @@
 // The parts of the studio that load after its title, status and source are on the screen.
 import type { Studio } from "../api/studio.ts";
+import { Basics } from "./basics.ts";
 import { Health } from "./health.ts";
 import { showInternet } from "./internet.ts";
 import { LineTest } from "./line.ts";
@@ -15,12 +16,14 @@ export class Details {
   private readonly sharing = new Sharing();
   private readonly line: LineTest;
   private readonly tiles: Tiles;
+  private readonly basics: Basics;
   private readonly settings: Settings;
 
   /** @param refresh reloads the studio's data */
   constructor(ref: string, admin: boolean, refresh: () => Promise<unknown>) {
     this.line = new LineTest(ref);
     this.tiles = new Tiles(admin);
+    this.basics = new Basics(() => refresh().then(() => this.sharing.refresh()));
     this.settings = new Settings(ref, refresh);
   }
 
@@ -31,6 +34,7 @@ export class Details {
     this.line.show(!after && !isOpen(studio));
     this.health.show(studio, radio);
     this.sharing.show(studio);
+    this.basics.show(studio);
     this.settings.show(studio);
   }
 }

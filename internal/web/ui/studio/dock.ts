@@ -6,9 +6,10 @@ import { text } from "./text.ts";
 const icons = {
   source: "camera",
   health: "stats",
-  station: "calendar",
+  station: "audio",
   share: "qr",
   talks: "calendar",
+  languages: "captions",
   delivery: "send",
   settings: "sliders",
 } satisfies Record<string, IconName>;

@@ -2,14 +2,17 @@
 import { call, path } from "../api/call.ts";
 import { getNode } from "../api/lives.ts";
 import type { Reply, SettingOf } from "../api/types.ts";
+import { button, outcome } from "../buttons.ts";
 import { confirmed } from "../confirm.ts";
 import { el, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { Mistake, onSubmit } from "../form.ts";
 import { label, language, number, say, t } from "../i18n.ts";
 import { channelName, roomCode } from "../languages/channels.ts";
+import { namedLanguages } from "../languages/menu.ts";
 import { qrCode } from "../qr.ts";
 import { addressFor } from "../share.ts";
+import { allowBrowserSources } from "./browser-setup.ts";
 import "../words/interpreter.ts";
 import { type Context, describeJob, frame, type MakePanel, row, type Setting, text } from "./panel.ts";
 import { secretField } from "./secret.ts";
@@ -23,11 +26,11 @@ const pollInterval = 2000; // ms
 /** Lists the languages that this browser can name. */
 function languageOptions(): HTMLOptionElement[] {
   const letters = [..."abcdefghijklmnopqrstuvwxyz"];
-  const names = new Intl.DisplayNames([language()], { type: "language", fallback: "none" });
-  return [...letters.flatMap((a) => letters.map((b) => a + b)), "ckb", "fil", "pt-BR", "yue"]
-    .filter((code) => names.of(code) && Intl.getCanonicalLocales(code)[0] === code)
-    .map((code) => el("option", { value: code }, channelName({ code }, language())))
-    .sort((a, b) => a.text.localeCompare(b.text, language()));
+  const codes = [...letters.flatMap((a) => letters.map((b) => a + b)), "ckb", "fil", "pt-BR", "yue"];
+  const canonical = codes.filter((code) => Intl.getCanonicalLocales(code)[0] === code);
+  return namedLanguages(canonical, language()).map(({ code }) =>
+    el("option", { value: code }, channelName({ code }, language())),
+  );
 }
 
 /** Lists each input of each node's sound cards. */
@@ -44,10 +47,18 @@ async function inputOptions(): Promise<HTMLOptionElement[]> {
   );
 }
 
+function setupOffer(): HTMLElement[] {
+  const result = outcome();
+  const turnOn = button("room.protocol.on", "", result, async () => {
+    if (await allowBrowserSources(location.protocol !== "https:", result)) location.reload();
+  });
+  return [text("p", "interpreter.panel.offer"), turnOn, result];
+}
+
 class LanguagesPanel {
   private readonly list = el("ul", { class: "interpreters" });
   private readonly failure = el("div", { class: "notice", role: "alert", hidden: true });
-  private readonly setup = el("p", { class: "notice", hidden: true }, text("span", "interpreter.panel.setup"), " ");
+  private readonly setup = el("div", { class: "notice", hidden: true });
   private readonly code = el("select", { id: "languages-code", required: true });
   private readonly name = el("input", { id: "languages-name", maxlength: "40", autocomplete: "off" });
   private readonly input = el("select", { id: "languages-input" });
@@ -80,7 +91,7 @@ class LanguagesPanel {
     this.url = path`/api/v1/shoal/lives/${context.uuid}/languages`;
     this.listen.href = path`/hall/${context.uuid}?preview`;
     this.inputRow.hidden = true;
-    if (context.admin) this.setup.append(text("a", "interpreter.panel.network", { href: "/admin/network" }));
+    this.setup.append(...(context.admin ? setupOffer() : [text("p", "interpreter.panel.setup")]));
     const { element } = this.frame;
     element.addEventListener("toggle", () => element.open && this.attempt(() => this.prepare()));
     onSubmit(this.form, { done: "form.saved", send: () => this.addLanguage() });
@@ -160,7 +171,7 @@ class LanguagesPanel {
   private item(l: Language): HTMLElement {
     const name = channelName(l, language());
     const link = `${this.origin}/interpret#${l.key}`;
-    const button = (action: "reset" | "remove", replace: (old: Change) => Change[]) => {
+    const actionButton = (action: "reset" | "remove", replace: (old: Change) => Change[]) => {
       const [yes, title] = [`interpreter.${action}`, `interpreter.${action}.label`] as const;
       const control = text("button", yes, { type: "button", class: "button slim", name: action });
       label(control, title, { name });
@@ -188,8 +199,8 @@ class LanguagesPanel {
       el(
         "div",
         { class: "form-actions" },
-        !l.input && button("reset", (old) => [{ ...old, resetKey: true }]),
-        button("remove", () => []),
+        !l.input && actionButton("reset", (old) => [{ ...old, resetKey: true }]),
+        actionButton("remove", () => []),
       ),
     );
   }

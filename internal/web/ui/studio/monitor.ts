@@ -3,7 +3,7 @@ import type { Studio } from "../api/studio.ts";
 import { find } from "../dom.ts";
 import { say } from "../i18n.ts";
 import type { Preview } from "./preview.ts";
-import { isRejected } from "./status.ts";
+import { isOpen, isRejected } from "./status.ts";
 
 export class Monitor {
   private preview: Promise<Preview> | undefined;
@@ -19,7 +19,7 @@ export class Monitor {
     find("#level").hidden = !shown;
     find("#preview-private").hidden = !(shown && rehearsal);
     find("#preview").classList.toggle("rehearsal", rehearsal);
-    find("#checklist").hidden = active;
+    find("#checklist").hidden = isOpen(s);
     find("#tiles").hidden = !active;
     find("#step-check").hidden = !s.rehearsing;
     say(find("#step-live"), s.rehearsing ? "room.step.live.hint" : "room.step.live.auto");

@@ -115,6 +115,8 @@ export interface SettingForm<Value> {
   hint?: Key;
   /** Set if the setting is one of the sources to choose from. */
   source?: boolean;
+  /** The label of the button that saves the setting while it is off. */
+  on?: Key;
   /** The label of the button that removes the setting. */
   off?: Key;
   /** A control's name should match its JSON field, so that the server's errors can point at it. */
@@ -159,6 +161,7 @@ export function settingPanel<Value>({ uuid }: Context, spec: SettingForm<Value>)
     current = setting;
     if (fill) spec.fill(setting.value);
     form.hidden = false;
+    say(save, (setting.value === null && spec.on) || "form.save");
     off.hidden = setting.value === null;
     const worst = (["retrying", "offline", "starting", "running", "waiting"] as const).find((state) =>
       setting.status.some((job) => job.state === state),

@@ -17,12 +17,11 @@ const sources: [Source, Load][] = [
 const groups: Record<string, Load[]> = {
   outputs: [
     () => import("./restream.ts"),
-    () => import("./languages.ts"),
-    () => import("./captions.ts"),
     () => import("./delay.ts"),
     () => import("./ladder.ts"),
     () => import("./obs.ts"),
   ],
+  languages: [() => import("./captions.ts"), () => import("./languages.ts")],
   station: [() => import("./station.ts")],
   talks: [() => import("./talks.ts")],
   unattended: [() => import("./fallback.ts"), () => import("./deadair.ts"), () => import("./rollover.ts")],
@@ -71,7 +70,7 @@ export class Panels {
       const panel = panels[i];
       if (panel) this.sources.add(source, panel);
     }
-    this.sources.draw();
+    this.sources.finishLoading();
     return panels.filter((panel) => panel !== undefined);
   }
 }

@@ -6,12 +6,19 @@ import { type IconName, icon } from "../icons.ts";
 import type { Panel } from "./panel.ts";
 import { text } from "./text.ts";
 
-const icons = { encoder: "sliders", browser: "laptop", pull: "camera", capture: "microphone" } satisfies Record<
+const icons = { encoder: "mixer", browser: "laptop", pull: "camera", capture: "plug" } satisfies Record<
   string,
   IconName
 >;
 
 export type Source = keyof typeof icons;
+
+const lastSourceKey = "shoal.source";
+
+/** Makes a new stream's studio open with the source that was chosen last, or else with this browser. */
+export function suggestSource(uuid: string): void {
+  remember(`${lastSourceKey}.${uuid}`, remembered(lastSourceKey) ?? "browser");
+}
 
 export class Sources {
   private readonly panels = new Map<Source, Panel>();
@@ -19,6 +26,7 @@ export class Sources {
   private chosen = new URLSearchParams(location.search).get("source");
   private shown: Source | undefined;
   private storageKey = "";
+  private loading = true;
 
   constructor() {
     this.add("encoder", { element: find("#encoder") });
@@ -29,6 +37,7 @@ export class Sources {
     input.addEventListener("change", () => {
       this.chosen = source;
       remember(this.storageKey, source);
+      remember(lastSourceKey, source);
       this.draw();
     });
     const name = text("strong", `room.source.${source}`);
@@ -41,12 +50,17 @@ export class Sources {
     this.panels.set(source, panel);
   }
 
+  finishLoading(): void {
+    this.loading = false;
+    this.draw();
+  }
+
   get sendingFromHere(): boolean {
     return this.panels.get("browser")?.active?.() ?? false;
   }
 
   show(studio: Studio): void {
-    this.storageKey = `shoal.source.${studio.live.uuid}`;
+    this.storageKey = `${lastSourceKey}.${studio.live.uuid}`;
     this.chosen ??= remembered(this.storageKey);
     this.draw();
     // A moderator does not get the key, and a replay has none.
@@ -56,8 +70,10 @@ export class Sources {
   }
 
   /** Shows the chosen source, or else one that is set up. */
-  draw(): void {
+  private draw(): void {
     const all = [...this.panels];
+    // The encoder's settings would flash while the chosen source is loading.
+    if (this.loading && this.chosen && this.chosen !== "encoder") return;
     const [source] = all.find(([name]) => name === this.chosen) ?? all.find(([, p]) => p.active?.()) ?? ["encoder"];
     for (const [name, panel] of all) {
       const card = find(`#source-${name}`);

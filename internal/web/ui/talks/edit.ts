@@ -16,6 +16,7 @@ export function editTalk(talks: Talk[], talk: Talk | undefined, save: (talks: Ta
   const model = talk ?? talks.at(-1);
   const title = el("input", { name: "title", required: true, maxlength: "200", value: talk?.title });
   const speakers = el("input", { name: "speakers", maxlength: "200", value: talk?.speakers });
+  const abstract = el("textarea", { name: "abstract", rows: "3", maxlength: "2000" }, talk?.abstract);
   const start = el("input", { name: "start", type: "datetime-local", required: true });
   start.value = toLocalInput(new Date(talk?.start ?? model?.end ?? Date.now()));
   const minutes = el("input", { name: "minutes", type: "number", required: true, min: "0", max: "14400" });
@@ -28,6 +29,7 @@ export function editTalk(talks: Talk[], talk: Talk | undefined, save: (talks: Ta
     { id: "talk-form", class: "form" },
     row("talkedit.name", title),
     row("talkedit.speakers", speakers),
+    row("talkedit.abstract", abstract),
     row("talkedit.start", start),
     row("talkedit.minutes", minutes),
     row("talkedit.doNotRecord", doNotRecord, "talkedit.doNotRecord.hint"),
@@ -41,6 +43,7 @@ export function editTalk(talks: Talk[], talk: Talk | undefined, save: (talks: Ta
         id: talk?.id ?? "",
         title: title.value,
         speakers: speakers.value,
+        ...(abstract.value && { abstract: abstract.value }),
         start: from.toISOString(),
         end: new Date(from.getTime() + minutes.valueAsNumber * minute).toISOString(),
         doNotRecord: doNotRecord.checked,

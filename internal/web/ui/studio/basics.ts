@@ -1,0 +1,52 @@
+// A stream's title and who may watch it, in the studio's Settings tab.
+import { type Live, privacy } from "../api/lives.ts";
+import type { Studio } from "../api/studio.ts";
+import { changeVideo } from "../api/videos.ts";
+import { PrivacyChoice } from "../choices.ts";
+import { find } from "../dom.ts";
+import { field, onSubmit } from "../form.ts";
+import { addDefaultLink } from "../sharing/default-link.ts";
+
+export class Basics {
+  private readonly form = find<HTMLFormElement>("#basics-form");
+  private readonly name = field(this.form, "name");
+  private readonly who = new PrivacyChoice(this.form, privacy.private, false);
+  private live: Live | undefined;
+
+  /** @param refresh reloads the studio's data and links */
+  constructor(refresh: () => Promise<unknown>) {
+    onSubmit(this.form, {
+      send: async () => {
+        if (this.live) await this.save(this.live);
+        await refresh();
+      },
+      done: "form.saved",
+    });
+  }
+
+  /** A field keeps what was typed until its value changes on the server. */
+  show({ live, declared }: Studio): void {
+    this.form.hidden = declared;
+    if (live.name !== this.live?.name) this.name.value = live.name;
+    if (live.privacy && live.privacy !== this.live?.privacy) {
+      this.who.value = live.privacy;
+      this.who.saved();
+    }
+    this.live = live;
+  }
+
+  private async save(live: Live): Promise<void> {
+    const name = this.name.value.trim();
+    const who = this.who.value;
+    const videoPasswords = this.who.typed();
+    // Resending an unchanged privacy could undo a restriction that someone else has just made.
+    const changesAccess = who !== live.privacy || videoPasswords !== undefined;
+    await changeVideo(live.uuid, {
+      name,
+      ...(changesAccess && { privacy: who }),
+      ...(videoPasswords && { videoPasswords }),
+    });
+    this.who.saved();
+    if (changesAccess && who === privacy.public) await addDefaultLink(live.uuid, name, who).catch(console.warn);
+  }
+}

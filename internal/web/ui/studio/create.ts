@@ -1,0 +1,28 @@
+// Creates streams and stations, each with an address that can be typed from a poster.
+import { call, path } from "../api/call.ts";
+import { createLive, deleteVideo, type NewLive } from "../api/videos.ts";
+import { addDefaultLink } from "../sharing/default-link.ts";
+
+/** The same values as in livesettings.html, for streams that are created without that form. */
+export const streamDefaults = { saveReplay: true, takeover: 0, rehearsal: true, absenceTimeout: 15 * 60 };
+
+/** Returns the stream's UUID. */
+export async function createStream(stream: NewLive): Promise<string> {
+  const { uuid } = await createLive(stream);
+  // The stream works without the link, and Share can add one.
+  await addDefaultLink(uuid, stream.name, stream.privacy).catch(console.warn);
+  return uuid;
+}
+
+/** Returns the path of the station's page. */
+export async function createStation(stream: NewLive): Promise<string> {
+  const uuid = await createStream(stream);
+  try {
+    await call("PUT", path`/api/v1/shoal/lives/${uuid}/station`, { json: { name: "", codec: "mp3" } });
+  } catch (failure) {
+    // An ordinary stream would publish the music.
+    await deleteVideo(uuid).catch(console.error);
+    throw failure;
+  }
+  return `/station/on-air?station=${uuid}`;
+}

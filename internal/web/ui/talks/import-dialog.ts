@@ -1,0 +1,118 @@
+// The dialog that reads a conference's schedule.
+import { Failure } from "../api/call.ts";
+import { type ImportedProgram, readProgramFile } from "../api/talks.ts";
+import { openDialog } from "../dialog.ts";
+import { el } from "../dom.ts";
+import { showFailure } from "../failure.ts";
+import { onSubmit } from "../form.ts";
+import { known, language, t } from "../i18n.ts";
+import { row, text } from "../studio/panel.ts";
+import "../words/talkedit.ts";
+
+const typingDelay = 700; // ms
+
+/** Returns the local date as YYYY-MM-DD. */
+function today(): string {
+  const now = new Date();
+  return new Date(now.getTime() - now.getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
+}
+
+function templateLink(): HTMLElement {
+  // Excel reads UTF-8 only after a byte order mark.
+  const csv = `\ufeff${t("talkedit.template.headings")}\r\n${t("talkedit.template.row", { date: today() })}\r\n`;
+  const href = `data:text/csv;charset=utf-8,${encodeURIComponent(csv)}`;
+  return text("a", "talkedit.template", { href, download: "program.csv" });
+}
+
+export type Room = ImportedProgram["rooms"][number];
+
+/** What is done with a file's rooms. */
+export interface ImportTarget {
+  fields: Node[];
+  preview?: Node;
+  /** @param isNewFile is false if only the dates have changed */
+  show: (rooms: Room[], isNewFile: boolean) => void;
+  save: () => Promise<void>;
+}
+
+export function openImportDialog(target: ImportTarget): HTMLFormElement {
+  const file = el("input", { name: "file", type: "file", required: true });
+  const date = el("input", { name: "date", type: "date", value: today(), min: "1970-01-01", max: "2199-12-31" });
+  const dateRow = row("talkedit.import.date", date);
+  const monthFirst = el("input", { name: "monthFirst", type: "checkbox" });
+  monthFirst.checked = new Intl.DateTimeFormat().formatToParts()[0]?.type === "month";
+  const monthFirstRow = row("talkedit.import.monthFirst", monthFirst);
+  const failure = el("div", { class: "notice", role: "alert", hidden: true });
+  const notes = el("div", { role: "status" });
+  const submit = text("button", "talkedit.import", { type: "submit", class: "button strong" });
+  const result = el(
+    "div",
+    { class: "form", hidden: true },
+    ...target.fields,
+    notes,
+    monthFirstRow,
+    dateRow,
+    el("div", { class: "form-actions" }, submit),
+    target.preview,
+  );
+  const form = el(
+    "form",
+    { id: "import-form", class: "form" },
+    row("talkedit.import.file", file, "talkedit.import.hint"),
+    el("p", {}, templateLink()),
+    failure,
+    result,
+  );
+
+  function show(imported: ImportedProgram): void {
+    target.show(imported.rooms, result.hidden === true);
+    monthFirstRow.hidden = !imported.notes.includes("date_order");
+    dateRow.hidden = !imported.notes.includes("assumed_date");
+    const keys = imported.notes.map((note) => `talkedit.note.${note}`).filter(known);
+    notes.replaceChildren(...keys.map((key) => text("p", key, { class: "notice" })));
+    result.hidden = false;
+  }
+
+  let latestChange = 0;
+
+  /** Reads the file with the current choices. The outdated preview cannot be saved meanwhile. */
+  async function read(delay: number): Promise<void> {
+    const change = ++latestChange;
+    submit.disabled = true;
+    await new Promise((resolve) => setTimeout(resolve, delay));
+    const picked = file.files?.[0];
+    showFailure(failure, undefined);
+    if (!picked || change !== latestChange) return;
+    try {
+      const dates = { date: date.value || today(), monthFirst: monthFirst.checked };
+      const imported = await readProgramFile(picked, dates);
+      if (change !== latestChange) return;
+      show(imported);
+      submit.disabled = false;
+    } catch (error) {
+      if (change !== latestChange) return;
+      showFailure(failure, error);
+      // Only the server's own text names the line and the talk.
+      if (error instanceof Failure && error.code === "invalid_program" && language() !== "en")
+        failure.append(el("p", { class: "hint", lang: "en" }, error.detail));
+    }
+  }
+
+  file.addEventListener("change", () => {
+    result.hidden = true;
+    date.value = date.defaultValue;
+    void read(0);
+  });
+  monthFirst.addEventListener("change", () => read(0));
+  date.addEventListener("change", () => read(typingDelay));
+  onSubmit(form, {
+    send: async () => {
+      if (result.hidden) return;
+      await target.save();
+      form.closest("dialog")?.close();
+    },
+  });
+  openDialog("import-dialog", { key: "talkedit.import" }, form);
+  file.focus();
+  return form;
+}

@@ -1,0 +1,139 @@
+// Imports a whole conference: one stream for each room, with its talks.
+import { privacy } from "../api/lives.ts";
+import type { MyChannel } from "../api/session.ts";
+import { getProgram, maxTalks, saveProgram } from "../api/talks.ts";
+import { getMyVideos, stateOf, type Video } from "../api/videos.ts";
+import { fillChannels, PrivacyChoice } from "../choices.ts";
+import { el } from "../dom.ts";
+import { Mistake } from "../form.ts";
+import { number, plural, say, t } from "../i18n.ts";
+import { createStream, streamDefaults } from "../studio/create.ts";
+import { row, text } from "../studio/panel.ts";
+import { openImportDialog, type Room } from "./import-dialog.ts";
+import { mergeTalks } from "./merge.ts";
+import { listByDay } from "./view.ts";
+
+/** As many as guests can switch between. */
+const maxRooms = 24;
+
+/** Returns the user's streams that can still go live, newest first. */
+async function getStreams(): Promise<Video[]> {
+  const all: Video[] = [];
+  for (;;) {
+    const { total, data } = await getMyVideos({
+      start: all.length,
+      count: 100,
+      isLive: true,
+      includeCollaborations: true,
+    });
+    all.push(...data);
+    if (data.length === 0 || all.length >= total) return all.filter((video) => stateOf(video) !== "ended");
+  }
+}
+
+/** A stream's title has 3 to 120 characters. */
+function titleOf({ name }: Room): string {
+  if (name === "") return t("talkedit.rooms.unnamed");
+  if ([...name].length < 3) return t("talkedit.rooms.short", { name });
+  return name
+    .slice(0, 120)
+    .replace(/\p{Surrogate}$/u, "")
+    .trim();
+}
+
+const sameTitle = (a: string, b: string) => a.toLowerCase() === b.toLowerCase();
+
+interface Choice extends Room {
+  input: HTMLInputElement;
+  effect: HTMLElement;
+}
+
+/** Joins rooms that would get the same title, so that one cannot overwrite the other's program. */
+function choicesOf(rooms: Room[]): Choice[] {
+  const choices: Choice[] = [];
+  for (const room of rooms) {
+    const name = titleOf(room);
+    const twin = choices.find((choice) => sameTitle(choice.name, name));
+    // Entries without a room are usually breaks, unless the file names no room at all.
+    const checked = rooms.length === 1 || (room.name !== "" && rooms.length <= maxRooms);
+    const input = el("input", { type: "checkbox", checked });
+    if (twin) twin.talks.push(...room.talks);
+    else choices.push({ name, talks: room.talks, input, effect: el("span") });
+  }
+  return choices;
+}
+
+function card({ name, talks, input, effect }: Choice): HTMLElement {
+  const count = text("span", plural("talkedit.rooms.talks", talks.length), {}, { n: number(talks.length) });
+  const hint = el("span", { class: "hint" }, count, " · ", effect);
+  return el("label", { class: "option-card" }, input, el("strong", { dir: "auto" }, name), hint);
+}
+
+function talksOf({ name, talks }: Choice, index: number): HTMLElement {
+  const days = listByDay(talks.slice(0, maxTalks), null, () => []);
+  return el("details", { class: "more", open: index === 0 }, el("summary", { dir: "auto" }, name), ...days);
+}
+
+export async function importRooms(channels: MyChannel[]): Promise<void> {
+  let streams = await getStreams();
+  let choices: Choice[] = [];
+  const list = el("fieldset", { id: "import-rooms", class: "choices", tabindex: "-1" });
+  const channel = el("select", { name: "channel" });
+  const preview = el("div");
+  const fields = [
+    list,
+    row("video.channel", channel),
+    row("talkedit.rooms.who", el("select", { name: "privacy" }), "privacy.public.hint"),
+    row("video.passwords", el("textarea", { name: "passwords", rows: "2" }), "video.passwords.hint"),
+  ];
+  const who = new PrivacyChoice(openImportDialog({ fields, preview, show, save }), privacy.public, false);
+  fillChannels(channel, channels);
+  channel.addEventListener("change", showEffects);
+
+  function streamOf(room: Room): string | undefined {
+    const handle = channels[channel.selectedIndex]?.name;
+    return streams.find((s) => s.channel.name === handle && sameTitle(s.name, room.name))?.uuid;
+  }
+
+  function showEffects(): void {
+    for (const room of choices) say(room.effect, streamOf(room) ? "talkedit.rooms.replace" : "talkedit.rooms.create");
+  }
+
+  function show(rooms: Room[], isNewFile: boolean): void {
+    const previous = isNewFile ? [] : choices;
+    choices = choicesOf(rooms).map((choice, i) => ({ ...choice, input: previous[i]?.input ?? choice.input }));
+    list.replaceChildren(text("legend", "talkedit.rooms"), ...choices.map(card));
+    preview.replaceChildren(...choices.map(talksOf));
+    showEffects();
+  }
+
+  function create({ name, talks }: Room): Promise<string> {
+    const startAt = talks[0]?.start ?? "";
+    const videoPasswords = who.typed();
+    return createStream({
+      ...streamDefaults,
+      name,
+      channelId: Number(channel.value),
+      privacy: who.value,
+      ...(videoPasswords && { videoPasswords }),
+      permanentLive: true,
+      schedules: Date.parse(startAt) > Date.now() ? [{ startAt }] : [],
+    });
+  }
+
+  async function save(): Promise<void> {
+    const chosen = choices.filter(({ input }) => input.checked);
+    if (chosen.length === 0 || chosen.length > maxRooms)
+      throw new Mistake(list, "talkedit.rooms.choose", { n: number(maxRooms) });
+    const crowded = chosen.find(({ talks }) => talks.length > maxTalks);
+    if (crowded) throw new Mistake(crowded.input, "talkedit.tooMany", { n: number(maxTalks) });
+    // An attempt that failed may have created some of the rooms.
+    streams = await getStreams();
+    for (const room of chosen) {
+      const uuid = streamOf(room) ?? (await create(room));
+      const { revision, talks } = await getProgram(uuid);
+      await saveProgram(uuid, revision, mergeTalks(talks, room.talks));
+    }
+    location.assign("/studio");
+  }
+}
