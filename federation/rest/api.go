@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"time"
 
 	"shoal/federation/delivery"
 	"shoal/internal/api"
@@ -17,6 +18,7 @@ import (
 	"shoal/internal/live/audience"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
+	"shoal/internal/sys/memo"
 )
 
 // API serves the HTTP API. It is safe for concurrent use.
@@ -28,6 +30,9 @@ type API struct {
 	log      *slog.Logger
 	server   *api.Server
 	cdn      *cdn.CDN // nil without Options.SiteConfig
+
+	talks       talkSource                    // nil without UseTalks
+	sessionEnds memo.Cache[string, time.Time] // by session UUID
 
 	listeners    Listeners
 	liveCaptions captionLanguages // nil without UseLiveCaptions
@@ -49,6 +54,9 @@ const MaxBody = api.MaxTextBytes + 2*api.MaxImageBytes + api.FormOverhead
 // password at a time, so the rest of package auth's hashing queue stays free for logins.
 const passwordSlots = 2
 
+// cachedSessionEnds is enough for the longest list of upcoming streams.
+const cachedSessionEnds = 128
+
 // Prefixes are the paths at which an API must be mounted.
 var Prefixes = []string{"/api/v1/", "/lazy-static/"}
 
@@ -56,6 +64,7 @@ var Prefixes = []string{"/api/v1/", "/lazy-static/"}
 func New(o Options) (*API, error) {
 	a := &API{
 		Options: o, catalog: o.Catalog, auth: o.Auth, audience: o.Audience, log: o.Log,
+		sessionEnds:       memo.New[string, time.Time](cachedSessionEnds),
 		passwordHashSlots: api.NewSlots(passwordSlots, "The server is busy processing other video passwords. Try again in a moment."),
 		commentLimiter:    newUserLimiter(commentBurst, commentInterval), lookupLimiter: newUserLimiter(lookupBurst, lookupInterval), avatarLimiter: newUserLimiter(avatarBurst, avatarInterval), createLimiter: newUserLimiter(createBurst, createInterval),
 	}

@@ -10,6 +10,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/sys/memo"
 )
 
 const codeAlreadyLive = "already_live"
@@ -147,26 +148,55 @@ type breakReporter interface {
 	Interrupted(*broadcast.Status) bool
 }
 
-// addEventStatus adds the next start time to the reply for a waiting stream. If the stream allows
-// breaks and its broadcast is interrupted, it marks the interruption as a break.
+// addEventStatus adds why a stream is interrupted, or when it was last on the air and will be next.
 func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broadcast.Status) error {
 	if !v.IsLive {
 		return nil
 	}
 	e, err := c.api.Offline.Event(c.Context(), v.UUID)
+	if err != nil {
+		return err
+	}
 	allowsBreaks := e.Absence > 0 || e.Paused
 	if p := status.Playout; p != nil {
-		allowsBreaks, e.BreakMessage = p.OnBreak && p.Interrupted, p.BreakMessage
+		e.Paused, e.BreakMessage = p.OnBreak, p.BreakMessage
+		allowsBreaks = p.Interrupted && (e.Absence > 0 || e.Paused)
 	} else if lives, ok := c.api.Lives.(breakReporter); ok && allowsBreaks && lives.Interrupted(status) {
 		reply.State = broadcast.Interrupted.String()
 	}
 	if allowsBreaks && reply.State == broadcast.Interrupted.String() {
 		reply.OnBreak, reply.BreakMessage = true, e.BreakMessage
+		reply.SourceLost = !e.Paused && !c.isResuming(v)
 	}
 	if v.State == catalog.WaitingForLive {
 		reply.ScheduledAt = shape.Time(e.NextStart(c.Now))
 	}
+	switch {
+	case reply.State == stateEnded && status.State == broadcast.Ended:
+		reply.EndedAt = shape.Time(status.Since)
+	case reply.State == stateEnded, reply.State == broadcast.Waiting.String() && reply.Permanent:
+		reply.EndedAt, err = c.sessionEnd(e.LastBroadcast)
+	}
 	return err
+}
+
+// isResuming reports whether an interrupted stream's source still feeds the preview of a break. It
+// returns to the broadcast at its next keyframe.
+func (c *call) isResuming(v *catalog.Video) bool {
+	s, ok := c.api.Lives.Get(catalog.RehearsalID(v.LiveID()))
+	return ok && s.State == broadcast.Running
+}
+
+// sessionEnd returns when a session ended, or nil if the UUID is empty.
+func (c *call) sessionEnd(uuid string) (*time.Time, error) {
+	if uuid == "" {
+		return nil, nil
+	}
+	end, err := memo.Load(c.api.sessionEnds, c.api.catalog.Index(), uuid, func() (time.Time, error) {
+		s, err := c.api.catalog.Session(c.Context(), uuid)
+		return s.End, catalog.IgnoreNotFound(err)
+	})
+	return shape.Time(end), err
 }
 
 // rehearsalStatus returns the status of a stream's rehearsal, if the rehearsal is more recent than
@@ -255,6 +285,9 @@ func (a *API) getUpcoming(c *call, q *upcomingQuery, _ *None) (shape.Lives, erro
 			return all, err
 		}
 		l.State, l.StartedAt = broadcast.Waiting.String(), nil // even if a broadcast has just ended
+		if err := c.addRoomDetails(&l, &videos[i]); err != nil {
+			return all, err
+		}
 		all.Lives = append(all.Lives, l)
 	}
 	return all, nil

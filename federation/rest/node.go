@@ -105,10 +105,14 @@ func (a *API) addLive(c *call, list *shape.Lives, id string, status *broadcast.S
 		return nil
 	}
 	l, err := c.renderLiveWithStatus(&v, status, hasStatus)
-	if err == nil {
-		list.Lives = append(list.Lives, l)
+	if err != nil {
+		return err
 	}
-	return err
+	if err := c.addRoomDetails(&l, &v); err != nil {
+		return err
+	}
+	list.Lives = append(list.Lives, l)
+	return nil
 }
 
 // getPlayback returns everything that the web player needs to play a stream, replay or upload.

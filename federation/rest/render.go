@@ -111,6 +111,9 @@ func (c *call) videoBase(v *catalog.Video) shape.VideoBase {
 		MediaMissing:          c.mediaMissing(v),
 	}
 	c.addInterruption(&b, v)
+	if talk := c.recordedTalk(v); talk != nil {
+		b.Talk = &shape.RecordedTalk{Speakers: talk.Speakers, Room: talk.Room, Date: talk.Date}
+	}
 	tally := c.tallies[v.UUID]
 	b.Likes, b.Dislikes, b.Comments = tally.Likes, tally.Dislikes, tally.Comments
 	if v.Remote != nil {

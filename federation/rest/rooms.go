@@ -1,12 +1,50 @@
 package rest
 
 import (
+	"context"
 	"slices"
 
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 )
+
+type talkSource interface {
+	// Lineup returns nil if the stream has no program. The caller may change the result.
+	Lineup(ctx context.Context, stream int64) (*shape.Lineup, error)
+	// RecordedTalk returns nil if the video is not the replay of a talk.
+	RecordedTalk(context.Context, *catalog.Video) (*shape.RecordedTalk, error)
+}
+
+// UseTalks adds talks to the details of rooms and replays. It must be called before the API serves
+// requests.
+func (a *API) UseTalks(source talkSource) { a.talks = source }
+
+// recordedTalk returns nil after an error too, since the video's description has the same details.
+func (c *call) recordedTalk(v *catalog.Video) *shape.RecordedTalk {
+	if c.api.talks == nil || v.IsLive || v.Remote != nil {
+		return nil
+	}
+	talk, _ := c.api.talks.RecordedTalk(c.Context(), v)
+	return talk
+}
+
+// addRoomDetails adds what lists show about a room.
+func (c *call) addRoomDetails(reply *shape.Live, v *catalog.Video) error {
+	reply.Order = v.ID
+	if c.api.talks == nil || !reply.Permanent || v.Remote != nil {
+		return nil
+	}
+	lineup, err := c.api.talks.Lineup(c.Context(), v.ID)
+	if err != nil || lineup == nil {
+		return err
+	}
+	if reply.State != broadcast.Running.String() && reply.State != broadcast.Interrupted.String() {
+		lineup.Now = nil
+	}
+	reply.Lineup = lineup
+	return nil
+}
 
 // rooms lists the streams that a viewer of c.Video can switch between, including c.Video. It
 // returns nil unless there are several.

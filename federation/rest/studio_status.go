@@ -63,6 +63,7 @@ func (c *call) addInterruption(b *shape.VideoBase, v *catalog.Video) {
 	}
 	_ = c.addEventStatus(&live, v, &s) // after an error, a break is shown as an interruption
 	b.Interrupted, b.OnBreak = live.State == broadcast.Interrupted.String(), live.OnBreak
+	b.SourceLost = live.SourceLost
 }
 
 // isPartial reports whether only a part of a replay can be played now. It returns false if

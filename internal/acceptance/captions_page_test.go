@@ -76,7 +76,7 @@ func TestCaptionPages(t *testing.T) {
 	guest.Press("j") // rewinds by 10 s
 	awaitShownCaption(guest, "Good morning")
 
-	guest.Click("#read-captions")
+	clickLanguageOption(guest, "#read-captions")
 	awaitShownCaption(guest, "Hello <b>all</b>")
 	h.postCaption(url+"&lang=fr", "Bonjour.")
 	typist.Click("#each-word")

@@ -27,7 +27,7 @@ func TestTalkPages(t *testing.T) {
 	h.publishUntilEnd(v.UUID, in, h.tinyClip("-r 5 -g 5").Loop())
 	h.awaitRecorded(v.UUID, 1)
 	guest.Goto(h.node.URL("/w/" + v.UUID))
-	guest.awaitText("#talks .talk-now", title)
+	guest.awaitText("#name", title)
 	guest.awaitText("#talks .talk-next", second)
 	guest.Goto("about:blank")
 	h.awaitRecorded(v.UUID, 6)
@@ -95,7 +95,7 @@ func TestGuestReadsAndListens(t *testing.T) {
 	crew.Click("#caption-text")
 	crew.Press(caption + "\r")
 	awaitShownCaption(guest.Page, caption)
-	guest.press("#read-captions")
+	clickLanguageOption(guest.Page, "#read-captions")
 	guest.awaitText("#transcript", caption)
 
 	startInterpreting(crew.Page, interpreterLink)

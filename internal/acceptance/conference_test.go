@@ -175,7 +175,7 @@ func TestConferenceInBrowser(t *testing.T) {
 		h.postCaption(captionURL, caption)
 		awaitShownCaption(guest.Page, caption)
 		h.sleep(6 * time.Second)
-		guest.awaitText("#talks .talk-now", title)
+		guest.awaitText("#name", title)
 	}
 	guest.press("#talks summary")
 	guest.awaitText("#talks a", "Watch replay")

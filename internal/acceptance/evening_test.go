@@ -169,8 +169,8 @@ func (e *evening) goLive() {
 
 func (e *evening) takeBreak() {
 	e.stopEncoder(e.encoder)
-	e.viewer.Wait(waitTimeout, hasText(".status", "on a break"))
-	e.organizer.Wait(waitTimeout, hasText("#event-text", "viewers see a break message"))
+	e.viewer.Wait(waitTimeout, hasText(".status", "Stream interrupted"))
+	e.organizer.Wait(waitTimeout, hasText("#event-text", "viewers see that the stream is interrupted"))
 	e.checkLayout(e.viewer, "08-break")
 	e.checkLayout(e.organizer, "09-break")
 	before := e.awaitEvent(e.stream.UUID, "a break", isOnBreak).Recording.Seconds

@@ -71,16 +71,25 @@ func startInterpreting(p *browser.Page, link string) {
 	awaitVisibleText(p, "#status", "can hear you")
 }
 
+// clickLanguageOption clicks something in the watch page's control for language and captions.
+func clickLanguageOption(p *browser.Page, selector string) {
+	awaitVisibleText(p, "#language-button", "")
+	if browser.Eval[bool](p, `document.querySelector("#language-panel").hidden`) {
+		p.Click("#language-button")
+	}
+	clickShown(p, selector)
+}
+
 // listenInRoom goes from the watch page to the page for the room, and waits for the interpreter.
 func listenInRoom(guest *browser.Page, code string) {
-	clickShown(guest, "#languages-hall")
+	clickLanguageOption(guest, "#languages-hall")
 	clickShown(guest, "#channels [value="+code+"]")
 	awaitTone(guest, true)
 }
 
 // watchInLanguage chooses a language on the watch page, and waits for it to replace the original.
 func watchInLanguage(viewer *browser.Page, code string) {
-	clickShown(viewer, "#languages-choice [value="+code+"]")
+	clickLanguageOption(viewer, "#languages-choice [value="+code+"]")
 	awaitTone(viewer, true)
 	viewer.Wait(waitTimeout, `document.querySelector("video").muted && !document.querySelector("video").paused`)
 }

@@ -102,7 +102,7 @@ func TestPocketLateInterpreter(t *testing.T) {
 	e := newInterpretedEvent(t, nil)
 	phones := newAndroidPhones(e.site, 4*time.Second)
 	guest := phones.open("/hall/"+e.uuid, "#channels [value=fr]")
-	viewer := phones.open("/w/"+e.uuid, "#languages-choice [value=fr]")
+	viewer := phones.open("/w/"+e.uuid, "#language-button", "#languages-choice [value=fr]")
 	reader := phones.open("/captions/"+e.uuid, "#keep-screen")
 	reader.Wait(waitTimeout, playsScreenClip)
 	keepScreenshot(t, "pocket-captions.png", reader)
@@ -148,7 +148,7 @@ func TestPocketAndroid(t *testing.T) {
 		page          *browser.Page
 	}{
 		{"language in the room", "audio", phones.open("/hall/"+e.uuid, "#channels [value=fr]")},
-		{"language with video", "audio", phones.open("/w/"+e.uuid, "#languages-choice [value=fr]")},
+		{"language with video", "audio", phones.open("/w/"+e.uuid, "#language-button", "#languages-choice [value=fr]")},
 		{"video's sound", "video", phones.open("/w/"+e.uuid, "#listen-locked")},
 		{"radio", "video", phones.open("/w/"+station.UUID, ".radio .begin")},
 	}

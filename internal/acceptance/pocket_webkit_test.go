@@ -109,6 +109,7 @@ func TestPocketWebKitVideo(t *testing.T) {
 	e.goLive()
 	p := newWebKitPhone(e.site)
 	p.open("/w/" + e.uuid)
+	p.tap("#language-button")
 	p.tap("#languages-choice [value=fr]")
 	awaitUnmuted(p.Page, "audio")
 	const behind = `[...document.querySelectorAll("main :is(video, audio)")].map((e) => e.buffered.end(e.buffered.length - 1) - e.currentTime)`

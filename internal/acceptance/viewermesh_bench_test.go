@@ -133,6 +133,7 @@ func TestMeshBrowsersBehindNAT(t *testing.T) {
 	t.Logf("%d stalls after losing UDP", paint.Read(p).Stalls-stalls)
 	p.Reload()
 	awaitSharing(p, true)
+	p.Click(".more-options")
 	p.Click(".control.stats")
 	awaitProgress(p, 4)
 	p.Wait(waitTimeout, statistic("Connected peers")+" === 0 && "+statistic("Received from peers")+" === 0")

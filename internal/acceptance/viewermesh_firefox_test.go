@@ -26,6 +26,7 @@ func TestFirefoxMesh(t *testing.T) {
 	for _, p := range []*browser.Page{firefox, chromium} { // the later viewer is the child
 		p.Goto(m.url)
 		awaitSharing(p, true)
+		p.Click(".more-options")
 		p.Click(".control.stats")
 		p.Wait(waitTimeout, statistic("Received from peers")+" >= 30")
 		awaitPlaybackMode(p, "Low-latency HLS with P2P")
@@ -56,6 +57,7 @@ func TestFirefoxWHEP(t *testing.T) {
 	p.Wait(waitTimeout, playsAnything)
 	if browser.Eval[bool](p, `RTCRtpReceiver.getCapabilities('video').codecs.some(c => c.mimeType === 'video/H264')`) {
 		openWHEP(t, p, url)
+		p.Click(".more-options")
 		p.Click(".control.stats")
 		awaitPlaybackMode(p, "WebRTC (WHEP)")
 	} else {

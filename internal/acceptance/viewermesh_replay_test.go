@@ -51,6 +51,7 @@ func (s *sharedReplay) watch(p *browser.Page) *browser.Page {
 	p.Goto(insecure(s.node.URL("/w/" + s.replay.UUID)))
 	awaitSharing(p, true)
 	p.Do(`document.querySelector('video').pause()`)
+	p.Click(".more-options")
 	p.Click(".control.stats")
 	return p
 }

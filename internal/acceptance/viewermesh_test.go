@@ -72,6 +72,7 @@ func TestMeshTwoTabs(t *testing.T) {
 	if browser.Eval[bool](second, `isSecureContext`) {
 		t.Fatal("the origin is secure, so crypto.subtle is available")
 	}
+	second.Click(".more-options")
 	second.Click(".control.stats")
 	second.Wait(playerTimeout, statistic("Received from peers")+" >= 10")
 	second.Do(`document.querySelector(".panel dl").scrollIntoView({block: "end"})`)
@@ -93,6 +94,7 @@ func TestMeshTwoTabs(t *testing.T) {
 func TestMeshRootPush(t *testing.T) {
 	testenv.SoakOnly(t)
 	p := newMeshSite(t, paint.Clip(t, 4*time.Second, 10, 20)).watch(smallWindow)
+	p.Click(".more-options")
 	p.Click(".control.stats")
 	p.Do(`{
 		const restart = () => window.requestedAt = document.querySelector('video').currentTime;

@@ -84,8 +84,10 @@ func (s *relaySite) watch() {
 		awaitSharing(p, true)
 	}
 	for _, p := range s.pages {
+		p.Click(".more-options")
 		p.Click(".control.stats")
 		p.Wait(s.shareTimeout, fmt.Sprint(statistic("Received from peers"), " >= ", s.minShare))
+		p.Click(".more-options")
 		p.Click(".control.stats")
 	}
 }

@@ -84,6 +84,7 @@ func (n *features) mountAPI() (*rest.API, error) {
 		Settings:   streamconfig.New(n.cluster, n.cluster),
 		OnReplaced: n.ownerNotifier(notices.LinksReplaced),
 	}
+	api.UseTalks(n.newGuestTalks())
 	api.UseLinkReplacer(links.Replace)
 	api.UseListeners(rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: n.cfg.TLS.LocalCA})
 	for _, prefix := range rest.Prefixes {

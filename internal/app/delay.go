@@ -146,7 +146,7 @@ func (d *safetyDelays) MaxBytes() int64 {
 
 func (d *safetyDelays) Describe(ctx context.Context, id media.LiveID) (notes live.Notes, recorded bool) {
 	if e, err := d.n.offline.Event(ctx, string(id)); err == nil {
-		notes.OnBreak, notes.BreakMessage = e.Absence > 0 || e.Paused, e.BreakMessage
+		notes.OnBreak, notes.BreakMessage = e.Paused, e.BreakMessage
 	}
 	if v, ok := d.n.library.Video(string(id)); ok {
 		notes.Privacy = uint8(v.Privacy)

@@ -17,7 +17,7 @@ func TestReport(t *testing.T) {
 	p := s.open(browser.Emulation{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/w/" + otherUUID)
 	// Registration is closed, so a visitor is offered nothing that needs an account.
-	p.Wait(waitTimeout, `document.querySelector('#actions > *') && !document.querySelector('#actions > [hidden], #report-button, #save-button') && document.querySelector('#comments-place').hidden`)
+	p.Wait(waitTimeout, `document.querySelector('#share-button') && !document.querySelector('#actions > [hidden], #report-button, #save-button') && document.querySelector('#comments-place').hidden`)
 	s.logIn(p, viewer)
 	p.Goto(s.URL + "/w/" + replay)
 	p.Wait(waitTimeout, video+`.currentTime > 0`)

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
@@ -127,7 +126,7 @@ type pageCase struct{ name, path, ready string }
 
 func publicPages(c *community) []pageCase {
 	return []pageCase{
-		{"home", "/", `document.querySelector('#encoder .qr') && document.querySelector('#later .card') && document.querySelector('#replays .card')`},
+		{"home", "/", `document.querySelector('#upcoming .card') && document.querySelector('#replays .card')`},
 		{"live", "/w/" + liveUUID, `document.querySelector('.player[data-phase=playing].pictured') && document.querySelector('#description a')`},
 		{"waiting", "/w/" + otherUUID, `document.querySelector('.player[data-phase=waiting]')`},
 		{"ended", "/w/" + c.ended, `document.querySelector('.player[data-phase=ended]')`},
@@ -261,26 +260,12 @@ func TestPages(t *testing.T) {
 
 func TestHomePage(t *testing.T) {
 	t.Parallel() // it mostly waits
-	s := startServer(t, app.Options{DemoStream: "festival"}).site(t)
+	s := ownSite(t)
 	stop := s.publish(stream{liveUUID, festivalKey})
 	p := s.open(browser.Emulation{})
 	p.Goto(s.URL)
-	p.Wait(waitTimeout, `document.querySelectorAll('#live .card').length === 1 && document.querySelectorAll('#later .card').length === 1`)
-	p.Wait(waitTimeout, `document.querySelectorAll('#encoder .qr').length === 1`)
-	if got := browser.Eval[string](p, `document.querySelector('#encoder .qr').getAttribute('aria-label')`); !strings.Contains(got, "//"+s.lanHost()+":") || !strings.HasSuffix(got, "/w/"+liveUUID) {
-		t.Errorf("QR code of a page opened as localhost = %q", got)
-	}
-	if got := browser.Eval[string](p, `[...document.querySelectorAll('#encoder code')].map(c => c.textContent).join('|')`); !strings.HasPrefix(got, "rtmp://"+s.rtmp+"/live|festival-7Kq2|ffmpeg ") {
-		t.Errorf("encoder's address %q", got)
-	}
+	p.Wait(waitTimeout, `document.querySelectorAll('#live .card').length === 1 && document.querySelectorAll('#upcoming .card').length === 1`)
 
-	t.Run("copy", func(t *testing.T) {
-		p.Do(`document.addEventListener('copy', () => window.copied = String(document.activeElement.value ?? getSelection()))`)
-		p.Do(`Object.defineProperty(navigator, 'clipboard', { value: undefined })`) // as on a page without https
-		p.Click("#encoder .field:nth-of-type(2) button")
-		p.Wait(waitTimeout, `window.copied === 'festival-7Kq2'`)
-		p.Wait(waitTimeout, `document.querySelector('#encoder .field:nth-of-type(2) [role=status]').textContent === 'Copied'`)
-	})
 	t.Run("updates automatically", func(t *testing.T) {
 		p.Do(`document.querySelector('#live .card').focus()`)
 		s.addViewers(liveUUID, 13)
@@ -319,7 +304,7 @@ func TestHomePage(t *testing.T) {
 		bare := setUpServer(t, n.URL, "").site(t)
 		p := bare.open(browser.Emulation{Width: 360, Height: 640, Phone: true})
 		p.Goto(bare.URL)
-		p.Wait(waitTimeout, `document.querySelector('#none-text').textContent.includes('configuration')`)
+		p.Wait(waitTimeout, `document.querySelector('#none-text').textContent.includes('automatically')`)
 		saveScreenshot(t, p, "home-empty")
 	})
 	t.Run("node outage", func(t *testing.T) {
@@ -345,6 +330,10 @@ func TestSharing(t *testing.T) {
 	for _, f := range browser.Eval[[]string](p, audit) {
 		t.Error(f)
 	}
+	p.Do(`document.addEventListener('copy', () => window.copied = document.activeElement.value)`)
+	p.Do(`Object.defineProperty(navigator, 'clipboard', { value: undefined })`) // as on a page without https
+	p.Click("#share .copy button")
+	p.Wait(waitTimeout, `window.copied === document.querySelector('#share code').textContent && `+contains("#share .copy [role=status]", "Copied"))
 	p.Click("#share-close")
 	p.Wait(waitTimeout, `!document.querySelector('#share').open`)
 }

@@ -90,6 +90,8 @@ func TestPlayer(t *testing.T) {
 		p.Wait(waitTimeout, playing)
 	})
 	t.Run("panel", func(t *testing.T) {
+		p.Click(".more-options")
+		auditPage(t, p, "player-menu")
 		p.Click(`.control[aria-controls=player-panel]`)
 		p.Wait(waitTimeout, `[...document.querySelectorAll('.panel dt')].length >= 9 && document.querySelector('.delay-line').getAttribute('points')`)
 		stats := browser.Eval[map[string]string](p, `Object.fromEntries([...document.querySelectorAll('.panel dl > div')].map(d => [d.firstChild.textContent, d.lastChild.textContent]))`)
@@ -100,7 +102,7 @@ func TestPlayer(t *testing.T) {
 		}
 		saveScreenshot(t, p, "panel")
 		p.Click(`.panel .close`)
-		p.Wait(waitTimeout, `document.activeElement.getAttribute('aria-controls') === 'player-panel'`)
+		p.Wait(waitTimeout, `document.activeElement.matches('.more-options')`)
 	})
 	t.Run("audio only", func(t *testing.T) {
 		p.Press("a")

@@ -200,7 +200,7 @@ func TestSetUp(t *testing.T) {
 	s := server{base: n.URL}.site(t)
 	p := s.open(browser.Emulation{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/")
-	p.Wait(waitTimeout, `document.querySelector('#none-text').textContent.startsWith('This instance has not been set up yet.')`)
+	p.Wait(waitTimeout, `document.querySelector('#none-text').textContent.startsWith('This site has not been set up yet.')`)
 	saveScreenshot(t, p, "home-new")
 	awaitNavigation(t, p, s.URL+"/login?next=/setup", func() { p.Click("#none-do") })
 	p.Wait(waitTimeout, `!document.querySelector('#login-first').hidden`)

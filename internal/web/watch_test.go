@@ -193,7 +193,7 @@ func TestReplayOfPermanentLive(t *testing.T) {
 	stop()
 	s, _ = start()
 	p.Goto(s.URL + "/w/" + live.uuid)
-	p.Wait(waitTimeout, `/not started/.test(document.body.innerText) && /Watch the replay/.test(document.body.innerText) && !/ended/i.test(document.body.innerText)`)
+	p.Wait(waitTimeout, `/Last live/.test(document.body.innerText) && /Watch the replay/.test(document.body.innerText) && !/not started/i.test(document.body.innerText)`)
 	p.Goto(s.URL + "/w/" + once.uuid)
 	p.Wait(waitTimeout, `/Ended/.test(document.body.innerText) && !/not started/i.test(document.body.innerText)`)
 }

@@ -39,7 +39,10 @@ type VideoBase struct {
 
 	MediaMissing bool `json:"mediaMissing,omitempty" doc:"Set while the video cannot be played because no reachable node or bucket has its media."`
 	Interrupted  bool `json:"interrupted,omitempty" doc:"Shoal extension: the stream's broadcast is open, but has no source or is on a break."`
+	SourceLost   bool `json:"sourceLost,omitempty" doc:"Shoal extension: set with onBreak if nobody has announced a break."`
 	OnBreak      bool `json:"onBreak,omitempty" doc:"Shoal extension: the stream is interrupted, and allows breaks."`
+
+	Talk *RecordedTalk `json:"talk,omitempty" doc:"Shoal extension: set for the replay of a talk."`
 }
 
 // Video is a video in a list.

@@ -68,6 +68,13 @@ type Live struct {
 	Poster       string     `json:"poster" doc:"Path of the preview image (850 x 480)."`
 	Duration     float64    `json:"duration" doc:"Duration in seconds; 0 for a live stream."`
 
+	EndedAt    *time.Time `json:"endedAt,omitempty" doc:"When the last broadcast ended, if the stream has ended or is permanent and off the air."`
+	SourceLost bool       `json:"sourceLost,omitempty" doc:"Set with onBreak if the source has stopped and nobody has announced a break."`
+	Order      int64      `json:"order,omitempty" doc:"Rooms are shown in ascending order of this number. Only in lists."`
+	Lineup     *Lineup    `json:"lineup,omitempty" doc:"Set if the stream has a program of talks. Only in lists."`
+
+	Talk *RecordedTalk `json:"talk,omitempty" doc:"Set for the replay of a talk."`
+
 	Languages bool `json:"languages,omitempty" doc:"The stream offers interpretation or listening in the room. Not set in lists."`
 
 	Credit *payload.Credit `json:"credit,omitempty" doc:"Set if the stream is relayed from another server. Not set in lists."`
@@ -231,6 +238,30 @@ type Room struct {
 	UUID string `json:"uuid"`
 	Name string `json:"name"`
 	Live bool   `json:"live"`
+}
+
+// Lineup has a room's current and next talk.
+type Lineup struct {
+	Revision int64       `json:"revision" doc:"Changes when the program is edited."`
+	Now      *LineupTalk `json:"now,omitempty" doc:"Absent between talks and while the stream is off the air."`
+	Next     *LineupTalk `json:"next,omitempty"`
+}
+
+// RecordedTalk describes the talk in a replay.
+type RecordedTalk struct {
+	Speakers string    `json:"speakers"`
+	Room     string    `json:"room"`
+	Date     time.Time `json:"date" doc:"When the talk began."`
+	Abstract string    `json:"abstract,omitempty" doc:"The description without the speakers and the room. Only in the playback details."`
+}
+
+// LineupTalk is the part of a talk that a room's card shows.
+type LineupTalk struct {
+	ID          string    `json:"id"`
+	Title       string    `json:"title"`
+	Speakers    string    `json:"speakers"`
+	Start       time.Time `json:"start"`
+	DoNotRecord bool      `json:"doNotRecord"`
 }
 
 // Password is the request to change the caller's password.

@@ -112,8 +112,8 @@ func (b Brand) withFiles() *Brand {
 	var css []byte
 	if ok {
 		css = stylesheet(accent)
-	} else if accent = defaultColor; b.Custom {
-		css = surfaceCSS(black)
+	} else {
+		accent = defaultColor
 	}
 	switch {
 	case b.Logo != nil:
@@ -122,7 +122,7 @@ func (b Brand) withFiles() *Brand {
 		b.IconPath = add("icon", "svg", monogram(b.Name, accent))
 	}
 	if b.Custom {
-		css = append(css, placeholderCSS(b.IconPath)...)
+		css = append(css, hideFishCSS...)
 	}
 	if css != nil {
 		b.StylePath = add("color", "css", css)

@@ -122,12 +122,8 @@ func surfaceCSS(c color.RGBA) []byte {
 	return fmt.Appendf(nil, "html{%s}\n%s{html{%s}}\n", light, darkTheme, dark)
 }
 
-// placeholderCSS returns CSS that shows the site's icon for a missing thumbnail, instead of Shoal's
-// drawing of a school of fish.
-func placeholderCSS(iconPath string) []byte {
-	const plain = "linear-gradient(160deg,var(--stage-from),var(--stage-to))"
-	return fmt.Appendf(nil, ".fish{display:none}.school{background:%s}.school:not(.player *){background:url(%s) center/auto 36%% no-repeat,%[1]s}\n", plain, iconPath)
-}
+// hideFishCSS removes Shoal's drawing from the cards of streams that have no thumbnail.
+const hideFishCSS = ".fish{display:none}\n"
 
 // stylesheet overrides the UI's accent colours and backgrounds.
 func stylesheet(c color.RGBA) []byte {

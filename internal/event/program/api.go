@@ -60,9 +60,10 @@ type talkChoice struct {
 
 // Current is what guests see as Now and Next.
 type Current struct {
-	Now   *talks.Talk `json:"now"`
-	Next  *talks.Talk `json:"next"`
-	Count int         `json:"count" doc:"The number of talks in the program."`
+	Now      *talks.Talk `json:"now"`
+	Next     *talks.Talk `json:"next"`
+	Count    int         `json:"count" doc:"The number of talks in the program."`
+	Revision int64       `json:"-"`
 }
 
 type talkList struct {
@@ -131,7 +132,7 @@ func (r *Routes) Current(ctx context.Context, stream int64) (Current, error) {
 	if err != nil {
 		return Current{}, err
 	}
-	return Current{Now: withoutAbstract(p.Now), Next: withoutAbstract(p.Next), Count: len(p.Talks)}, nil
+	return Current{Now: withoutAbstract(p.Now), Next: withoutAbstract(p.Next), Count: len(p.Talks), Revision: p.Revision}, nil
 }
 
 // withoutAbstract keeps the state that is pushed to every guest small.

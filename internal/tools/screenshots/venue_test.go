@@ -68,7 +68,7 @@ func TestVenue(t *testing.T) {
 	phone.awaitPlayback()
 
 	encoder.Kill()
-	phone.await("On a break")
+	phone.await("Stream interrupted")
 	s.ffmpeg(encode...)
 	phone.awaitPlayback()
 

@@ -3,10 +3,12 @@ import { isPoster, type Live } from "./api/lives.ts";
 import { el, find, refill } from "./dom.ts";
 import { figures } from "./duration.ts";
 import { face } from "./face.ts";
-import { count, day, fps, language, say, time } from "./i18n.ts";
+import { count, day, hush, language, say, time } from "./i18n.ts";
 import { icon } from "./icons.ts";
 import { keyed, type Kept } from "./keyed.ts";
+import { hasEnded, nextTalk, stateName } from "./rooms/state.ts";
 import { school } from "./school.ts";
+import { describeTalk, nowAndNext } from "./talks/view.ts";
 import "./words/site.ts";
 
 export type Shown = Pick<Live, "uuid" | "name" | "state" | "startedAt"> & Partial<Live> & { href?: string };
@@ -19,18 +21,24 @@ export function cards(list: HTMLElement): (lives: Shown[]) => void {
 function card({ uuid, href }: Shown): Kept<Shown> {
   const seen = el("span", { class: "card-picture" });
   const text = el("span", { class: "card-text" });
-  const link = el("a", { href: href ?? `/w/${encodeURIComponent(uuid)}`, rel: href && "noreferrer", "data-uuid": uuid }, seen, text);
+  const talks = el("dl", { class: "talk-current" });
+  const go = el("span", { class: "button strong card-go", "aria-hidden": "true" }, icon("play"), el("span"));
+  const link = el("a", { href: href ?? `/w/${encodeURIComponent(uuid)}`, rel: href && "noreferrer", "data-uuid": uuid }, seen, text, talks, go);
   return {
     node: el("li", {}, link),
     update: (live) => {
-      const { name, state, startedAt, duration, poster, host, viewers, views } = live;
-      link.className = `card ${state}`;
-      refill(seen, [poster, state, duration, live.onBreak, live.mediaMissing], () => [picture(live), badge(live)]);
-      refill(text, [name, state, startedAt, live.scheduledAt, live.channel, host, viewers, views, quality(live)?.textContent, language()], () => {
-        const go = el("span", { class: "button strong card-go", "aria-hidden": "true" }, icon("play"), el("span"));
-        say(find("span", go), live.audioCodec && !live.videoCodec ? "card.listen" : "card.watch");
-        return [el("span", { class: "card-name" }, name), channel(live), facts(live), go].filter((n) => n !== undefined);
+      const { name, startedAt, endedAt, scheduledAt, duration, poster, host, viewers, views, talk, lineup } = live;
+      const state = stateName(live);
+      link.className = `card ${live.state}`;
+      refill(seen, [name, poster, state, duration, live.mediaMissing], () => [picture(live), badge(live)]);
+      refill(text, [name, state, startedAt, endedAt, scheduledAt, live.channel, host, viewers, views, talk, isAudio(live), language()], () => {
+        const speakers = talk?.speakers ? el("span", { class: "card-speakers", dir: "auto" }, talk.speakers) : undefined;
+        return [el("span", { class: "card-name", dir: "auto" }, name), speakers ?? channel(live), facts(live)].filter((n) => n !== undefined);
       });
+      const now = lineup?.now;
+      const next = nextTalk(live, lineup?.next);
+      refill(talks, [now, next, language()], () => nowAndNext(now ? describeTalk(now) : null, next));
+      say(find("span", go), isAudio(live) ? "card.listen" : "card.watch");
     },
   };
 }
@@ -42,49 +50,64 @@ function channel({ channel, host }: Shown): HTMLElement | undefined {
 }
 
 /** The poster, or the drawn card while there is none, or none any more. */
-export function picture(live: Pick<Live, "uuid" | "poster">): Element {
-  if (!isPoster(live.poster)) return school(live.uuid);
+export function picture(live: Pick<Live, "uuid" | "poster"> & { name?: string }): Element {
+  if (!isPoster(live.poster)) return titleCard(live);
   const img = el("img", { src: live.poster, alt: "", class: "poster", loading: "lazy", decoding: "async", width: "850", height: "480" });
-  img.addEventListener("error", () => img.replaceWith(school(live.uuid)), { once: true });
+  img.addEventListener("error", () => img.replaceWith(titleCard(live)), { once: true });
   return img;
 }
 
-export function badge(live: Pick<Shown, "state" | "duration" | "onBreak" | "mediaMissing">): HTMLElement {
+/** CSS draws the title, because the text beside the card repeats it. */
+function titleCard({ uuid, name }: { uuid: string; name?: string }): HTMLElement {
+  return el("span", { class: "title-card", "data-title": name, "aria-hidden": "true" }, school(uuid));
+}
+
+export function badge(live: Pick<Live, "state"> & Partial<Live>): HTMLElement {
   const node = el("span", { class: `badge ${live.mediaMissing ? "warn" : live.state}` });
   if (live.mediaMissing) say(node, "state.missing");
   else if (live.state === "replay" && live.duration) node.textContent = figures(live.duration);
-  else say(node, live.onBreak ? "state.break" : `state.${live.state}`);
+  else say(node, `state.${stateName(live)}`);
   return node;
 }
 
+/** Writes when a stream starts, started or ended, or the day of a video. */
+export function sayWhen(node: HTMLElement, live: Shown): void {
+  const { state, startedAt, scheduledAt, endedAt } = live;
+  const date = live.talk?.date ?? startedAt;
+  if (state === "replay" && date) say(node, "card.day", { day: day(new Date(date)) });
+  else if (scheduledAt) say(node, "card.starts", { time: time(new Date(scheduledAt)) });
+  else if (endedAt) say(node, "card.ended", { time: time(new Date(endedAt)) });
+  else if (state === "waiting") say(node, "card.never");
+  else if (startedAt && !hasEnded(live)) say(node, "card.since", { time: time(new Date(startedAt)) });
+  else hush(node);
+}
+
 function facts(live: Shown): HTMLElement {
-  const since = el("span");
-  const started = live.startedAt ? new Date(live.startedAt) : undefined;
-  if (live.state === "replay") since.textContent = started ? day(started) : "";
-  else if (live.scheduledAt) say(since, "card.starts", { time: time(new Date(live.scheduledAt)) });
-  else if (live.state === "waiting") say(since, "card.never");
-  else if (started) say(since, live.state === "ended" ? "card.ended" : "card.since", { time: time(started) });
-  return el("span", { class: "card-facts" }, since, audience(live), quality(live));
+  const when = el("span");
+  sayWhen(when, live);
+  const room = live.talk?.room && el("span", {}, live.talk.room);
+  return el("span", { class: "card-facts" }, room, when, audience(live), audioOnly(live));
+}
+
+function isAudio(live: Shown): boolean {
+  return !!live.audioCodec && !live.videoCodec;
 }
 
 function audience(live: Shown): HTMLElement | undefined {
   const node = el("span");
   if (live.state === "replay") {
-    if (live.views === undefined) return undefined;
+    if (!live.views) return undefined;
     count(node, "views", live.views);
     return node;
   }
   if (live.state !== "live" || !live.viewers) return undefined;
-  count(node, live.audioCodec && !live.videoCodec ? "listeners" : "viewers", live.viewers);
+  count(node, isAudio(live) ? "listeners" : "viewers", live.viewers);
   return node;
 }
 
-function quality(live: Shown): HTMLElement | undefined {
-  if (live.state !== "live") return undefined;
+function audioOnly(live: Shown): HTMLElement | undefined {
+  if (live.state !== "live" || !isAudio(live)) return undefined;
   const node = el("span");
-  const { height = 0, frameRate = 0 } = live;
-  if (height > 0) node.textContent = `${height}p${frameRate > 0 ? ` · ${fps(Math.round(frameRate))}` : ""}`;
-  else if (live.audioCodec && !live.videoCodec) say(node, "card.audio");
-  else return undefined;
+  say(node, "card.audio");
   return node;
 }

@@ -44,7 +44,7 @@ export function swim(seed: string): Fish[] {
   });
 }
 
-/** The hue of a live's card: from green-blue to violet, never the red that means "live". */
+/** The hue of an avatar without a picture: from green-blue to violet, never the red that means "live". */
 export function hueOf(seed: string): number {
   return 170 + Math.floor(numbersOf(`${seed}hue`)() * 95);
 }
@@ -57,6 +57,6 @@ export function school(seed: string): SVGElement {
     return svg("g", { transform: place }, body);
   });
   const node = svg("svg", { viewBox: "0 0 320 180", class: "school", preserveAspectRatio: "xMidYMid slice", "aria-hidden": "true", focusable: "false" }, ...bodies);
-  node.style.setProperty("--hue", String(hueOf(seed)));
+  node.style.setProperty("--shift", numbersOf(seed)().toFixed(2));
   return node;
 }

@@ -16,20 +16,28 @@ export async function addressFor(uuid: string): Promise<string | undefined> {
 /** Fills a place with the code of a video's page, its address and a button to copy it. */
 export async function showCode(place: HTMLElement, hint: HTMLElement, uuid: string): Promise<void> {
   const [{ qrCode }, url] = await Promise.all([import("./qr.ts"), addressFor(uuid)]);
-  if (!url) {
-    place.replaceChildren();
-    say(hint, "qr.local");
-    return;
-  }
-  say(hint, "qr.hint");
-  place.replaceChildren(qrCode(url), el("code", { class: "field-text", tabindex: "0" }, url), copyButton(() => url, "copy.link"));
+  const link = url ?? new URL(`/w/${uuid}`, location.href).href;
+  say(hint, url ? "qr.hint" : "qr.local");
+  const actions = el("div", { class: "form-actions" }, copyButton(() => link, "copy.link"), sendButton(link));
+  place.replaceChildren(el("code", { class: "field-text", tabindex: "0" }, link), actions);
+  if (url) place.append(qrCode(url));
+}
+
+/** Opens the device's own share sheet, which browsers offer only over HTTPS. */
+function sendButton(url: string): HTMLElement | undefined {
+  if (!("share" in navigator)) return undefined;
+  const words = el("span");
+  say(words, "qr.send");
+  const button = el("button", { type: "button", class: "button" }, icon("send"), words);
+  button.addEventListener("click", () => navigator.share({ title: document.title, url }).catch(() => undefined)); // cancelled
+  return button;
 }
 
 /** Makes the dialog that shows the code, and the button that opens it. */
 export function shareButton(uuid: () => string): HTMLElement {
   const words = el("span");
   say(words, "qr.button");
-  const button = el("button", { type: "button", class: "button", id: "share-button", "aria-haspopup": "dialog" }, icon("qr"), words);
+  const button = el("button", { type: "button", class: "button", id: "share-button", "aria-haspopup": "dialog" }, icon("share"), words);
   const dialog = find<HTMLDialogElement>("#share");
   const hint = find("#share-hint", dialog);
   button.addEventListener("click", () => {

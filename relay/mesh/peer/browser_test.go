@@ -35,6 +35,7 @@ func TestBrowser(t *testing.T) {
 
 	parent := watch(t, playlist, true, "")
 	page.Do(`Object.defineProperty(navigator.connection, 'saveData', {value: true, configurable: true})`)
+	page.Click(".more-options")
 	page.Click(".control.stats")
 	page.Wait(time.Minute, `/Received from peers[1-9]/.test(document.querySelector('.panel').textContent)`)
 	parent.leave()

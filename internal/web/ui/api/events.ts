@@ -2,9 +2,11 @@
 import { call, path, query } from "./call.ts";
 import type { Live } from "./lives.ts";
 
+const maxRooms = 24;
+
 /** The streams that are waiting to start, the earliest first. */
 export async function getUpcoming(of: { channel?: string; account?: string } = {}): Promise<Live[]> {
-  return (await call<{ lives: Live[] }>("GET", `/api/v1/shoal/upcoming${query(of)}`)).lives;
+  return (await call<{ lives: Live[] }>("GET", `/api/v1/shoal/upcoming${query({ ...of, count: maxRooms })}`)).lives;
 }
 
 /** Goes live, or returns to rehearsal if the broadcast has not started. */

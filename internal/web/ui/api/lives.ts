@@ -29,6 +29,16 @@ export interface Live {
   scheduledAt?: string;
   /** The stream is interrupted, and allows breaks. */
   onBreak?: boolean;
+  /** Set with onBreak if nobody has announced a break. */
+  sourceLost?: boolean;
+  /** When the last broadcast ended, while the stream is off the air. */
+  endedAt?: string;
+  /** The room's place among the others. Only in lists. */
+  order?: number;
+  /** Set if the stream has a program. Only in lists. */
+  lineup?: { revision: number; now?: TalkSummary; next?: TalkSummary };
+  /** Set for the replay of a talk. */
+  talk?: RecordedTalk;
   /** The owner's message to viewers during a break. */
   breakMessage?: string;
   /** The languages of the live captions. */
@@ -107,6 +117,22 @@ export interface Live {
   url?: string;
   /** Set if the stream is relayed from another server. The URL may be empty. */
   credit?: { name: string; url: string };
+}
+
+export interface TalkSummary {
+  id: string;
+  title: string;
+  speakers: string;
+  start: string;
+  doNotRecord: boolean;
+}
+
+export interface RecordedTalk {
+  speakers: string;
+  room: string;
+  date: string;
+  /** The description without the speakers and the room. Not in lists. */
+  abstract?: string;
 }
 
 export interface Swarm {

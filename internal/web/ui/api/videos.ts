@@ -35,6 +35,8 @@ export interface Video {
   mediaMissing?: boolean;
   interrupted?: boolean;
   onBreak?: boolean;
+  sourceLost?: boolean;
+  talk?: NonNullable<Live["talk"]>;
 }
 
 /** Lists omit these fields. */
@@ -192,11 +194,11 @@ export function stateOf(video: Video): State {
 }
 
 /** A video as the cards show it. */
-export function cardOf(video: Video): Pick<Live, "uuid" | "name" | "state" | "startedAt" | "channel" | "viewers" | "poster" | "duration" | "views" | "host" | "scheduledAt" | "mediaMissing" | "onBreak"> {
+export function cardOf(video: Video): Pick<Live, "uuid" | "name" | "state" | "startedAt" | "channel" | "viewers" | "poster" | "duration" | "views" | "host" | "scheduledAt" | "mediaMissing" | "onBreak" | "sourceLost" | "talk"> {
   const { uuid, name, channel, views } = video;
   const host = video.isLocal === false ? (channel.host ?? "") : "";
   const whose = { name: channel.name, displayName: channel.displayName, avatar: pathOf(channel.avatars) };
-  const card = { uuid, name, channel: whose, views, host, state: stateOf(video), startedAt: video.publishedAt, duration: video.duration };
+  const card = { uuid, name, channel: whose, views, host, state: stateOf(video), startedAt: video.publishedAt, duration: video.duration, ...(video.talk && { talk: video.talk }) };
   const next = card.state === "waiting" ? video.liveSchedules?.find((s) => Date.parse(s.startAt) > Date.now()) : undefined;
-  return { ...card, ...(next ? { scheduledAt: next.startAt } : {}), viewers: video.viewers ?? 0, poster: video.previewPath ?? "", mediaMissing: video.mediaMissing ?? false, onBreak: video.onBreak ?? false };
+  return { ...card, ...(next ? { scheduledAt: next.startAt } : {}), viewers: video.viewers ?? 0, poster: video.previewPath ?? "", mediaMissing: video.mediaMissing ?? false, onBreak: video.onBreak ?? false, sourceLost: video.sourceLost ?? false };
 }

@@ -9,6 +9,9 @@ export type Channel = Channels["channels"][number];
 
 export const roomCode = "room";
 
+/** Where the browser keeps the guest's audio language, for all rooms. */
+export const storageKey = "shoal.audio";
+
 /** @param origin of another node to ask */
 export function getChannels(ref: string, token?: string, preview?: true, origin = ""): Promise<Channels> {
   const url = origin + path`/api/v1/shoal/lives/${ref}/audio` + query({ videoFileToken: token, preview });

@@ -1,12 +1,11 @@
 // The watch page's choice of language, which plays beside the video in place of its own audio.
 import { path } from "../api/call.ts";
 import { el, refill } from "../dom.ts";
-import { hush, type Key, label, say } from "../i18n.ts";
-import { icon } from "../icons.ts";
+import { hush, type Key, label, remember, remembered, say } from "../i18n.ts";
 import type { Player } from "../player/player.ts";
 import { setPressed } from "../pocket/toggle.ts";
 import { text } from "../studio/text.ts";
-import { channelName, getChannels, nameLanguage, roomCode } from "./channels.ts";
+import { channelName, getChannels, nameLanguage, roomCode, storageKey } from "./channels.ts";
 import { Receiver } from "./receiver.ts";
 
 /** The usual latency of a browser's own HLS player, which does not report it. In s. */
@@ -17,16 +16,19 @@ const maxDelay = 30;
 export class LanguageChooser {
   // These are buttons because Safari may not count a choice in a <select> as a tap, which audio needs.
   private readonly choices = el("span", { id: "languages-choice", class: "languages-field", role: "group" });
-  private readonly status = el("span", { id: "languages-status", class: "hint", role: "status" });
   private readonly receiver: Receiver;
+  /** The guest's last choice in any room. This one may not offer it. */
+  private preferred = remembered(storageKey);
   /** The code of the chosen language, or "" for the original. */
   private chosen = "";
   private delay = 0;
   private shownStatus: Key | undefined;
 
   constructor(
-    private readonly root: HTMLElement,
+    root: HTMLElement,
+    private readonly status: HTMLElement,
     private readonly player: Player,
+    private readonly showName: (name: string) => void,
   ) {
     const { servers } = player;
     const token = () => player.pass.token ?? (servers.prefix ? servers.token : undefined);
@@ -35,15 +37,17 @@ export class LanguageChooser {
       changed: () => this.update(),
       video: { delay: () => this.delay, url: (address) => servers.url(address) },
     });
-    const hall = el(
-      "a",
-      { id: "languages-hall", class: "button strong", href: path`/hall/${player.id}` },
-      icon("audio"),
-      text("span", "languages.hall"),
-    );
+    const hall = text("a", "languages.hall", { id: "languages-hall", href: path`/hall/${player.id}` });
     label(this.choices, "languages.choice");
-    root.append(hall, this.choices, this.status, this.receiver.audio);
+    root.append(this.choices, hall);
+    status.after(this.receiver.audio);
+    document.addEventListener("click", () => this.unlock(), { capture: true, once: true });
     player.onChange(() => this.update());
+  }
+
+  /** A remembered language starts without a tap, so a phone may refuse it until it is chosen again during one. */
+  private unlock(): void {
+    if (this.receiver.audio.paused) this.receiver.choose(this.wanted);
   }
 
   private button(code: string, name: HTMLElement): HTMLElement {
@@ -54,7 +58,8 @@ export class LanguageChooser {
 
   private choose(code: string): void {
     const { player } = this;
-    this.chosen = code;
+    this.preferred = code;
+    remember(storageKey, code);
     if (!player.source) player.video.load(); // lets iOS start it later with sound
     player.sound.setMuted(false);
     // Even a playing video needs this call during a tap, or WebKit pauses it when it is unmuted later.
@@ -74,7 +79,9 @@ export class LanguageChooser {
   private update(): void {
     const { player, receiver, choices } = this;
     const languages = receiver.channels?.channels.filter(({ code }) => code !== roomCode) ?? [];
-    if (!languages.some(({ code }) => code === this.chosen)) this.chosen = "";
+    const channel = languages.find(({ code }) => code === this.preferred);
+    this.chosen = channel?.code ?? "";
+    this.showName(channel ? channelName(channel) : "");
     refill(
       choices,
       languages.map(({ code, name }) => [code, name]),
@@ -84,7 +91,6 @@ export class LanguageChooser {
       ],
     );
     for (const button of choices.querySelectorAll("button")) setPressed(button, button.value === this.chosen);
-    this.root.hidden = !player.live?.languages;
     choices.hidden = languages.length === 0;
     // A phone pauses muted video when it is locked, and the language must not fall behind with it.
     if (player.phase === "playing" && !player.video.paused) this.delay = Math.max(0, this.videoDelay());
@@ -102,6 +108,7 @@ export class LanguageChooser {
   private statusKey(): Key | undefined {
     const { reception } = this.receiver;
     if (this.rewound) return "languages.rewound";
+    if (this.player.sound.silenced) return undefined; // the player already asks for a tap
     if (reception === "off" || reception === "playing") return undefined;
     return reception === "absent" ? "languages.untranslated" : `languages.status.${reception}`;
   }

@@ -100,7 +100,7 @@ function append(added: Line[]): void {
 }
 
 function statusKey(): Key | undefined {
-  const status = statusOf(feedFailed ? "unreachable" : viewer.phase, live?.onBreak);
+  const status = statusOf(feedFailed ? "unreachable" : viewer.phase, live);
   if (status || log.childElementCount > 0) return status?.title;
   return live?.captions ? "transcript.waiting" : "transcript.none";
 }

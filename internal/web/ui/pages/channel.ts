@@ -10,6 +10,7 @@ import { banner, face } from "../face.ts";
 import { showFailure } from "../failure.ts";
 import { count, number, say } from "../i18n.ts";
 import { pageOf, showPager } from "../pager.ts";
+import { byRoom, groupByState, isOnAir } from "../rooms/state.ts";
 import { showSubscribe } from "../subscribe.ts";
 import { render } from "../text.ts";
 import "../words/channel.ts";
@@ -34,7 +35,10 @@ let upcoming: Live[] = [];
 async function look(): Promise<void> {
   try {
     const [who, list, lives] = await Promise.all([owner ?? getOwner(kind, name), getVideosOf(kind, name, { start: (page - 1) * size, count: size }), getLives()]);
-    if (page === 1) upcoming = await getUpcoming(kind === "c" ? { channel: name } : { account: name }).catch(() => upcoming);
+    if (page === 1) {
+      const waiting = await getUpcoming(kind === "c" ? { channel: name } : { account: name }).catch(() => upcoming);
+      upcoming = groupByState(waiting).upcoming;
+    }
     if (!owner) await showOwner(who);
     owner = who;
     show(list, lives);
@@ -52,7 +56,8 @@ async function showOwner(who: Owner): Promise<void> {
   find("#owner-banner").replaceChildren(...(wide ? [banner(wide)] : []));
   find("#owner-text").replaceChildren(...render(who.description ?? ""));
   const above = find("#owner-of");
-  if (kind === "c" && who.ownerAccount) above.append(el("a", { href: `/a/${encodeURIComponent(who.ownerAccount.name + host)}` }, who.ownerAccount.displayName));
+  // The first administrator's default name means nothing to a guest.
+  if (kind === "c" && who.ownerAccount && who.ownerAccount.displayName !== "root") above.append(el("a", { href: `/a/${encodeURIComponent(who.ownerAccount.name + host)}` }, who.ownerAccount.displayName));
   if (host) above.append(` ${host}`);
   find<HTMLAnchorElement>("#feed").href = `/feeds/videos.xml?${kind === "c" ? "videoChannelName" : "accountName"}=${encodeURIComponent(name)}`;
   find<HTMLAnchorElement>("#podcast").href = `/feeds/podcast/videos.xml?videoChannelId=${who.id}`;
@@ -79,7 +84,8 @@ async function showPlaylists(): Promise<void> {
 
 /** What is live now is told more exactly by the lives themselves. */
 function show(list: List<Video>, lives: Live[]): void {
-  shown = list.data.map((v) => ({ ...cardOf(v), ...(v.isLive ? lives.find((l) => l.uuid === v.uuid) : undefined) }));
+  const all = list.data.map((v) => ({ ...cardOf(v), ...(v.isLive ? lives.find((l) => l.uuid === v.uuid) : undefined) }));
+  shown = [...all.filter(isOnAir).sort(byRoom), ...all.filter((v) => !isOnAir(v))];
   showVideos(shown);
   showUpcoming(upcoming);
   find("#upcoming").hidden = upcoming.length === 0;

@@ -3,9 +3,9 @@
 import { failed, path } from "../api/call.ts";
 import { randomName, reportView } from "../audience.ts";
 import { el, find, refill } from "../dom.ts";
-import { type Key, language } from "../i18n.ts";
+import { type Key, language, remember } from "../i18n.ts";
 import { icon } from "../icons.ts";
-import { type Channel, channelName, getChannels, nameLanguage } from "../languages/channels.ts";
+import { type Channel, channelName, getChannels, nameLanguage, storageKey } from "../languages/channels.ts";
 import { Receiver } from "../languages/receiver.ts";
 import { Servers } from "../player/recovery/servers.ts";
 import { Pass } from "../player/session/pass.ts";
@@ -43,6 +43,7 @@ function channelButton(channel: Channel): HTMLElement {
   const button = el("button", attributes, icon("audio"), title);
   button.addEventListener("click", () => {
     receiver.choose(channel.code);
+    remember(storageKey, channel.code);
     showOnLockScreen(title, receiver.channels?.name ?? "");
   });
   return button;

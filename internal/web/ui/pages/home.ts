@@ -1,20 +1,21 @@
-// The home page: what is live, what was, what waits, and how to send a stream where the node tells it.
-import { rtmpServer, watchUrl } from "../address.ts";
+// The home page: what is on in each room, the program, and the replays.
 import { getUpcoming } from "../api/events.ts";
 import { getLives, getNode, type Live, type NodeInfo } from "../api/lives.ts";
 import { knownSession } from "../api/session.ts";
 import { cardOf, getVideos, type Video } from "../api/videos.ts";
 import { cards } from "../card.ts";
-import { copyField } from "../clipboard.ts";
-import { el, find, refill } from "../dom.ts";
+import { find, refill } from "../dom.ts";
 import { face } from "../face.ts";
 import { hush, say } from "../i18n.ts";
+import { byRoom, groupByState } from "../rooms/state.ts";
 import { school } from "../school.ts";
+import { Timetable } from "../talks/timetable.ts";
 import "../words/home.ts";
 import { startPage, whileSeen } from "./common.ts";
 
 const every = 3000; // ms between two looks
 const latest = 12; // replays
+const maxPageSize = 100;
 const replaysEvery = 10; // looks: they change seldom
 
 const ownHero = document.querySelector(".hero.own");
@@ -23,7 +24,10 @@ const replaySection = find("#replays");
 const laterSection = find("#later");
 const elsewhereSection = find("#elsewhere");
 const noneSection = find("#none");
-const encoderSection = find("#encoder");
+const upcomingSection = find("#upcoming");
+const timetableSection = find("#timetable");
+const timetable = new Timetable(timetableSection);
+const moreReplays = find("#more-replays");
 const loading = find("#loading");
 const offline = find("#offline");
 
@@ -36,6 +40,8 @@ let node: NodeInfo | undefined;
 let lives: Live[] | undefined;
 let replays: Video[] = [];
 let elsewhere: Video[] = [];
+let wantedReplays = latest;
+let totalReplays = 0;
 let looks = 0;
 let on = "";
 
@@ -43,24 +49,35 @@ function show(): void {
   if (!lives) return;
   loading.hidden = true;
   showNode();
-  const isOn = (l: Live) => l.state === "live" || l.state === "interrupted";
-  const now = lives.filter(isOn);
-  // Streams from the configuration file have their own section, unless they are scheduled.
-  const later = lives.filter((l) => !isOn(l) && !l.scheduledAt);
-  const upcoming = waiting.filter((w) => ![...now, ...later].some((l) => l.uuid === w.uuid));
-  find("#upcoming").hidden = upcoming.length === 0;
-  showUpcoming(upcoming);
-  nowSection.hidden = now.length === 0;
-  laterSection.hidden = later.length === 0;
-  noneSection.hidden = now.length > 0;
+  const streams = [...new Map([...waiting, ...lives].map((l) => [l.uuid, l])).values()];
+  const { onAir, upcoming, ended } = groupByState(streams);
+  const rooms = streams.filter((l) => l.lineup).sort(byRoom);
+  const hasTalks = replays.some((v) => v.talk);
+  const channels = new Set([...streams, ...replays].map((v) => v.channel?.name));
+  find("#main").classList.toggle("one-channel", channels.size === 1);
+  nowSection.hidden = onAir.length === 0;
+  upcomingSection.hidden = upcoming.length === 0;
+  laterSection.hidden = ended.length === 0;
+  noneSection.hidden = onAir.length > 0 || (upcoming.length + replays.length > 0 && node?.setUp !== false);
   replaySection.hidden = replays.length === 0;
-  showNone(later.length + upcoming.length > 0);
+  moreReplays.hidden = totalReplays <= replays.length;
   elsewhereSection.hidden = elsewhere.length === 0;
-  showNow(now);
+  say(find("#replays-heading"), hasTalks ? "home.talks" : "home.replays");
+  find("#upcoming-cards").classList.toggle("small", onAir.length > 0 || hasTalks);
+  placeReplays(hasTalks && onAir.length === 0 && !upcoming.some((l) => l.scheduledAt));
+  showNone(ended.length > 0);
+  showNow(onAir);
+  showUpcoming(upcoming);
   showReplays(replays.map(cardOf));
-  showLater(later);
+  showLater(ended);
   showElsewhere(elsewhere.map(cardOf));
-  showEncoder();
+  timetable.show(rooms, `${totalReplays} ${replays[0]?.uuid}`);
+}
+
+/** After an event its talks lead the page, even if a spare room was never used. */
+function placeReplays(first: boolean): void {
+  const next = first ? upcomingSection : elsewhereSection;
+  if (replaySection.nextElementSibling !== next) next.before(replaySection);
 }
 
 /** What this instance says of itself, where somebody has told it. */
@@ -88,43 +105,10 @@ function showNone(waiting: boolean): void {
     link.hidden = false;
     return;
   }
-  say(find("#none-text"), waiting ? "home.none.waiting" : session ? "home.none.mine" : "home.none.empty");
-  say(link, session ? "home.none.create" : "home.none.login");
-  link.href = session ? "/studio" : "/login?next=/studio";
-  link.hidden = waiting && !session;
-}
-
-function showEncoder(): void {
-  const { rtmpPort } = node ?? {};
-  const encoder = node?.encoder ?? [];
-  encoderSection.hidden = encoder.length === 0 || !rtmpPort;
-  if (!rtmpPort) return;
-  const server = rtmpServer(new URL(location.href), rtmpPort);
-  refill(find("#encoder-list"), [server, encoder, lives?.map((l) => l.name), node?.hosts], () =>
-    encoder.map(({ live, key }) => {
-      const name = lives?.find((l) => l.uuid === live)?.name ?? "";
-      const command = `ffmpeg -re -i video.mp4 -c:v libx264 -pix_fmt yuv420p -preset veryfast -tune zerolatency -g 50 -c:a aac -rw_timeout 5000000 -f flv ${server}/${key}`;
-      const fields = el(
-        "div",
-        { class: "fields" },
-        el("h3", {}, name),
-        copyField("encoder.server", server),
-        copyField("encoder.key", key),
-        copyField("encoder.command", command),
-      );
-      const row = el("li", { class: "encoder" }, fields);
-      const url = watchUrl(new URL(location.href), live, node);
-      if (url) void addCode(row, url);
-      return row;
-    }),
-  );
-}
-
-async function addCode(row: HTMLElement, url: string): Promise<void> {
-  const { qrCode } = await import("../qr.ts");
-  const caption = el("figcaption");
-  say(caption, "encoder.phone");
-  row.append(el("figure", { class: "code" }, qrCode(url), caption));
+  say(find("#none-text"), session && !waiting ? "home.none.mine" : "home.none.waiting");
+  say(link, "home.none.create");
+  link.href = "/studio";
+  link.hidden = !session;
 }
 
 async function look(): Promise<void> {
@@ -145,13 +129,36 @@ async function look(): Promise<void> {
 
 /** Asks for our replays, and for what other instances have: lives first, and nothing sensitive, for nobody here has chosen it. */
 async function lookReplays(): Promise<void> {
-  const newest = (isLocal: boolean, isLive: boolean) =>
-    getVideos({ start: 0, count: latest, isLive, isLocal, sort: "-publishedAt", ...(isLocal ? {} : { nsfw: false }) }).catch(() => undefined);
-  const [ours, lives, videos, upcoming] = await Promise.all([newest(true, false), newest(false, true), newest(false, false), getUpcoming().catch(() => waiting)]);
+  const remote = (isLive: boolean) =>
+    getVideos({ start: 0, count: latest, isLive, isLocal: false, sort: "-publishedAt", nsfw: false }).catch(() => undefined);
+  const [upcoming, lives, videos] = await Promise.all([
+    getUpcoming().catch(() => waiting),
+    node?.host ? remote(true) : undefined,
+    node?.host ? remote(false) : undefined,
+    loadReplays().catch(() => undefined), // the previous ones stay
+  ]);
   waiting = upcoming;
-  if (ours) replays = ours.data; // else those that were
   if (lives && videos) elsewhere = [...lives.data, ...videos.data].slice(0, latest);
 }
+
+async function loadReplays(): Promise<void> {
+  const loaded: Video[] = [];
+  for (let start = 0; start < wantedReplays; start += maxPageSize) {
+    const count = Math.min(maxPageSize, wantedReplays - start);
+    const page = await getVideos({ start, count, isLive: false, isLocal: true, sort: "-publishedAt" });
+    loaded.push(...page.data);
+    totalReplays = page.total;
+  }
+  replays = loaded;
+}
+
+moreReplays.addEventListener("click", async () => {
+  const shown = replays.length;
+  wantedReplays = shown + 2 * latest;
+  await lookReplays();
+  show();
+  replaySection.querySelectorAll("a")[shown]?.focus();
+});
 
 startPage();
 if (!ownHero) find(".hero").append(school("shoal"));

@@ -28,7 +28,7 @@ function listenTo(chosen: Tile | undefined): void {
 function arrange(): void {
   for (const tile of tiles.values()) tile.root.hidden = tile.gone || (onlyActive.checked && !tile.wasActive);
   const shown = [...tiles.values()].filter((tile) => !tile.root.hidden).length;
-  const rows = shown <= 2 ? 1 : shown <= 8 ? 2 : 3;
+  const rows = shown <= 3 ? 1 : shown <= 8 ? 2 : 3;
   grid.style.setProperty("--rows", String(rows));
   grid.style.setProperty("--columns", String(Math.min(5, Math.ceil(shown / rows) || 1)));
   find("#monitor-none").hidden = shown > 0;

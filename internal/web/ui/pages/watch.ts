@@ -1,18 +1,21 @@
 // The page of one live, and later of its replay: player, facts, and ways to pass it on.
+import type { Live, TalkSummary } from "../api/lives.ts";
 import { countIn } from "../audience.ts";
-import { copyButton } from "../clipboard.ts";
+import { sayWhen } from "../card.ts";
 import { creditLine } from "../credit.ts";
 import { showDiscussion } from "../discussion.ts";
 import { el, find, refill } from "../dom.ts";
 import { face } from "../face.ts";
 import { Gate } from "../gate.ts";
-import { count, day, hush, label, say, t, time } from "../i18n.ts";
+import { count, label, say, t } from "../i18n.ts";
 import { icon } from "../icons.ts";
+import { offerLanguageControl } from "../languages/control.ts";
 import { Player } from "../player/player.ts";
 import { Stage } from "../player/view/stage.ts";
 import { offerPocket } from "../pocket/watch.ts";
 import { isRadio } from "../radio/detect.ts";
 import { offerRadio } from "../radio/load.ts";
+import { isOnAir, stateName } from "../rooms/state.ts";
 import { showRooms } from "../rooms/switcher.ts";
 import { shareButton } from "../share.ts";
 import { expandShortLink } from "../state.ts";
@@ -28,12 +31,13 @@ startPage();
 const id = part(2);
 const video = el("video", { playsinline: true, preload: "auto" });
 const player = new Player(video, id, true, moment("start"));
-new Stage(find("#player"), player);
+const stage = new Stage(find("#player"), player);
+offerLanguageControl(player, stage.subtitles);
 find("#player").before(new Gate(player).root);
 countIn(player);
 find("#origin").after(creditLine(player));
 offerRadio(player, find("#player"), find<HTMLElement>("#radio"));
-offerPocket(player, find("#details"));
+offerPocket(player, find("#pocket-place"));
 
 /** Resolves when further requests no longer delay the first frame. */
 const started = new Promise<unknown>((resolve) => {
@@ -44,6 +48,7 @@ const started = new Promise<unknown>((resolve) => {
 showDiscussion(player, started);
 const badge = find("#badge");
 const facts = find("#facts");
+let currentTalk: TalkSummary | null = null;
 
 function show(): void {
   const { live, phase } = player;
@@ -51,23 +56,20 @@ function show(): void {
   find("#player").hidden = shut;
   find("#details").hidden = shut;
   if (!live || shut) return;
-  find("#name").textContent = live.name;
+  showTitle(live);
   nameTab(live.name);
   badge.className = `badge ${live.state}`;
   badge.hidden = false;
   // Of what is elsewhere it is not known whether it was a live.
-  say(badge, live.state === "replay" && (live.uploaded || live.host) ? "state.video" : live.onBreak ? "state.break" : `state.${live.state}`);
-  showSince(live.startedAt ? new Date(live.startedAt) : undefined);
+  say(badge, live.state === "replay" && (live.uploaded || live.host) ? "state.video" : `state.${stateName(live)}`);
+  sayWhen(find("#since"), live);
   const viewers = find("#viewers");
-  const replayed = live.state === "replay" && live.views !== undefined;
-  viewers.hidden = !replayed && !live.viewers;
+  const replayed = live.state === "replay";
+  viewers.hidden = !(replayed ? live.views : live.viewers);
   if (replayed) count(viewers, "views", live.views ?? 0);
   else count(viewers, isRadio(player) ? "listeners" : "viewers", live.viewers ?? 0);
   facts.hidden = false;
-  find("#read-captions").hidden = !live.captions;
-  find<HTMLAnchorElement>("#read-captions").href = `/captions/${encodeURIComponent(id)}`;
   find("#partial").hidden = !live.partial;
-  offerLanguages();
   showAround();
   if (live.rooms || !find("#rooms").hidden) showRooms(live);
   offerProgram();
@@ -85,14 +87,6 @@ function offerProgram(): void {
   void import("../radio/program.ts").then((p) => p.showProgram(find("#program"), live.uuid, player)).catch(() => undefined);
 }
 
-let languagesOffered = false;
-
-function offerLanguages(): void {
-  if (languagesOffered || !player.live?.languages) return;
-  languagesOffered = true;
-  void import("../languages/chooser.ts").then((l) => new l.LanguageChooser(find("#languages"), player)).catch(() => undefined);
-}
-
 let talksOffered = false;
 
 /** Shows Now and Next. Only a permanent stream can have a program. */
@@ -100,25 +94,35 @@ function offerTalks(): void {
   const { live } = player;
   if (talksOffered || !live?.permanent || live.host) return;
   talksOffered = true;
-  void started.then(() => showTalks(find("#talks"), live.uuid, player));
+  const onTalk = (talk: TalkSummary | null) => {
+    currentTalk = talk;
+    show();
+  };
+  void started.then(() => showTalks(find("#talks"), live.uuid, player, onTalk));
 }
 
-function showSince(started: Date | undefined): void {
-  const since = find("#since");
-  const state = player.live?.state;
-  const scheduled = player.live?.scheduledAt;
-  if (scheduled) say(since, "card.starts", { time: time(new Date(scheduled)) });
-  else if (state === "waiting") say(since, "card.never");
-  else if (!started) hush(since);
-  else if (state === "replay") say(since, "watch.on", { day: day(started) });
-  else say(since, state === "ended" ? "card.ended" : "card.since", { time: time(started) });
+/** During a talk, its title takes the place of the room's name. */
+function showTitle(live: Live): void {
+  const talk = isOnAir(live) ? currentTalk : null;
+  setText("#name", talk?.title ?? live.name);
+  setText("#speakers", (talk ?? live.talk)?.speakers);
+  setText("#room-name", talk ? live.name : live.talk?.room);
+  find("#since").hidden = !!talk;
+  find("#unrecorded").hidden = !talk?.doNotRecord;
+}
+
+/** Leaves unchanged text alone, which a screen reader would announce again. */
+function setText(selector: string, text = ""): void {
+  const node = find(selector);
+  if (node.textContent !== text) node.textContent = text;
 }
 
 /** Channel, description, download, and the way to the replay of a live that keeps its own address. */
 function showAround(): void {
   const { live } = player;
   if (!live) return;
-  const { channel, description = "", downloadUrl = "", nextRef = "", host = "", url = "" } = live;
+  const description = (live.talk ? live.talk.abstract : live.description) ?? "";
+  const { channel, downloadUrl = "", nextRef = "", host = "", url = "" } = live;
   find("#origin").hidden = host === "";
   say(find("#origin-text"), "watch.origin", { host });
   if (url) find<HTMLAnchorElement>("#origin-link").href = url;
@@ -128,7 +132,7 @@ function showAround(): void {
   find("#description").hidden = description.trim() === "";
   const others = live.downloads ?? [];
   refill(find("#download-place"), [downloadUrl, others, live.partial], () => (downloadUrl && !live.partial ? [download(downloadUrl), ...others.map(otherDownload)] : []));
-  const next = nextRef !== "" && live.state !== "live" && live.state !== "interrupted";
+  const next = nextRef !== "" && !isOnAir(live) && find("#talks").hidden; // a program links to each talk's replay
   find("#next").hidden = !next;
   say(find("#next-text"), live.state === "waiting" || live.scheduledAt ? "next.previous" : "next.over");
   if (next) find<HTMLAnchorElement>("#next-link").href = `/w/${encodeURIComponent(nextRef)}`;
@@ -159,13 +163,12 @@ document.addEventListener("shoal:language", show);
 if (new URLSearchParams(location.search).has("playlist")) void import("../queue.ts").then((q) => q.showQueue(find("#queue"), video)).catch(() => undefined);
 
 const uuid = () => player.live?.uuid ?? id;
-const here = () => new URL(`/w/${encodeURIComponent(uuid())}`, location.href).href;
 const seen = () => (player.live?.state === "replay" ? video.currentTime : undefined);
 const slot = el("span", { hidden: true });
-find("#actions").append(copyButton(here, "copy.link"), slot);
+find("#main-actions").append(shareButton(uuid));
+find("#actions").append(slot);
 // Added together, so that a late button cannot move another from under a finger.
 void started.then(() => Promise.allSettled([
-  shareButton(uuid),
   offersAccount().then(async (yes) => (yes ? (await import("../save.ts")).saveButton(uuid) : [])),
   offersAccount().then(async (yes) => (yes ? (await import("../report.ts")).reportButton(uuid, seen) : [])),
 ])).then((all) => slot.replaceWith(...all.flatMap((b) => (b.status === "fulfilled" ? b.value : []))));

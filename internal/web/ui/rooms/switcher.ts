@@ -1,8 +1,8 @@
 // The watch page's links to the other rooms of an event.
 import type { Live } from "../api/lives.ts";
 import { el, find } from "../dom.ts";
-import { say } from "../i18n.ts";
 import { keyed } from "../keyed.ts";
+import { text } from "../studio/text.ts";
 
 type Room = NonNullable<Live["rooms"]>[number];
 
@@ -14,15 +14,13 @@ const draw = keyed<Room>(
   find("ul", nav),
   (room) => room.uuid,
   ({ uuid }) => {
-    const [name, badge] = [el("span"), el("span", { class: "badge live" })];
-    say(badge, "state.live");
+    const [name, badge] = [
+      el("span"),
+      el("span", { class: "live-dot" }, text("span", "state.live", { class: "unseen" })),
+    ];
     const href = `/w/${encodeURIComponent(uuid)}`;
     return {
-      node: el(
-        "li",
-        {},
-        el("a", { class: "button slim", href, "aria-current": uuid === current && "page" }, name, badge),
-      ),
+      node: el("li", {}, el("a", { href, "aria-current": uuid === current && "page" }, name, badge)),
       update: (room) => {
         name.textContent = room.name;
         badge.hidden = !room.live;

@@ -11,6 +11,7 @@ import { text } from "../studio/text.ts";
 import "../words/crew.ts";
 import "../words/player.ts";
 import "../words/room.ts";
+import { TalkBar } from "./talkbar.ts";
 
 type Status = Statuses[string];
 
@@ -37,6 +38,7 @@ export class Tile {
   private readonly statusName = el("span", { class: "unseen" });
   private readonly level = el("div", { class: "level", hidden: true });
   private readonly listen = text("button", "monitor.listen", { type: "button", class: "button slim" });
+  private readonly talks: TalkBar;
   private player: Player | undefined;
   private meter: LevelMeter | undefined;
   private phase: Status["phase"] | "ended" | "unknown" = "offline";
@@ -45,6 +47,7 @@ export class Tile {
     private readonly uuid: string,
     listenTo: (tile: Tile | undefined) => void,
   ) {
+    this.talks = new TalkBar(uuid);
     this.name.href = path`/studio/${uuid}`;
     this.setAudible(false);
     this.listen.addEventListener("click", () => listenTo(this.video.muted ? this : undefined));
@@ -55,6 +58,7 @@ export class Tile {
       el("div", { class: "monitor-title" }, el("h2", {}, this.name), this.viewers),
       el("div", { class: "monitor-screen" }, this.video, this.cover, status),
       this.level,
+      this.talks.root,
     );
   }
 
@@ -75,7 +79,9 @@ export class Tile {
       label(this.listen, "monitor.listen.to", { name: stream.name });
     }
     count(this.viewers, "viewers", stream.viewers ?? 0);
+    void this.talks.refresh(stream.name);
     const key = phases[status.phase];
+    this.root.classList.toggle("on-air", key === "state.live");
     this.setStatus(status.level, [key && t(key), brief(status)].filter(Boolean).join(" · "));
     if (status.phase !== this.phase) this.setPlaying(status.phase !== "offline");
     this.phase = status.phase;

@@ -1,26 +1,28 @@
 // Elements that the studio and the watch page share.
+import type { TalkSummary } from "../api/lives.ts";
 import type { Talk } from "../api/talks.ts";
 import { el } from "../dom.ts";
-import { dateLocale, day } from "../i18n.ts";
+import { dateLocale, day, time } from "../i18n.ts";
 import { text } from "../studio/text.ts";
 import "../words/talks.ts";
 
-const startOf = (talk: Talk) => new Date(talk.start).toLocaleTimeString(dateLocale(), { timeStyle: "short" });
+export const startOf = (talk: TalkSummary) =>
+  new Date(talk.start).toLocaleTimeString(dateLocale(), { timeStyle: "short" });
 
-export function describeTalk(talk: Talk): HTMLElement {
+export function describeTalk(talk: TalkSummary, start = startOf(talk)): HTMLElement {
   return el(
     "div",
     { class: "talk" },
     el("strong", { dir: "auto" }, talk.title),
-    el("span", { class: "hint" }, [startOf(talk), talk.speakers].filter(Boolean).join(" · ")),
+    el("span", { class: "hint" }, [start, talk.speakers].filter(Boolean).join(" · ")),
     talk.doNotRecord && text("span", "talks.unrecorded", { class: "badge" }),
   );
 }
 
-export function nowAndNext(now: Node | null, next: Talk | null): HTMLElement[] {
+export function nowAndNext(now: Node | null, next: TalkSummary | null): HTMLElement[] {
   const entry = (name: "now" | "next", content: Node | null) =>
     content ? [el("div", { class: `talk-${name}` }, text("dt", `talks.${name}`), el("dd", {}, content))] : [];
-  return [...entry("now", now), ...entry("next", next && describeTalk(next))];
+  return [...entry("now", now), ...entry("next", next && describeTalk(next, time(new Date(next.start))))];
 }
 
 /** Returns a heading and a list for each day. */

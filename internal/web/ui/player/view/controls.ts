@@ -2,6 +2,7 @@
 import { el } from "../../dom.ts";
 import { icon, setIcon, type IconName } from "../../icons.ts";
 import { label, number, say, span, type Key } from "../../i18n.ts";
+import { MoreMenu } from "./menu.ts";
 import type { Panel } from "./panel.ts";
 import { speeds, type Player } from "../player.ts";
 import { QualityMenu } from "./quality.ts";
@@ -30,10 +31,11 @@ export class Controls {
   private readonly edge = el("button", { type: "button", class: "edge" }, this.edgeDot, this.edgeWords);
   private readonly seekBar: SeekBar;
   private readonly speed = el("select", { class: "speed", id: "speed" });
-  private readonly subtitles: Subtitles;
+  readonly subtitles: Subtitles;
   private readonly audioButton = new Toggle("audio", () => this.player.setAudioOnly(!this.player.audioOnly));
   private readonly statsButton = new Toggle("stats", () => this.toggleStats());
   private readonly pipButton = new Toggle("pip", () => void this.pip());
+  private readonly menu = new MoreMenu(this.audioButton.root, this.pipButton.root, this.statsButton.root);
   private readonly fullButton = new Toggle("expand", () => this.fullscreen());
 
   constructor(
@@ -69,9 +71,7 @@ export class Controls {
       this.subtitles.root,
       this.speed,
       new QualityMenu(player).root,
-      this.audioButton.root,
-      this.statsButton.root,
-      this.pipButton.root,
+      this.menu.root,
       this.fullButton.root,
     );
     label(this.root, "player.controls");
@@ -142,7 +142,7 @@ export class Controls {
   private statsShown(shown: boolean): void {
     this.statsButton.root.setAttribute("aria-expanded", String(shown));
     this.statsButton.root.classList.toggle("on", shown);
-    if (!shown && this.panel.root.contains(document.activeElement)) this.statsButton.root.focus({ preventScroll: true });
+    if (!shown && this.panel.root.contains(document.activeElement)) this.menu.button.focus({ preventScroll: true });
   }
 
   private showEdge(): void {

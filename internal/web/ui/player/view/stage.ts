@@ -4,10 +4,12 @@ import { icon } from "../../icons.ts";
 import { picture } from "../../card.ts";
 import { hush, label, say, time } from "../../i18n.ts";
 import { sharingSwitch } from "../../mesh/switch.ts";
+import { isOnBreak } from "../../rooms/state.ts";
 import { Controls } from "./controls.ts";
 import { Panel } from "./panel.ts";
 import type { Player } from "../player.ts";
 import { statusOf } from "./status.ts";
+import type { Subtitles } from "./subtitles.ts";
 
 /** The controls hide after the pointer has rested for so many ms over moving pictures. */
 const rest = 2800;
@@ -65,17 +67,21 @@ export class Stage {
     this.awake();
   }
 
+  get subtitles(): Subtitles {
+    return this.controls.subtitles;
+  }
+
   private show(): void {
     const { player, root } = this;
     const { video, phase } = player;
-    const status = statusOf(phase, player.live?.onBreak);
+    const status = statusOf(phase, player.live);
     const offered = phase === "offered";
     const stopped = offered || (video.paused && (phase === "playing" || phase === "connecting" || phase === "buffering"));
     root.dataset["phase"] = phase;
     root.classList.toggle("paused", video.paused);
     root.classList.toggle("pictured", video.readyState >= HTMLMediaElement.HAVE_CURRENT_DATA && !player.audioOnly);
     root.classList.toggle("listening", player.audioOnly && phase === "playing");
-    root.classList.toggle("on-break", phase === "interrupted" && !!player.live?.onBreak);
+    root.classList.toggle("on-break", phase === "interrupted" && isOnBreak(player.live));
     root.classList.toggle("busy", status?.busy ?? false);
 
     const spoken = status && (!stopped || offered);
@@ -123,7 +129,7 @@ export class Stage {
   }
 
   private asleep(): void {
-    const busy = this.controls.root.matches(":has(:focus-visible), :hover") || this.player.video.paused || this.player.phase !== "playing";
+    const busy = this.controls.root.matches(":has(:focus-visible, .player-menu:not([hidden])), :hover") || this.player.video.paused || this.player.phase !== "playing";
     this.root.classList.toggle("resting", !busy);
     if (busy) {
       clearTimeout(this.restTimer);

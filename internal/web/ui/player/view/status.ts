@@ -1,5 +1,7 @@
 // The words for a phase. Pure.
+import type { Live } from "../../api/lives.ts";
 import type { Key } from "../../i18n.ts";
+import { isBetweenBroadcasts, isOnBreak } from "../../rooms/state.ts";
 import "../../words/player.ts";
 import type { Phase } from "../session/phase.ts";
 
@@ -28,7 +30,8 @@ const statuses: Record<Exclude<Phase, "playing">, Status> = {
 };
 
 /** undefined while there is nothing to say: the picture speaks. */
-export function statusOf(phase: Phase, onBreak = false): Status | undefined {
-  if (onBreak && phase === "interrupted") return { title: "player.break", more: "player.break.more", busy: false };
+export function statusOf(phase: Phase, live?: Live): Status | undefined {
+  if (isBetweenBroadcasts(live) && (phase === "waiting" || phase === "ended")) return { title: "player.offAir", more: "player.offAir.more", busy: false };
+  if (isOnBreak(live) && phase === "interrupted") return { title: "player.break", more: "player.break.more", busy: false };
   return phase === "playing" ? undefined : statuses[phase];
 }

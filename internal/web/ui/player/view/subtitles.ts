@@ -17,12 +17,23 @@ export class Subtitles {
   private all: Pick<Caption, "language">[] = [];
   private overlay: Promise<Overlay | undefined> | undefined;
   private of = "";
+  /** Called when the options or the choice have changed. */
+  onChoice: () => void = () => undefined;
 
   constructor(private readonly player: Player) {
     label(this.choice, "player.captions");
     this.choice.addEventListener("change", () => this.choose(this.choice.value));
     player.onChange(() => void this.look());
     document.addEventListener("shoal:language", () => this.fill());
+  }
+
+  /** The first option turns captions off. */
+  get options(): HTMLOptionElement[] {
+    return [...this.choice.options];
+  }
+
+  get chosen(): string {
+    return this.choice.value;
   }
 
   /** Puts them on in the language that was chosen last, or off. */
@@ -53,7 +64,7 @@ export class Subtitles {
       this.player.video.append(track);
     }
     this.fill();
-    this.choose(this.known(remembered(storageKey)) ?? "");
+    this.apply(this.known(remembered(storageKey)) ?? "");
   }
 
   private known(code: string | null): string | undefined {
@@ -70,16 +81,21 @@ export class Subtitles {
     this.choice.value = chosen;
   }
 
-  private choose(code: string): void {
+  /** Remembers the choice, which a room without that language leaves alone. */
+  choose(code: string): void {
+    remember(storageKey, code);
+    if (code) remember(`${storageKey}.last`, code);
+    this.apply(code);
+  }
+
+  private apply(code: string): void {
     this.choice.value = code;
     for (const node of this.player.video.querySelectorAll("track")) node.track.mode = node.srclang === code ? "showing" : "disabled";
     const liveCode = this.player.live?.captions ? code : "";
     if (liveCode) this.overlay ??= import("../../livecaptions/overlay.ts").then((m) => new m.Overlay(this.player), () => (this.overlay = undefined));
     void this.overlay?.then((overlay) => overlay?.show(liveCode));
     this.root.classList.toggle("on", code !== "");
-    if (this.all.length === 0) return;
-    remember(storageKey, code);
-    if (code) remember(`${storageKey}.last`, code);
+    this.onChoice();
   }
 }
 

@@ -1,0 +1,65 @@
+// A room's current talk on the monitor, with the button that starts the next one.
+import { getCurrentTalk, type Program, startTalk } from "../api/talks.ts";
+import { el, refill } from "../dom.ts";
+import { showFailure } from "../failure.ts";
+import { language, say, t } from "../i18n.ts";
+import { text } from "../studio/text.ts";
+import { describeTalk, nowAndNext } from "../talks/view.ts";
+import "../words/talkedit.ts";
+
+// Both in ms.
+const idleInterval = 15_000; // without a program
+const doubleClickTime = 1000;
+
+export class TalkBar {
+  private readonly talks = el("dl", { class: "talk-current" });
+  private readonly button = el("button", { type: "button", class: "button slim next-talk" });
+  private readonly failure = el("div", { class: "notice", role: "alert", hidden: true });
+  readonly root = el("div", { class: "monitor-talks", hidden: true }, this.talks, this.button, this.failure);
+  private roomName = "";
+  /** The ID of the talk that the button starts, or "" to finish the last one. */
+  private next = "";
+  private changes = 0;
+  private nextPoll = 0;
+  private nextStart = 0;
+
+  constructor(private readonly uuid: string) {
+    this.button.addEventListener("click", () => void this.advance());
+  }
+
+  async refresh(roomName: string): Promise<void> {
+    this.roomName = roomName;
+    if (performance.now() < this.nextPoll) return;
+    this.nextPoll = Infinity;
+    const { changes } = this;
+    const current = await getCurrentTalk(this.uuid).catch(() => undefined); // the page reports outages
+    this.nextPoll = current?.count === 0 ? performance.now() + idleInterval : 0;
+    if (!current || changes !== this.changes) return;
+    this.root.hidden = current.count === 0;
+    this.draw(current);
+  }
+
+  /** Ignores the second half of a double click, which would skip a talk. */
+  private async advance(): Promise<void> {
+    if (performance.now() < this.nextStart) return;
+    this.nextStart = performance.now() + doubleClickTime;
+    showFailure(this.failure, undefined);
+    try {
+      this.draw(await startTalk(this.uuid, this.next));
+      this.changes++;
+    } catch (error) {
+      showFailure(this.failure, error);
+    }
+  }
+
+  private draw({ now, next }: Pick<Program, "now" | "next">): void {
+    this.next = next?.id ?? "";
+    refill(this.talks, [now, next, language()], () =>
+      nowAndNext(now ? describeTalk(now) : text("span", "talkedit.none"), next),
+    );
+    const action = next ? "talkedit.next" : "talkedit.finish";
+    say(this.button, action);
+    this.button.setAttribute("aria-label", `${t(action)}: ${this.roomName}`);
+    this.button.hidden = !now && !next;
+  }
+}
