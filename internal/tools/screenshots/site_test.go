@@ -100,7 +100,7 @@ func (s *site) setUp(purpose, name string) tab {
 	p.click(purpose)
 	p.fill("Name", name)
 	p.click("Finish setup")
-	p.Wait(timeout, `location.pathname !== "/setup"`)
+	p.Wait(timeout, `location.pathname !== "/setup" && !document.querySelector("#content").hidden`)
 	return p
 }
 
