@@ -34,6 +34,12 @@ type blockDevice struct {
 	Label      string        `json:"label"`
 	Mountpoint string        `json:"mountpoint"`
 	Partitions []blockDevice `json:"children"`
+
+	// These fields tell disks apart, for administrators and for Disk.ID.
+	Model  string `json:"model"`
+	Serial string `json:"serial"`
+	Type   string `json:"fstype"`
+	UUID   string `json:"uuid"`
 }
 
 func (d blockDevice) mounted() bool {
@@ -72,7 +78,13 @@ func (s *System) MountDisk(ctx context.Context, timeout time.Duration) error {
 // usbDisks lists the USB disks that have a medium and are not mounted, which excludes the boot
 // disk.
 func (s *System) usbDisks(ctx context.Context) ([]blockDevice, error) {
-	out, err := s.runWithTimeout(ctx, "lsblk", "--json", "--bytes", "--tree", "--output", "PATH,TRAN,SIZE,LABEL,MOUNTPOINT")
+	devices, err := s.usbDevices(ctx)
+	return slices.DeleteFunc(devices, blockDevice.mounted), err
+}
+
+// usbDevices lists the USB disks that have a medium.
+func (s *System) usbDevices(ctx context.Context) ([]blockDevice, error) {
+	out, err := s.runWithTimeout(ctx, "lsblk", "--json", "--bytes", "--tree", "--output", "PATH,TRAN,SIZE,LABEL,MOUNTPOINT,MODEL,SERIAL,FSTYPE,UUID")
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +94,7 @@ func (s *System) usbDisks(ctx context.Context) ([]blockDevice, error) {
 	if err := json.Unmarshal(out, &list); err != nil {
 		return nil, fmt.Errorf("list disks: %w", err)
 	}
-	return slices.DeleteFunc(list.Devices, func(d blockDevice) bool { return d.Transport != "usb" || d.Size == 0 || d.mounted() }), nil
+	return slices.DeleteFunc(list.Devices, func(d blockDevice) bool { return d.Transport != "usb" || d.Size == 0 }), nil
 }
 
 // awaitDevices polls the USB disks until the choose function selects a device or the given time has
@@ -126,16 +138,20 @@ func (s *System) formatDisk(ctx context.Context, timeout time.Duration) (string,
 	if len(disks) != 1 {
 		return "", fmt.Errorf(`found %d USB disks, so nothing was formatted; connect exactly one and enter "usb_disk: format" again`, len(disks))
 	}
-	device := disks[0].Path
+	return disks[0].Path, s.eraseDisk(ctx, disks[0].Path, disks[0].Size)
+}
+
+// eraseDisk replaces everything on a disk of the given size, in bytes, with an empty file system.
+func (s *System) eraseDisk(ctx context.Context, device string, size int64) error {
 	if _, err := s.runWithTimeout(ctx, "wipefs", "--all", device); err != nil {
-		return "", err
+		return err
 	}
 	// Recordings are large files, so few inodes suffice and formatting is faster.
 	if _, err := s.Run(ctx, "mkfs.ext4", "-F", "-q", "-L", diskLabel, "-m", "0", "-i", "262144", device); err != nil {
-		return "", err
+		return err
 	}
-	s.logToCard("Formatted the USB disk (%d GB) for recordings.", disks[0].Size/1e9)
-	return device, nil
+	s.logToCard("Formatted the USB disk (%d GB) for recordings.", size/1e9)
+	return nil
 }
 
 // mountDisk checks the device's file system, and mounts its recordings directory over the node's.

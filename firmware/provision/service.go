@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"shoal/firmware/helper"
@@ -37,6 +38,7 @@ func DefaultTiming() Timing {
 type Service struct {
 	sys   *System
 	calls chan func()
+	disk  diskJob // has its own goroutine and lock
 
 	state           state
 	radio           radio
@@ -57,7 +59,12 @@ type Service struct {
 
 // NewService returns a service that answers calls once Run has started.
 func NewService(sys *System, timing Timing) *Service {
-	return &Service{sys: sys, calls: make(chan func()), radio: radio{sys: sys, timing: timing}}
+	return &Service{
+		sys:   sys,
+		calls: make(chan func()),
+		disk:  diskJob{requests: make(chan DiskRequest, 1)},
+		radio: radio{sys: sys, timing: timing},
+	}
 }
 
 // Register adds the service's calls to the helper.
@@ -67,20 +74,27 @@ func (s *Service) Register(mux *http.ServeMux) {
 	helper.Handle(mux, CallNetworkPrefer, s.sys.preferInterface) // must not wait for the radio
 	handle(s, mux, callTasks, func(struct{}) (Tasks, error) { return s.state.Tasks, nil })
 	handle(s, mux, callTaskResult, s.finishTask)
+	helper.Handle(mux, CallDiskList, s.diskStatus)
+	helper.Handle(mux, CallDiskSetUp, s.requestDisk)
 }
 
 // handle registers a call that runs on the goroutine of Run.
 func handle[In, Out any](s *Service, mux *http.ServeMux, name string, f func(In) (Out, error)) {
-	helper.Handle(mux, name, func(ctx context.Context, in In) (out Out, err error) {
-		done := make(chan struct{})
-		select {
-		case s.calls <- func() { out, err = f(in); close(done) }:
-			<-done
-			return out, err
-		case <-ctx.Done():
-			return out, ctx.Err()
-		}
+	helper.Handle(mux, name, func(ctx context.Context, in In) (Out, error) {
+		return callInRun(ctx, s, func() (Out, error) { return f(in) })
 	})
+}
+
+// callInRun calls f on the goroutine of Run.
+func callInRun[Out any](ctx context.Context, s *Service, f func() (Out, error)) (out Out, err error) {
+	done := make(chan struct{})
+	select {
+	case s.calls <- func() { out, err = f(); close(done) }:
+		<-done
+		return out, err
+	case <-ctx.Done():
+		return out, ctx.Err()
+	}
 }
 
 // Run manages the network until ctx ends.
@@ -89,6 +103,9 @@ func (s *Service) Run(ctx context.Context) error {
 	if s.state, err = s.sys.loadState(); err != nil {
 		s.sys.Log.Error("using the default network settings", "error", err)
 	}
+	var diskJobs sync.WaitGroup
+	defer diskJobs.Wait()
+	diskJobs.Go(func() { s.runDiskJobs(ctx) })
 	defer s.stopDNS()
 	s.radio.restartSearch()
 	s.startGatewayTest()

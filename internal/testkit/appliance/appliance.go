@@ -35,6 +35,8 @@ type Helper struct {
 	Stop func()
 
 	tb       testing.TB
+	system   *provision.System
+	usb      atomic.Pointer[usbDisk]
 	mu       sync.Mutex
 	commands []string
 }
@@ -74,7 +76,8 @@ func (h *Helper) serve() {
 		Machine: board.Machine{Root: os.DirFS(h.Root), Synchronized: synchronized}, Run: h.run, Log: log,
 		Clock: &board.Clock{File: filepath.Join(h.Root, "data/system/clock"), Run: h.run, Synchronized: synchronized, Log: log},
 	}.Register(mux)
-	network := provision.NewService(&provision.System{Root: h.Root, Run: h.run, Interfaces: interfaces, Log: log}, provision.DefaultTiming())
+	h.system = &provision.System{Root: h.Root, Run: h.run, Interfaces: interfaces, Log: log}
+	network := provision.NewService(h.system, provision.DefaultTiming())
 	network.Register(mux)
 
 	ctx, cancel := context.WithCancel(context.Background())
@@ -100,14 +103,14 @@ func interfaces() ([]provision.Interface, error) {
 	}, nil
 }
 
-func (h *Helper) run(_ context.Context, name string, args ...string) ([]byte, error) {
+func (h *Helper) run(ctx context.Context, name string, args ...string) ([]byte, error) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
 	h.commands = append(h.commands, name+" "+strings.Join(args, " "))
+	h.mu.Unlock()
 	if name == "journalctl" {
 		return []byte(Journal), nil
 	}
-	return nil, nil
+	return h.runDiskCommand(ctx, name, args)
 }
 
 // Commands returns the recorded command lines that begin with prefix.
