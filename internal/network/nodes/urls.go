@@ -67,6 +67,12 @@ type Viewer struct {
 
 var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
 
+// IsProxied reports whether a request shows signs of a proxy, trusted or not.
+func IsProxied(r *http.Request) bool {
+	// Older nginx forwards as HTTP/1.0 and adds no headers unless it is told to.
+	return !r.ProtoAtLeast(1, 1) || slices.ContainsFunc(proxyHeaders, func(h string) bool { return r.Header.Get(h) != "" })
+}
+
 // ViewerOf classifies a request. A viewer is local only if both its address and the requested host
 // are local, because port forwarding can give an Internet viewer a private source address.
 func ViewerOf(r *http.Request) Viewer {
@@ -77,8 +83,7 @@ func ViewerOf(r *http.Request) Viewer {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		v.preferredAddr = ip.Unmap()
 	}
-	// Older nginx forwards as HTTP/1.0 and adds no headers unless it is told to.
-	v.proxied = !r.ProtoAtLeast(1, 1) || slices.ContainsFunc(proxyHeaders, func(h string) bool { return r.Header.Get(h) != "" })
+	v.proxied = IsProxied(r)
 	switch source := scopeOf(from); {
 	case v.proxied, source == noScope:
 		v.scope = publicScope
