@@ -114,7 +114,7 @@ func build(ctx context.Context, core *core, settings *netconfig.Store) (*site, e
 	if err != nil {
 		return nil, err
 	}
-	storage, err := openStorage(identity)
+	storage, err := openStorage(ctx, identity)
 	if err != nil {
 		return nil, err
 	}
@@ -136,6 +136,7 @@ func build(ctx context.Context, core *core, settings *netconfig.Store) (*site, e
 	}
 	site.serveHTTP()
 	site.servePush()
+	site.attachStorageSettings()
 	for _, attach := range sockets.attach {
 		if err := attach(site); err != nil {
 			return nil, err

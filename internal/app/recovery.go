@@ -11,6 +11,7 @@ import (
 	"shoal/cluster/backup"
 	"shoal/firmware/portal"
 	setupfile "shoal/firmware/provision"
+	"shoal/internal/app/bucketconfig"
 	"shoal/internal/app/netconfig"
 	"shoal/internal/app/recovery"
 	"shoal/internal/catalog/auth"
@@ -65,6 +66,7 @@ func NewRecovery(ctx context.Context, cfg *config.Config, o Options, cause *dama
 
 // newHandler returns the handler for the page, its API and the health checks.
 func (n *Recovery) newHandler(cause *damage.Error) (http.Handler, error) {
+	bucketconfig.ApplyCopy(n.cfg)
 	store, err := n.openBackups()
 	if err != nil {
 		return nil, err

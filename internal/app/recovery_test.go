@@ -189,6 +189,7 @@ func TestRestoreFromBucket(t *testing.T) {
 
 	server.Kill()
 	c = logInAsRoot(t, n)
+	c.wantError("setting_locked", "PUT", "/storage/bucket", "{}")
 	c.wantError("back up to the bucket", "POST", "/backups", "")
 	if path := c.restorePath(); !strings.Contains(path, "disk") {
 		t.Errorf("got %s, want a backup on the disk", path)

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"shoal/cluster/members"
+	"shoal/internal/app/bucketconfig"
 	"shoal/internal/live"
 	"shoal/internal/network/forward"
 	"shoal/internal/network/uplink"
@@ -29,10 +30,12 @@ type storage struct {
 	retention *retention.Enforcer
 	sandbox   *sandbox.Sandbox
 	gallery   *gallery.Gallery // generates thumbnails
+
+	bucketLockedBy string // the flag, variable or file line that sets the bucket, if any
 }
 
 // openStorage opens the store of recordings, and builds the parts that manage its files.
-func openStorage(id *identity) (_ *storage, err error) {
+func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 	n := &storage{identity: id, uplink: new(uplink.Scheduler), hub: live.NewHub(id.cfg.Live), trims: trim.NewStore(id.queue, id.queue)}
 	if n.store, err = blob.Open(n.cfg.Data, n.cfg.Storage, n.log, n.metrics); err != nil {
 		return nil, err
@@ -48,6 +51,10 @@ func openStorage(id *identity) (_ *storage, err error) {
 		}
 		o.Forwarder = n.proxy
 	}
+	if n.cfg.S3.Endpoint != "" {
+		n.bucketLockedBy = n.cfg.LockedBy("s3.endpoint")
+	}
+	bucketconfig.Apply(ctx, n.cfg, n.siteConfig, n.log)
 	if n.cfg.S3.Endpoint != "" {
 		if o.Bucket, err = objects.Open(n.cfg.S3.ClientConfig(), n.metrics); err != nil {
 			return nil, err

@@ -20,6 +20,10 @@ func (h *Handler) UseAPI(handler http.Handler, index func() uint64, origin func(
 	h.state = &stateSource{api: handler, index: index, origin: origin, sites: memo.New[string, *siteState](cachedOrigins)}
 }
 
+// OfferHallWifi sets the function that tells a page whether its guest is beside a venue's board; see
+// hallwifi.Finder.Offer. Call it after UseAPI and before the first request.
+func (h *Handler) OfferHallWifi(offer func(*http.Request) string) { h.state.hallWifi = offer }
+
 // pageState is PageState in ui/state.ts. A page requests whatever is missing from it.
 type pageState struct {
 	Path string     `json:"path"` // differs from the browser's after a short link
@@ -28,6 +32,7 @@ type pageState struct {
 	// and on the node's load.
 	Status     json.RawMessage `json:"status,omitempty"`
 	StatusPath string          `json:"statusPath"`
+	HallWifi   string          `json:"hallWifi,omitempty"`
 }
 
 // siteState has the fields of /api/v1/config and /api/v1/shoal/node that a player's page needs.
@@ -45,6 +50,8 @@ type stateSource struct {
 	index  func() uint64
 	origin func(*http.Request) (string, error)
 	sites  memo.Cache[string, *siteState] // by origin
+
+	hallWifi func(*http.Request) string // may be nil
 }
 
 // element returns the HTML element with the state of a video's page.
@@ -54,6 +61,9 @@ func (s *stateSource) element(r *http.Request, ref string) []byte {
 	state.Site, _ = s.site(r)
 	if auth.AccessTokenFromRequest(r) == "" { // a user may see more than a guest
 		state.Status, _ = s.getAsGuest(r, state.StatusPath)
+	}
+	if s.hallWifi != nil {
+		state.HallWifi = s.hallWifi(r)
 	}
 	text, err := json.Marshal(state) // escapes "<", so that no text can end the element
 	if err != nil {

@@ -286,24 +286,8 @@ func (m *Manager) audit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	stored := map[string]*bucketUsage{}
-	err = a.list(ctx, recordingsPrefix, func(name string, size int64) error {
-		session, file, ok := strings.Cut(strings.TrimPrefix(name, recordingsPrefix), "/")
-		if !ok {
-			return nil
-		}
-		usage := stored[session]
-		if usage == nil {
-			usage = &bucketUsage{}
-			stored[session] = usage
-		}
-		if file == manifestName {
-			usage.hasManifest = true
-		} else {
-			usage.bytes += size
-		}
-		return nil
-	})
+	stored := bucketContents{}
+	err = a.list(ctx, recordingsPrefix, stored.add)
 	if err != nil {
 		return err
 	}
@@ -341,16 +325,44 @@ type bucketUsage struct {
 	hasManifest bool
 }
 
+// bucketContents holds the recordings in a bucket, by session.
+type bucketContents map[string]*bucketUsage
+
+// add counts an object. It is a callback for Bucket.List.
+func (c bucketContents) add(name string, size int64) error {
+	session, file, ok := strings.Cut(strings.TrimPrefix(name, recordingsPrefix), "/")
+	if !ok {
+		return nil
+	}
+	usage := c[session]
+	if usage == nil {
+		usage = &bucketUsage{}
+		c[session] = usage
+	}
+	if file == manifestName {
+		usage.hasManifest = true
+	} else {
+		usage.bytes += size
+	}
+	return nil
+}
+
+// has reports whether a recording of the given size was uploaded completely.
+func (c bucketContents) has(session string, bytes int64) bool {
+	usage := c[session]
+	return usage != nil && usage.hasManifest && usage.bytes == bytes
+}
+
 // reconcileBucket compares the bucket's registered replicas with the objects that the bucket
 // actually stores. It handles damaged replicas and removes the objects of deleted recordings.
-func (m *Manager) reconcileBucket(ctx context.Context, stored map[string]*bucketUsage) error {
+func (m *Manager) reconcileBucket(ctx context.Context, stored bucketContents) error {
 	registered := map[string]int64{}
 	err := m.eachReplica(ctx, func(replica Replica) { registered[replica.Session] = replica.Bytes }, `WHERE node = ? ORDER BY session`, ArchiveNodeID)
 	if err != nil {
 		return err
 	}
 	for session, bytes := range registered {
-		if usage := stored[session]; usage != nil && usage.hasManifest && usage.bytes == bytes {
+		if stored.has(session, bytes) {
 			continue
 		}
 		if err := m.markDamaged(ctx, session); err != nil {

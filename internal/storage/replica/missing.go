@@ -24,11 +24,19 @@ func (m *Manager) MediaMissing(v *catalog.Video) bool {
 // MediaMissing calls Manager.MediaMissing.
 func (m *MediaInfo) MediaMissing(v *catalog.Video) bool { return m.manager.MediaMissing(v) }
 
+// hasFiles reports whether this node's disk has files of a recording.
+func (m *Manager) hasFiles(session string) bool {
+	dir, err := m.store.Recording(session)
+	if err != nil {
+		return false
+	}
+	files, _ := os.ReadDir(dir) // empty if the disk has failed
+	return len(files) > 0
+}
+
 func (m *Manager) isAvailable(session string) bool {
-	if dir, err := m.store.Recording(session); err == nil {
-		if files, _ := os.ReadDir(dir); len(files) > 0 { // empty if the disk has failed
-			return true
-		}
+	if m.hasFiles(session) {
+		return true
 	}
 	inBucket := func(r Replica) bool { return r.Node == ArchiveNodeID && r.Complete }
 	return m.archive != nil && slices.ContainsFunc(m.cachedReplicas(session), inBucket) || len(m.Holders([]string{session})) > 0

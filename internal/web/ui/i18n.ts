@@ -27,6 +27,7 @@ import type mirrors from "./locales/en/mirrors.json";
 import type comments from "./locales/en/comments.json";
 import type floating from "./locales/en/floating.json";
 import type form from "./locales/en/form.json";
+import type hallwifi from "./locales/en/hallwifi.json";
 import type home from "./locales/en/home.json";
 import type join from "./locales/en/join.json";
 import type ladder from "./locales/en/ladder.json";
@@ -63,6 +64,7 @@ import type brand from "./locales/en/brand.json";
 import type searchindex from "./locales/en/searchindex.json";
 import type site from "./locales/en/site.json";
 import type station from "./locales/en/station.json";
+import type storage from "./locales/en/storage.json";
 import type studio from "./locales/en/studio.json";
 import type subscribe from "./locales/en/subscribe.json";
 import type subscriptions from "./locales/en/subscriptions.json";
@@ -85,6 +87,8 @@ export type Key =
   | keyof typeof capacity
   | keyof typeof capture
   | keyof typeof cdn
+  | keyof typeof hallwifi
+  | keyof typeof storage
   | keyof typeof channel
   | keyof typeof countdown
   | keyof typeof event

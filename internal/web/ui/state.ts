@@ -7,6 +7,7 @@ interface PageState {
   /** The reply to a guest's request for statusPath. */
   status?: object;
   statusPath?: string;
+  hallWifi?: "near" | "far";
 }
 
 let state: PageState | undefined;

@@ -108,8 +108,8 @@ export interface Storage {
   videos: { uuid: string; name: string; bytes: number; published: string }[] | null;
 }
 
-export function getStorage(): Promise<Storage> {
-  return call("GET", "/api/v1/shoal/storage");
+export function getStorage(nodeQuery: string): Promise<Storage> {
+  return call("GET", `/api/v1/shoal/storage${nodeQuery}`);
 }
 
 export interface Status {

@@ -1,12 +1,16 @@
 // The disk: what the recordings take, what is free, and which replays could go.
+import { showNodeTabs } from "../admin/nodetabs.ts";
 import { settingsForm } from "../admin/settings.ts";
 import { day as days, giga } from "../amounts.ts";
 import { getStorage, type Storage } from "../api/admin.ts";
+import { query } from "../api/call.ts";
 import { deleteVideo } from "../api/videos.ts";
 import { confirmed } from "../confirm.ts";
 import { el, find, refill, svg } from "../dom.ts";
 import { explain, showFailure } from "../failure.ts";
 import { bytes, day, hush, label, say, type Key } from "../i18n.ts";
+import { startBucket } from "../storage/bucket.ts";
+import { startUsb } from "../storage/usb.ts";
 import "../words/admin.ts";
 import { isAdmin, startMyPage, whileSeen } from "./common.ts";
 
@@ -22,6 +26,8 @@ const sorts: Record<Order, (a: Kept, b: Kept) => number> = {
 };
 
 await startMyPage(isAdmin);
+const selectedNode = new URLSearchParams(location.search).get("node") ?? "";
+const nodeQuery = query({ node: selectedNode || undefined });
 const order = find<HTMLSelectElement>("#order");
 for (const name of ["largest", "oldest"] as const) {
   const option = el("option", { value: name });
@@ -33,7 +39,7 @@ let storage: Storage | undefined;
 
 async function look(): Promise<void> {
   try {
-    storage = await getStorage();
+    storage = await getStorage(nodeQuery);
     showFailure(find("#failure"), undefined);
     show(storage);
   } catch (e) {
@@ -109,3 +115,6 @@ order.addEventListener("change", () => storage && show(storage));
 document.addEventListener("shoal:language", () => storage && show(storage));
 settingsForm("#replays-form", (s) => s.replays, { allowed: null, maxBytes: [giga, -1], maxAge: [days, 0] });
 whileSeen(every, look);
+startUsb(nodeQuery);
+startBucket(nodeQuery);
+showNodeTabs(find("#storage-nodes"), selectedNode).catch(() => undefined);

@@ -1,0 +1,44 @@
+package app
+
+import (
+	"context"
+	"slices"
+
+	"shoal/firmware/machine"
+	"shoal/internal/app/bucketconfig"
+	"shoal/internal/catalog"
+)
+
+// attachStorageSettings lets administrators set up the S3 bucket and a USB disk from the browser.
+func (n *site) attachStorageSettings() {
+	bucket := &bucketconfig.Service{
+		Active:   n.cfg.S3,
+		LockedBy: n.bucketLockedBy,
+		Store:    n.siteConfig,
+		Catalog:  n.catalog,
+		Replicas: n.replicas,
+		Commands: func() int { return n.cluster.Versions().Commands },
+		Streams:  n.runningStreams,
+		Restart:  n.requestRestart,
+	}
+	if n.opts.DemoStream != "" { // a demo does not restart
+		bucket.LockedBy = "shoal demo"
+	}
+	n.mount(bucket)
+	n.serve(task("bucket setting", bucket.Run))
+	n.mount(machine.DiskRoutes{Helper: n.helper, DiskErr: n.store.Err, Processing: n.isProcessingUpload})
+	routes := machine.Forward(n.api, n.proxy, n.agent.ID(), n.agent.MayBeMember)
+	n.mux.Handle("/api/v1/shoal/storage", routes)
+	n.mux.Handle("/api/v1/shoal/storage/", routes)
+}
+
+func (n *storage) isProcessingUpload(ctx context.Context) bool {
+	sessions, _ := n.store.Sessions() // nothing is processed on a failed disk
+	return slices.ContainsFunc(sessions, func(session string) bool {
+		if !n.store.IsGrowing(session) {
+			return false
+		}
+		status, err := n.catalog.RecordingStatus(ctx, session)
+		return err == nil && status.State == catalog.RecordingUploading
+	})
+}
