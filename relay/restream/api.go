@@ -11,8 +11,10 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/api"
+	"shoal/internal/catalog"
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
+	"shoal/internal/network/uplink"
 	"shoal/internal/sys/sandbox"
 	"shoal/relay"
 	"shoal/relay/icecast"
@@ -32,6 +34,10 @@ type Options struct {
 	Break   func(context.Context, media.LiveID) (message string, paused bool)
 	Sandbox *sandbox.Sandbox
 	Log     *slog.Logger
+	// Privacy returns a stream's privacy. It is called for every frame.
+	Privacy func(media.LiveID) catalog.Privacy
+	// Uplink makes uploads yield to the RTMP targets.
+	Uplink *uplink.Scheduler
 }
 
 // Register calls Forwarder.Register on a new Forwarder, without options.
@@ -44,10 +50,12 @@ func Register(s *jobs.Supervisor, streams relay.Lives, capacity relay.Capacity, 
 // Register adds the jobs that forward a stream to its targets, and returns the setting's routes.
 func (f *Forwarder) Register(s *jobs.Supervisor, o Options) api.Routes {
 	f.opts = o
-	jobs.Register(s, jobs.Spec[Setting]{
-		Name: SettingName, OnIngestNode: true, Split: Setting.Split, Run: f.Run,
-		Local: func(ctx context.Context, s Setting) bool { return s.Targets[0].isLocal(ctx) },
-	})
+	for _, name := range []string{SettingName, accountsSettingName} {
+		jobs.Register(s, jobs.Spec[Setting]{
+			Name: name, OnIngestNode: true, Split: Setting.Split, Run: f.Run,
+			Local: func(ctx context.Context, s Setting) bool { return s.Targets[0].isLocal(ctx) },
+		})
+	}
 	return routes{jobs: s, setting: api.Setting[Request, Setting, View]{
 		Name: SettingName, Summary: "restream targets", Show: Setting.View,
 		Save: func(_ context.Context, r api.SettingRequest, in Request, old *Setting) (Setting, error) {
@@ -74,9 +82,13 @@ func (r routes) Operations() []api.Operation {
 }
 
 func (r routes) takeOver(c *api.Call, _, _ *api.None) (api.None, error) {
-	err := c.CheckConfigure()
-	if err == nil && !r.jobs.TakeOver(c.Video.LiveID(), SettingName) {
-		err = api.Errorf(http.StatusConflict, "This node does not receive the stream, or its public server is reachable.")
+	if err := c.CheckConfigure(); err != nil {
+		return api.None{}, err
 	}
-	return api.None{}, err
+	tookTargets := r.jobs.TakeOver(c.Video.LiveID(), SettingName)
+	tookAccounts := r.jobs.TakeOver(c.Video.LiveID(), accountsSettingName)
+	if !tookTargets && !tookAccounts {
+		return api.None{}, api.Errorf(http.StatusConflict, "This node does not receive the stream, or its public server is reachable.")
+	}
+	return api.None{}, nil
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/internal/catalog"
 	"shoal/internal/live"
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
@@ -38,11 +39,14 @@ const (
 
 // publishRTMP connects to a target and sends the stream until the stream or the connection ends.
 func (f *Forwarder) publishRTMP(ctx context.Context, job *jobs.Job, stream *live.Stream, u *url.URL, t Target) error {
+	if err := f.checkPrivacy(job.Stream, t.Privacy); err != nil {
+		return err
+	}
 	target := rtmp.Target{Addr: hostPort(u), App: strings.TrimPrefix(u.Path, "/"), Key: t.Key}
-	c := &connection{Forwarder: f, job: job, keepFrame: t.KeepFrame}
+	c := &connection{Forwarder: f, job: job, keepFrame: t.KeepFrame, privacy: t.Privacy}
 	c.watch(stream)
 	defer func() { c.viewer.Close() }()
-	client, err := rtmp.DialTarget(ctx, target, rtmp.Options{Dialer: fetch.Dialer(t.Admin), TLS: u.Scheme == "rtmps"})
+	client, err := rtmp.DialTarget(ctx, target, rtmp.Options{Dialer: f.opts.Uplink.Watch(fetch.Dialer(t.Admin)), TLS: u.Scheme == "rtmps"})
 	if err != nil {
 		return dialError(err)
 	}
@@ -66,11 +70,12 @@ var errEnded = errors.New("the broadcast has ended")
 // connection is one publishing session at a target.
 type connection struct {
 	*Forwarder
-	job    *jobs.Job
-	stream *live.Stream
-	viewer *live.Viewer
-	client *rtmp.Client
-	mux    muxer
+	job     *jobs.Job
+	stream  *live.Stream
+	viewer  *live.Viewer
+	client  *rtmp.Client
+	mux     muxer
+	privacy catalog.Privacy // see Target.Privacy
 
 	openedAt    time.Time
 	init        *media.Init // Init of the latest chunk
@@ -102,6 +107,9 @@ func (c *connection) run(ctx context.Context) error {
 		item, ok, err := c.viewer.Next()
 		if errors.Is(err, io.EOF) {
 			return errEnded
+		}
+		if err := c.checkPrivacy(c.job.Stream, c.privacy); err != nil {
+			return err
 		}
 		if !ok && c.init == nil && c.paused { // the connection was opened during a break
 			item, ok = lastKeyframe(c.stream)

@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"shoal/internal/api"
+	"shoal/internal/catalog"
 	"shoal/internal/network/fetch"
 )
 
@@ -30,6 +31,8 @@ type Target struct {
 	Admin  bool   `json:"admin"` // an administrator entered it, so it may be a private address
 	// KeepFrame shows the last keyframe during a break. The message would change the encoding.
 	KeepFrame bool `json:"keepFrame,omitempty"`
+	// Privacy, if set, ends the restream as soon as the stream is restricted beyond it.
+	Privacy catalog.Privacy `json:"privacy,omitempty"`
 }
 
 func (t Target) isIcecast() bool { return strings.HasPrefix(t.URL, "icecast") }

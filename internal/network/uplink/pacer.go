@@ -16,6 +16,7 @@ const (
 	startPace = 128 << 10
 	maxPace   = 1 << 30
 	maxGain   = 1.5
+	trickle   = 1 << 10 // the smallest write, in bytes
 
 	// localRTT is the round-trip time below which a machine counts as on the local network.
 	localRTT = 5 * time.Millisecond
@@ -50,21 +51,32 @@ func (l *line) reserve(class Class, size int, now time.Time) (int, time.Duration
 		p.credit -= size
 		return size, 0
 	}
-	const trickle = 1 << 10
 	yieldsToRepair := class == Replay && l.rtt.least() >= localRTT && now.Sub(p.repairedAt) < repairPause
 	if now.Before(l.probe.endsAt) || yieldsToRepair {
 		return min(size, trickle), time.Second * trickle / minPace
 	}
 	l.adjustPace(now)
+	size, wait := p.take(size, now)
+	if class == Repair {
+		p.repairedAt = p.freeAt
+	}
+	return size, wait
+}
+
+// take is like reserve, at the current rate.
+func (p *pacer) take(size int, now time.Time) (int, time.Duration) {
 	const slot = 20 * time.Millisecond
 	size = min(size, max(trickle, int(p.rate*slot.Seconds())))
 	wait := max(p.freeAt.Sub(now), -slot)
 	p.freeAt = now.Add(wait + time.Duration(float64(size)/p.rate*float64(time.Second)))
 	p.used += float64(size)
-	if class == Repair {
-		p.repairedAt = p.freeAt
-	}
 	return size, wait
+}
+
+// speedUp raises the rate. The longer there has been no queue, the faster it grows.
+func (p *pacer) speedUp(gainLimit float64) {
+	p.gain = min(p.gain+0.03, gainLimit)
+	p.rate = p.rate*p.gain + minPace/2
 }
 
 func (l *line) adjustPace(now time.Time) {
@@ -91,9 +103,8 @@ func (l *line) adjustPace(now time.Time) {
 		p.rate, p.gain = 0.5*min(p.rate, max(used, startPace)), 1
 	case delay > maxQueueDelay:
 		p.rate, p.gain = 0.8*min(p.rate, max(used, startPace)), 1
-	case used > p.rate/2: // the longer there has been no queue, the faster the rate grows
-		p.gain = min(p.gain+0.03, maxGain)
-		p.rate = p.rate*p.gain + minPace/2
+	case used > p.rate/2:
+		p.speedUp(maxGain)
 	}
 	p.rate, p.used, p.adjustedAt = max(minPace, min(p.rate, maxPace)), 0, now
 }

@@ -6,7 +6,7 @@
 //  3. repairs: media of a running broadcast that the other machine lacks
 //  4. replays
 //
-// The only measurement is how long the other machine takes to acknowledge live media (see Flow),
+// The measurement is how long the other machine takes to acknowledge live media (see Flow),
 // which works over any carrier and through proxies. If that time keeps growing, the line is too
 // slow, and video is withheld until a probe shows that it fits again. Repairs and replays (see
 // Scheduler.Conn) are paced so that they add almost nothing to it.
@@ -29,6 +29,7 @@ import (
 // concurrent use.
 type Scheduler struct {
 	replaysHeld atomic.Bool
+	sockets     sync.Map // a set of syscall.RawConn; see Watch
 
 	mu    sync.Mutex       // taken before a line's lock
 	lines map[string]*line // by node; only those with flows

@@ -1,0 +1,130 @@
+package uplink
+
+import (
+	"context"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+
+	"shoal/internal/sys/retry"
+)
+
+// sampleInterval is the time between looks at the watched sockets during a Background transfer.
+const sampleInterval = 40 * time.Millisecond
+
+// maxBackgroundGain is lower than maxGain, because a socket reports a queue later than a Flow does.
+const maxBackgroundGain = 1.04
+
+// Watch makes Background transfers slow down while data queues up on a connection of the dialer. It
+// is for TCP connections that leave the cluster, and so have no Flow. A nil Scheduler does nothing.
+func (s *Scheduler) Watch(d *net.Dialer) *net.Dialer {
+	if s == nil {
+		return d
+	}
+	watched := *d
+	watched.Control = func(network, address string, c syscall.RawConn) error {
+		if d.Control != nil {
+			if err := d.Control(network, address, c); err != nil {
+				return err
+			}
+		}
+		s.hasQueue() // forgets the closed sockets
+		s.sockets.Store(c, nil)
+		return nil
+	}
+	return &watched
+}
+
+// hasQueue reports whether the data of any watched socket is waiting, here or in the network.
+func (s *Scheduler) hasQueue() (queued bool) {
+	for c := range s.sockets.Range {
+		err := c.(syscall.RawConn).Control(func(fd uintptr) { queued = queued || isQueued(fd) })
+		if err != nil {
+			s.sockets.Delete(c)
+		}
+	}
+	return queued
+}
+
+// Background paces uploads to hosts outside the cluster. Beyond Scheduler.Wait, it yields to
+// restreams and to viewers on the Internet: while a stream is live, it keeps the watched sockets free
+// of a standing queue. It is safe for concurrent use.
+type Background struct {
+	Scheduler *Scheduler
+	IsLive    func() bool
+
+	mu        sync.Mutex
+	pacer     pacer // its rate is 0 while nothing is live
+	sampledAt time.Time
+	drained   bool // a sample since the last adjustment has found no queue
+}
+
+// Dialer prepares the dialer of the uploads' connections.
+func (b *Background) Dialer(d *net.Dialer) *net.Dialer {
+	d = b.Scheduler.Watch(d)
+	watch := d.Control
+	d.Control = func(network, address string, c syscall.RawConn) error {
+		if err := watch(network, address, c); err != nil {
+			return err
+		}
+		return c.Control(limitUnsent) // otherwise megabytes would still leave after a stream has begun
+	}
+	return d
+}
+
+// Wait waits until some of the next size bytes may be sent, and returns their number.
+func (b *Background) Wait(ctx context.Context, size int) (int, error) {
+	now := time.Now()
+	if b.claimSample(now) {
+		b.record(b.IsLive(), b.Scheduler.hasQueue(), now)
+	}
+	size, wait := b.reserve(size, now)
+	if wait > 0 {
+		if err := retry.Sleep(ctx, wait); err != nil {
+			return 0, err
+		}
+	}
+	return size, b.Scheduler.Wait(ctx, size)
+}
+
+func (b *Background) claimSample(now time.Time) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	isDue := now.Sub(b.sampledAt) >= sampleInterval
+	if isDue {
+		b.sampledAt = now
+	}
+	return isDue
+}
+
+// record adjusts the rate to a sample. A keyframe causes a queue too, but not for a whole interval.
+func (b *Background) record(isLive, queued bool, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	p := &b.pacer
+	b.drained = b.drained || !queued
+	elapsed := now.Sub(p.adjustedAt)
+	switch {
+	case !isLive:
+		p.rate = 0
+	case p.rate == 0 || elapsed > idleTimeout:
+		p.rate, p.gain = 2*minPace, 1
+	case elapsed < adjustInterval:
+		return
+	case !b.drained:
+		p.rate, p.gain = max(0.7*p.rate, minPace), 1
+	case p.used/elapsed.Seconds() > p.rate/2:
+		p.speedUp(maxBackgroundGain)
+	}
+	p.used, p.adjustedAt, b.drained = 0, now, false
+}
+
+func (b *Background) reserve(size int, now time.Time) (int, time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.pacer.rate == 0 {
+		return size, 0
+	}
+	return b.pacer.take(size, now)
+}
