@@ -14,6 +14,7 @@ const (
 	ItemPresenters = "presenters"
 	ItemEmail      = "email"
 	ItemRestream   = "restream"
+	ItemPublishing = "publishing"
 	ItemLanguages  = "languages"
 	ItemCaptions   = "captions"
 	ItemCameras    = "cameras"
@@ -39,6 +40,7 @@ func (r *Revoker) checklist(ctx context.Context, keptStreamKeys bool) (items []c
 	add(true, "links", "Change the passwords of protected videos, and share their new access links. Subscription feeds have new URLs.")
 	addIfUsed(ItemRelays, "Revoke all relays, then invite them again. The node held the key that they trust.")
 	addIfUsed(ItemRestream, "Reset the keys of the restream targets at their services.")
+	addIfUsed(ItemPublishing, "On the servers that users publish to, end their sessions, and replace their app passwords and live keys.")
 	addIfUsed(ItemLanguages, "Reset the interpreters' links. Until then, the thief can speak on their channels.")
 	addIfUsed(ItemCaptions, "Revoke the streams' caption links. Until then, the thief can post captions.")
 	addIfUsed(ItemCameras, "Change the cameras' passwords.")

@@ -27,7 +27,7 @@ const (
 		/videos/watch/{upload} /video-playlists/{playlist} /video-channels/concerts /accounts/streamer
 		/c/concerts/videos /c/concerts/video-playlists /a/streamer/videos /a/streamer/video-channels
 		/my /my/videos /my/videos/{upload} /my/upload /my/account /my/mutes /my/reports /my/notifications
-		/my/subscriptions /my/playlists /my/library /my/event-report /my/crew /my/monitor
+		/my/subscriptions /my/playlists /my/library /my/event-report /my/crew /my/monitor /my/publishing
 		/moderation /moderation/reports /moderation/blocks /moderation/registrations /moderation/log
 		/station/on-air /station/schedule /station/presenters /station/reports
 		/admin/edge

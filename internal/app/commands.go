@@ -30,6 +30,7 @@ import (
 	"shoal/internal/catalog/tracks"
 	"shoal/internal/event/talks"
 	"shoal/internal/network/acme"
+	"shoal/internal/storage/publishing"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/trim"
 )
@@ -80,6 +81,7 @@ func commands(version string) *state.Registry {
 	catalog.RegisterReplayCaptions(reg)
 	talks.RegisterEndings(reg)
 	talks.RegisterDetails(reg)
+	publishing.Register(reg)
 	reg.MarkEssential(essentialCommands...)
 	return reg
 }
@@ -108,5 +110,5 @@ var essentialCommands = []string{
 	"catalog.settings.update", "catalog.upload.fail", "plugins.remove",
 	"copies.copy.drop", "copies.recording.forget", "copies.node.forget",
 	// Recording that a message was sent, so that it is not sent again.
-	"delivery.outcome.note", "webhooks.attempt",
+	"delivery.outcome.note", "webhooks.attempt", "publishing.set",
 }

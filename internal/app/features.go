@@ -45,6 +45,7 @@ func newFeatures(o *outputs) *features {
 	n.mount(crew.Routes{Catalog: n.catalog, Auth: n.auth, Store: n.siteConfig})
 	n.mount(floating.API{Manager: n.floating, Board: n.statusBoard})
 	n.attachRestream()
+	n.attachPublishing()
 	n.mount(n.ladder.Register(n.jobs, n.metrics, n.ownerNotifier(notices.RungDropped)))
 	n.mount(trim.Routes{Editor: &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery}, Replicas: n.replicas})
 	n.station = n.attachStations()

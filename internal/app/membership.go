@@ -53,6 +53,9 @@ func (n *database) usesSecret(ctx context.Context, item string) bool {
 		return err != nil || s != nil && s.Password != ""
 	case admin.ItemRestream:
 		return hasSetting(restream.SettingName)
+	case admin.ItemPublishing:
+		logins, err := n.publications().Logins(ctx)
+		return err != nil || len(logins) > 0
 	case admin.ItemLanguages:
 		return hasSetting(languages.SettingName)
 	case admin.ItemCaptions:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"shoal/internal/catalog"
 	"shoal/internal/live/breaks"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
@@ -21,7 +22,17 @@ func (n *outputs) attachRestream() {
 	f.Capacity = n.source.Capacity
 	n.mount(f.Register(n.jobs, restream.Options{
 		Radio: n.radioFeeds, Upgraded: upgraded, Break: n.breakMessage, Sandbox: n.sandbox, Log: n.log,
+		Privacy: n.privacyOf, Uplink: n.uplink,
 	}))
+}
+
+// privacyOf implements restream.Options.Privacy.
+func (n *streams) privacyOf(id media.LiveID) catalog.Privacy {
+	v, ok := n.library.Video(string(id))
+	if !ok {
+		return catalog.Private
+	}
+	return v.Privacy
 }
 
 // breakMessage implements restream.Options.Break.

@@ -64,7 +64,7 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 	if n.replicas, err = replica.New(o); err != nil {
 		return nil, err
 	}
-	n.retention = retention.New(n.catalog, n.stations, n.replicas, retention.Clock{
+	n.retention = retention.New(retentionCatalog{n.catalog, n.publications()}, n.stations, n.replicas, retention.Clock{
 		Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"), Warnings: n.openAges("warning-ages.json"),
 	}, n.log)
 	n.sandbox = sandbox.New(n.log, n.cfg.Data)

@@ -24,7 +24,7 @@ const english = textsOf(languages[0]);
 const pages = [
   ...["home", "watch", "embed", "channel", "search", "about", "notfound", "login", "setup", "welcome"],
   ...["studio", "live", "videos", "eventreport", "video", "upload", "library", "account"],
-  ...["crew", "invitation", "monitor"],
+  ...["crew", "invitation", "monitor", "publishing"],
   ...["register", "notifications", "subscriptions", "playlists", "playlist", "mutes", "myreports", "reports", "blocks", "registrations", "log"],
   "station",
   ...["captions", "captioner"],

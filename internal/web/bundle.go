@@ -47,7 +47,7 @@ type file struct {
 var pageNames = []string{
 	"home", "watch", "embed", "channel", "search", "about", "notfound", "login", "setup",
 	"searchindex", "searchadmin",
-	"crew", "monitor",
+	"crew", "monitor", "publishing",
 	"studio", "live", "videos", "video", "upload", "account",
 	"register", "mutes", "myreports", "reports", "blocks", "registrations", "log",
 	"users", "limits", "storage", "nodes", "federation", "instance",

@@ -19,7 +19,7 @@ var allPages = []string{
 	"/admin/edge",
 	"/admin/users", "/admin/limits", "/admin/storage", "/admin/nodes", "/admin/federation", "/admin/instance",
 	"/admin/board", "/admin/updates", "/admin/plugins", "/admin/delivery", "/admin/signup", "/admin/webhooks", "/admin/overview", "/admin/alerts",
-	"/register", "/invitation", "/my/crew", "/my/monitor", "/my/mutes", "/my/subscriptions", "/my/playlists", "/w/p/" + liveUUID, "/my/reports", "/moderation/reports", "/moderation/blocks", "/moderation/registrations", "/moderation/log",
+	"/register", "/invitation", "/my/crew", "/my/publishing", "/my/monitor", "/my/mutes", "/my/subscriptions", "/my/playlists", "/w/p/" + liveUUID, "/my/reports", "/moderation/reports", "/moderation/blocks", "/moderation/registrations", "/moderation/log",
 }
 
 // get sends a browser-like request, without decompressing or following redirects.

@@ -93,6 +93,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 		"/invitation": "invitation",
 
 		"/my/notifications": "notifications",
+		"/my/publishing":    "publishing",
 		"/my/subscriptions": "subscriptions",
 		"/my/event-report":  "eventreport",
 		"/my/library":       "library",

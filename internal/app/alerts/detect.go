@@ -22,6 +22,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/network/acme"
 	"shoal/internal/storage/blob"
+	"shoal/internal/storage/publishing"
 	"shoal/internal/storage/retention"
 )
 
@@ -48,16 +49,34 @@ type Detector struct {
 	ACME            *acme.Manager // nil unless certificates come from ACME
 	// Backup returns the error of the last daily backup, or nil.
 	Backup func() error
+	// Publishing holds the logins at other servers.
+	Publishing *publishing.Store
 	// PublicServer returns the ID of the node at the other end of this one's uplink, or "".
 	PublicServer func() string
 
+	logins       []publishing.Login
+	loginsIndex  uint64
 	lastEvents   []Problem
 	eventsReadAt time.Time
 }
 
 // Detect returns what is wrong now with the node's streams, its machine and its cluster.
 func (d *Detector) Detect(ctx context.Context) []Problem {
-	return slices.Concat(d.streamProblems(), d.encoderMistakes(), d.machineProblems(), d.storageProblems(), d.certificateProblems(), d.clusterProblems(ctx), d.events(ctx))
+	return slices.Concat(d.streamProblems(), d.encoderMistakes(), d.machineProblems(), d.storageProblems(), d.certificateProblems(), d.clusterProblems(ctx), d.expiredLogins(ctx), d.events(ctx))
+}
+
+// expiredLogins reports the remote accounts to which nothing can be published.
+func (d *Detector) expiredLogins(ctx context.Context) (all []Problem) {
+	if index := d.Catalog.Index(); index != d.loginsIndex {
+		d.logins, _ = d.Publishing.Logins(ctx) // machineProblems reports a failed database
+		d.loginsIndex = index
+	}
+	for _, login := range d.logins {
+		if login.Expired {
+			all = append(all, Problem{Kind: LoginExpired, Subject: login.ID, Name: login.Name})
+		}
+	}
+	return all
 }
 
 // encoderMistakes reports the last encoder that was rejected for a wrong key or URL.

@@ -51,6 +51,7 @@ const (
 	ChangeDropped Kind = "change_dropped" // a change that was made meanwhile has been refused
 
 	EpisodesAtRisk Kind = "episodes_at_risk" // a limit is about to delete a station's episodes
+	LoginExpired   Kind = "login_expired"    // a remote account needs its password again
 	SplitFailed    Kind = "split_failed"     // a replay cannot be split at its codec changes
 	WrongKey       Kind = "wrong_key"        // an encoder has sent a wrong key or URL
 )
@@ -117,6 +118,7 @@ var policies = map[Kind]policy{
 	UplinkDown:    {sendsEmail: true, kindSet: 1, delay: time.Minute, localViewOnly: true},
 
 	EpisodesAtRisk: {sendsEmail: true, kindSet: 2, studio: owners, isEvent: true, page: "/admin/storage"},
+	LoginExpired:   {sendsEmail: true, kindSet: 2, studio: admins, page: "/my/publishing"},
 	SplitFailed:    {sendsEmail: true, kindSet: 2, studio: owners, delay: 5 * time.Minute},
 	WrongKey:       {studio: allUsers}, // anyone can cause it, so it is not emailed
 }

@@ -48,6 +48,7 @@ import type plugins from "./locales/en/plugins.json";
 import type podcast from "./locales/en/podcast.json";
 import type program from "./locales/en/program.json";
 import type radio from "./locales/en/radio.json";
+import type publishing from "./locales/en/publishing.json";
 import type pull from "./locales/en/pull.json";
 import type recovery from "./locales/en/recovery.json";
 import type relay from "./locales/en/relay.json";
@@ -122,6 +123,7 @@ export type Key =
   | keyof typeof podcast
   | keyof typeof program
   | keyof typeof radio
+  | keyof typeof publishing
   | keyof typeof pull
   | keyof typeof recovery
   | keyof typeof relay

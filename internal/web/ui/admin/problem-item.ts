@@ -33,6 +33,7 @@ function pageOf(p: Problem): string | undefined {
     recording_failed: studio,
     replay_incomplete: studio,
     change_dropped: "/studio",
+    login_expired: "/my/publishing",
     videos_recovered: "/my/videos",
     repaired: "/admin/backup",
     repair_unverified: "/admin/backup",

@@ -13,6 +13,7 @@ import { entries, field, Mistake, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
 import { showMaking } from "../making.ts";
 import { poster } from "../picture.ts";
+import { publishingSection } from "../publishing/video.ts";
 import "../words/comments.ts";
 import "../words/my.ts";
 import "../words/upload.ts";
@@ -76,6 +77,7 @@ async function begin(): Promise<void> {
   import("../replay/audience.ts").then((a) => a.showAudience(find("#audience"), video.uuid)).catch(() => undefined); // the rest of the page works without it
   find("#captions-form").hidden = video.isLive;
   if (!video.isLive) startCaptions(video.uuid, video.language?.id ?? "");
+  if (mine && !video.isLive) find("#poster-form").before(publishingSection(video.uuid));
   startDelete(video);
 }
 

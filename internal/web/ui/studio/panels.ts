@@ -16,6 +16,7 @@ const sources: [Source, Load][] = [
 // The keys are the IDs of elements in live.html.
 const groups: Record<string, Load[]> = {
   outputs: [
+    () => import("../publishing/live.ts"),
     () => import("./restream.ts"),
     () => import("./delay.ts"),
     () => import("./ladder.ts"),

@@ -1,0 +1,170 @@
+package publishing
+
+import (
+	"net/http"
+	"slices"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+	"shoal/internal/storage/publishing/peertube"
+)
+
+var destinationSubject = &api.Subject{Description: "ID of one of the caller's destinations."}
+
+// Operations implements api.Routes.
+func (q *Queue) Operations() []api.Operation {
+	one := func(id, method, suffix, summary string) api.Operation {
+		return api.Operation{ID: id, Method: method, Path: "/publishing/{id}" + suffix, Subject: destinationSubject, Access: api.User, Summary: summary}
+	}
+	return []api.Operation{
+		api.Handle(api.Operation{
+			ID: "getPublishing", Method: "GET", Path: "/publishing", Access: api.User,
+			Summary: "List the caller's PeerTube accounts and WebDAV folders, with the state of each video and stream there.",
+		}, q.getStatus),
+		api.Handle(api.Operation{
+			ID: "connectDestination", Method: "POST", Path: "/publishing", Access: api.User,
+			Summary: "Log in to a PeerTube account or a WebDAV folder. Doing so again renews the login.",
+		}, q.connect),
+		api.Handle(one("updateDestination", "PUT", "", "Choose the remote channel, and the channels that are published automatically."), q.configure),
+		api.Handle(one("disconnectDestination", "DELETE", "", "Log out of a destination. Its copies stay there."), q.disconnect),
+		api.Handle(one("publishVideos", "POST", "/videos", "Publish videos, or replace or remove their copies."), q.changeCopies),
+		api.Handle(one("publishLive", "POST", "/lives", "Set whether a stream also goes live on a PeerTube account."), q.switchLive),
+	}
+}
+
+// ownDestination returns the destination in the path. Not even an administrator may use another
+// user's account.
+func (q *Queue) ownDestination(c *api.Call) (*destination, error) {
+	d, err := q.Store.destination(c.Context(), c.Request.PathValue("id"))
+	if err == nil && d.User != c.User.ID {
+		err = catalog.ErrNotFound
+	}
+	return d, api.ConvertNotFound(err, "Destination not found")
+}
+
+func (q *Queue) ownVideo(c *api.Call, ref string) (catalog.Video, error) {
+	v, err := q.Catalog.Video(c.Context(), ref)
+	if err == nil && v.Channel.Account.UserID != c.User.ID {
+		err = catalog.ErrNotFound
+	}
+	return v, api.ConvertNotFound(err, "Video not found. Only its owner can publish a video.")
+}
+
+type settingsRequest struct {
+	Channel   int64   `json:"channelId" doc:"The remote channel. Omit it to keep the current one."`
+	Automatic []int64 `json:"automatic" rule:"max=100" doc:"IDs of the caller's channels whose public videos are all published."`
+}
+
+func (q *Queue) configure(c *api.Call, _ *api.None, in *settingsRequest) (none api.None, err error) {
+	d, err := q.ownDestination(c)
+	if err != nil {
+		return none, err
+	}
+	channel := find(d.Channels, func(ch peertube.Channel) bool { return ch.ID == in.Channel })
+	if channel == nil && in.Channel != 0 {
+		return none, api.Invalid("channelId", "must be a channel of the remote account")
+	}
+	for _, id := range in.Automatic {
+		local, err := q.Catalog.ChannelByID(c.Context(), id)
+		if err != nil || local.Account.UserID != c.User.ID {
+			return none, api.Invalid("automatic", "must list your own channels")
+		}
+	}
+	return none, q.Store.updateDestination(c.Context(), d.ID, func(d *destination) {
+		d.Revision++
+		d.Automatic = in.Automatic
+		if channel != nil {
+			d.Channel = *channel
+		}
+	})
+}
+
+type copiesRequest struct {
+	Videos []string `json:"videos" rule:"required,min=1,max=200" item:"line,min=1,max=64" doc:"UUIDs."`
+	Action string   `json:"action" rule:"required" enum:"publish,replace,remove" doc:"publish also retries after a refusal. replace deletes the copy and uploads the video again."`
+	// NonPublic guards against a restriction that the client has not seen.
+	NonPublic  bool `json:"nonPublic" doc:"Must be true to publish a video that is not public."`
+	SkipBoards bool `json:"skipBoards" doc:"Do not wait for an unreachable board, on which the videos may have been deleted or restricted."`
+}
+
+func (q *Queue) changeCopies(c *api.Call, _ *api.None, in *copiesRequest) (none api.None, err error) {
+	d, err := q.ownDestination(c)
+	if err != nil {
+		return none, err
+	}
+	var videos []catalog.Video
+	for _, ref := range in.Videos {
+		v, err := q.ownVideo(c, ref)
+		if err != nil {
+			return none, err
+		}
+		videos = append(videos, v)
+	}
+	if err := in.check(videos); err != nil {
+		return none, err
+	}
+	for _, v := range videos {
+		if err := q.Store.updateCopy(c.Context(), d.ID, v.UUID, func(c *videoCopy) { in.apply(c, &v) }); err != nil {
+			return none, err
+		}
+	}
+	return none, q.Store.updateDestination(c.Context(), d.ID, func(d *destination) { d.Revision++ })
+}
+
+func (in *copiesRequest) check(videos []catalog.Video) error {
+	switch {
+	case in.Action == "remove":
+	case slices.ContainsFunc(videos, func(v catalog.Video) bool { return v.IsLive || len(v.Recordings) == 0 }):
+		return api.Invalid("videos", "must be finished replays or uploads")
+	case !in.NonPublic && slices.ContainsFunc(videos, func(v catalog.Video) bool { return v.Privacy != catalog.Public }):
+		return api.Invalid("nonPublic", "must be true to publish a video that is not public")
+	}
+	return nil
+}
+
+func (in *copiesRequest) apply(c *videoCopy, v *catalog.Video) {
+	c.Name = v.Name
+	c.Chosen = v.Privacy
+	c.Excluded = in.Action == "remove"
+	c.SkipBoards = in.SkipBoards
+	if in.Action != "publish" || c.Refusal != "" && c.hasUpload() {
+		c.Discard = c.hasUpload() || c.Ref.ID != ""
+	}
+	if c.Refusal != "" {
+		c.Refusal, c.Details = "", ""
+	}
+}
+
+type liveRequest struct {
+	Stream string `json:"stream" rule:"required,line,min=1,max=64" doc:"UUID."`
+	On     bool   `json:"on"`
+}
+
+func (q *Queue) switchLive(c *api.Call, _ *api.None, in *liveRequest) (none api.None, err error) {
+	d, err := q.ownDestination(c)
+	if err != nil {
+		return none, err
+	}
+	v, err := q.ownVideo(c, in.Stream)
+	switch {
+	case err != nil:
+		return none, err
+	case d.Kind != kindPeerTube:
+		return none, api.Errorf(http.StatusBadRequest, "A WebDAV folder cannot receive a live stream.")
+	case !v.IsLive:
+		return none, api.Invalid("stream", "must be a live stream")
+	}
+	err = q.Store.updateDestination(c.Context(), d.ID, func(d *destination) {
+		d.Revision++
+		if in.On {
+			d.assignLive(&v)
+		} else if l := d.liveOf(v.UUID); l != nil {
+			l.Chosen, l.Details = 0, ""
+		}
+	})
+	previous := d.liveOf(v.UUID)
+	if err != nil || in.On || previous == nil {
+		return none, err
+	}
+	return none, q.Restreams.Remove(c.Context(), v.LiveID(), previous.ID) // also while the login is expired
+}

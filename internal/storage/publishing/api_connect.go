@@ -1,0 +1,169 @@
+package publishing
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+	"shoal/internal/media"
+	"shoal/internal/network/fetch"
+	"shoal/internal/storage/publishing/peertube"
+	"shoal/internal/storage/publishing/remote"
+)
+
+const (
+	maxDestinations = 5 // per user
+	loginTimeout    = 20 * time.Second
+	logoutTimeout   = 3 * time.Second
+)
+
+type connectRequest struct {
+	Kind     string `json:"kind" rule:"required" enum:"peertube,webdav"`
+	URL      string `json:"url" rule:"required,line,min=1,max=1000" doc:"The server, or the folder. Only administrators may use http:// or a private address."`
+	Username string `json:"username" rule:"required,line,min=1,max=255"`
+	Password string `json:"password" rule:"required,line,min=1,max=255" doc:"Stored only for WebDAV, where it should be an app password."`
+	Code     string `json:"code" rule:"line,max=20" doc:"The two-factor code, after the error remote_code_needed."`
+}
+
+type connectReply struct {
+	ID string `json:"id"`
+}
+
+func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply connectReply, err error) {
+	d := &destination{User: c.User.ID, Kind: in.Kind, Username: strings.TrimSpace(in.Username), Admin: c.User.Role == catalog.Admin}
+	d.URL, err = normalizeURL(in.URL, d.Kind, d.Admin)
+	if err != nil {
+		return reply, err
+	}
+	existing, err := q.Store.destinations(c.Context(), d.User)
+	if err != nil {
+		return reply, err
+	}
+	if err := q.logIn(c.Context(), d, in); err != nil {
+		return reply, connectError(err)
+	}
+	d.ID = digest(d.User, d.Kind, d.URL, d.Username)
+	isNew := !slices.ContainsFunc(existing, func(other *destination) bool { return other.ID == d.ID })
+	if isNew && len(existing) >= maxDestinations {
+		q.logOut(c.Context(), d)
+		return reply, api.CodeErrorf(http.StatusConflict, "destination_limit", "You can connect at most %d accounts and folders.", maxDestinations)
+	}
+	return connectReply{ID: d.ID}, update(c.Context(), q.Store, set{Destination: d.ID}, func(saved *destination) error {
+		d.Revision, d.Automatic, d.Lives = saved.Revision+1, saved.Automatic, saved.Lives
+		if kept := find(d.Channels, func(ch peertube.Channel) bool { return ch.ID == saved.Channel.ID }); kept != nil {
+			d.Channel = *kept
+		}
+		*saved = *d
+		return nil
+	})
+}
+
+// normalizeURL returns a PeerTube server's origin, or a folder's URL with a final slash.
+func normalizeURL(text, kind string, isAdmin bool) (string, error) {
+	text = strings.TrimSpace(text)
+	if !strings.Contains(text, "://") {
+		text = "https://" + text
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Hostname() == "" || u.User != nil {
+		return "", api.Invalid("url", "must be a URL without a username or password")
+	}
+	if u.Scheme != "https" && (u.Scheme != "http" || !isAdmin) {
+		return "", api.Invalid("url", "must start with https://")
+	}
+	origin := (&url.URL{Scheme: u.Scheme, Host: strings.ToLower(u.Host)}).String()
+	if kind == kindPeerTube {
+		return origin, nil
+	}
+	return origin + strings.TrimRight(u.EscapedPath(), "/") + "/", nil
+}
+
+// logIn tests the credentials, and completes d with what is needed to use them later.
+func (q *Queue) logIn(ctx context.Context, d *destination, in *connectRequest) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
+	defer cancel()
+	if d.Kind == kindWebDAV {
+		d.AppPassword = in.Password
+		return q.folder(d).Check(ctx)
+	}
+	client := q.anonymous(d)
+	d.Tokens, err = client.LogIn(ctx, d.Username, in.Password, strings.ReplaceAll(in.Code, " ", ""))
+	if err != nil {
+		return err
+	}
+	d.Username, d.Channels, err = client.Account(ctx)
+	if err != nil {
+		return err
+	}
+	d.Channel, d.RenewedAt = d.Channels[0], q.Cluster.Node.Now()
+	return nil
+}
+
+// connectError explains a failed login. Its status is never 401, which would end the caller's session.
+func connectError(err error) error {
+	if errors.Is(err, fetch.ErrForbidden) {
+		return api.CodeErrorf(http.StatusForbidden, api.CodePrivateAddress, "Only an administrator can use an address on a private network.")
+	}
+	e, ok := errors.AsType[*remote.Error](err)
+	if !ok {
+		return err
+	}
+	const status = http.StatusBadRequest
+	switch e.Reason {
+	case remote.LoginNeeded:
+		return api.CodeErrorf(status, "remote_login", "That server has rejected the username or password.")
+	case remote.CodeNeeded:
+		return api.CodeErrorf(status, "remote_code_needed", "Enter the code from your authenticator app.")
+	case remote.WrongCode:
+		return api.CodeErrorf(status, "remote_wrong_code", "The two-factor code is incorrect.")
+	case remote.Unreachable:
+		return api.CodeErrorf(status, "remote_unreachable", "That server is unreachable: %s", e.Detail)
+	case remote.Unexpected:
+		return api.CodeErrorf(status, "remote_unexpected", "Check the URL. %s", e.Detail)
+	}
+	return api.CodeErrorf(status, "remote_refused", "That server has refused: %s", e.Detail)
+}
+
+func (q *Queue) disconnect(c *api.Call, _, _ *api.None) (none api.None, err error) {
+	d, err := q.ownDestination(c)
+	if err != nil {
+		return none, err
+	}
+	for _, l := range d.Lives {
+		if err := q.Restreams.Remove(c.Context(), media.LiveID(l.UsedBy), l.ID); err != nil {
+			return none, err
+		}
+	}
+	if err := q.Store.updateDestination(c.Context(), d.ID, func(d *destination) { *d = destination{} }); err != nil {
+		return none, err
+	}
+	q.logOut(c.Context(), d)
+	return none, nil
+}
+
+// logOut deletes the remote lives, which count against the account's limit, and revokes the tokens.
+// It ignores failures, because a server that no longer exists must be removable too.
+func (q *Queue) logOut(ctx context.Context, d *destination) {
+	if d.Kind != kindPeerTube {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, logoutTimeout)
+	defer cancel()
+	client := q.account(d)
+	client.Renew = func(ctx context.Context, _ string) (string, error) {
+		tokens, err := q.anonymous(d).Refresh(ctx, d.Tokens)
+		return tokens.Access, err
+	}
+	for _, l := range d.Lives {
+		if l.Ref.ID != "" {
+			_ = client.Delete(ctx, l.Ref)
+		}
+	}
+	_ = client.LogOut(ctx)
+}

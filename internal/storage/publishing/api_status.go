@@ -1,0 +1,174 @@
+package publishing
+
+import (
+	"cmp"
+	"slices"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+	"shoal/internal/storage/publishing/peertube"
+	"shoal/internal/storage/publishing/remote"
+)
+
+type statusQuery struct {
+	Video string `json:"video" rule:"line,max=36" doc:"List only the video or stream with this UUID."`
+}
+
+// Status is the reply of getPublishing.
+type Status struct {
+	Destinations []DestinationStatus `json:"destinations"`
+}
+
+// DestinationStatus is a destination without its secrets.
+type DestinationStatus struct {
+	ID        string             `json:"id"`
+	Kind      string             `json:"kind" enum:"peertube,webdav"`
+	Name      string             `json:"name" doc:"user@host"`
+	URL       string             `json:"url"`
+	Username  string             `json:"username"`
+	Expired   bool               `json:"expired" doc:"Everything waits until the user logs in again."`
+	Channels  []peertube.Channel `json:"channels"`
+	Channel   int64              `json:"channelId"`
+	Automatic []int64            `json:"automatic"`
+	Videos    []CopyStatus       `json:"videos" doc:"Newest first."`
+	Lives     []LiveStatus       `json:"lives" doc:"The streams that also go live there."`
+}
+
+// CopyStatus describes a video's copy.
+type CopyStatus struct {
+	UUID    string        `json:"uuid"`
+	Name    string        `json:"name"`
+	State   string        `json:"state" enum:"waiting,uploading,updating,published,outdated,refused,restricting,removing,removed"`
+	Private bool          `json:"private" doc:"The copy on PeerTube is private."`
+	Percent int           `json:"percent"`
+	URL     string        `json:"url" doc:"Empty until the file has arrived."`
+	Reason  remote.Reason `json:"reason" doc:"Why it waits or was refused, such as unreachable, login, quota, moderation or board."`
+	Detail  string        `json:"detail" doc:"In English."`
+}
+
+// LiveStatus describes a stream's remote live.
+type LiveStatus struct {
+	UUID   string         `json:"uuid"`
+	URL    string         `json:"url" doc:"Empty until it is prepared."`
+	Reason remote.Reason  `json:"reason"`
+	Detail string         `json:"detail"`
+	Job    *api.JobStatus `json:"job" doc:"The restream; null until it is prepared."`
+}
+
+func (q *Queue) getStatus(c *api.Call, query *statusQuery, _ *api.None) (Status, error) {
+	status := Status{Destinations: []DestinationStatus{}}
+	all, err := q.Store.destinations(c.Context(), c.User.ID)
+	if err != nil || len(all) == 0 {
+		return status, err
+	}
+	activities := q.activities(c.Context())
+	for _, d := range all {
+		items, err := q.Store.items(c.Context(), d, query.Video)
+		if err != nil {
+			return status, err
+		}
+		s := d.status()
+		for _, it := range slices.Backward(items) {
+			if it.nextStep() != stepForget {
+				s.Videos = append(s.Videos, it.status(d.activityOf(it.uuid, activities)))
+			}
+		}
+		s.Lives, err = q.liveStatuses(c, d, query.Video, activities)
+		if err != nil {
+			return status, err
+		}
+		status.Destinations = append(status.Destinations, s)
+	}
+	return status, nil
+}
+
+func (d *destination) status() DestinationStatus {
+	return DestinationStatus{
+		ID:        d.ID,
+		Kind:      d.Kind,
+		Name:      d.name(),
+		URL:       d.URL,
+		Username:  d.Username,
+		Expired:   d.Expired,
+		Channels:  api.EmptyIfNil(d.Channels),
+		Channel:   d.Channel.ID,
+		Automatic: api.EmptyIfNil(d.Automatic),
+		Videos:    []CopyStatus{},
+	}
+}
+
+// activityOf returns the state of a subject's task, or what holds up the whole destination.
+func (d *destination) activityOf(subject string, all map[string]activity) activity {
+	own := all[task{to: d, subject: subject}.key()]
+	switch {
+	case d.Expired:
+		return activity{Reason: remote.LoginNeeded}
+	case all == nil:
+		return activity{Reason: remote.Unreachable, Detail: "The node that publishes is unreachable."}
+	case own.Sending || all[d.ID].Reason == "":
+		return own
+	}
+	return all[d.ID]
+}
+
+func (it *item) status(a activity) CopyStatus {
+	s := CopyStatus{
+		UUID:    it.uuid,
+		Name:    cmp.Or(it.source.name, it.Name),
+		State:   it.state(a),
+		Private: it.Confirmed && it.Privacy == catalog.Private,
+		URL:     it.Ref.URL,
+	}
+	if it.nextStep() != stepNone {
+		s.Percent, s.Reason, s.Detail = a.Percent, a.Reason, a.Detail
+	} else if it.Refusal != "" {
+		s.Reason, s.Detail = remote.Refused, it.Refusal
+	}
+	return s
+}
+
+func (it *item) state(a activity) string {
+	next := it.nextStep()
+	switch {
+	case next == stepRemove:
+		return "removing"
+	case next == stepRestrict:
+		return "restricting"
+	case next == stepUpload && a.Sending:
+		return "uploading"
+	case next == stepUpload:
+		return "waiting"
+	case next != stepNone:
+		return "updating"
+	case it.Excluded:
+		return "removed"
+	case it.Ref.ID == "":
+		return "refused"
+	case it.isOutdated():
+		return "outdated"
+	}
+	return "published"
+}
+
+func (q *Queue) liveStatuses(c *api.Call, d *destination, only string, activities map[string]activity) ([]LiveStatus, error) {
+	all := []LiveStatus{}
+	for _, l := range d.Lives {
+		stream, err := q.streamOf(c.Context(), l)
+		if err != nil {
+			return nil, err
+		}
+		if stream == nil || only != "" && only != l.Stream {
+			continue
+		}
+		s := LiveStatus{UUID: l.Stream}
+		if l.Details != "" {
+			s.URL, s.Job = l.Ref.URL, q.Restreams.Status(c, stream.LiveID(), l.ID)
+		}
+		if !l.isSettled(d, stream) {
+			a := d.activityOf(l.ID, activities)
+			s.Reason, s.Detail = a.Reason, a.Detail
+		}
+		all = append(all, s)
+	}
+	return all, nil
+}

@@ -1,0 +1,94 @@
+package publishing
+
+import (
+	"context"
+	"net"
+	"slices"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/network/rpc"
+	"shoal/internal/storage/publishing/remote"
+)
+
+// Service names the service that Queue.Serve handles.
+const Service = "publishing"
+
+var service = rpc.Service{Name: Service, Timeout: 3 * time.Second, MaxSize: 4 << 20}
+
+// Node is this node's part in Raft; cluster.Node implements it.
+type Node interface {
+	Leads() bool
+	Leader() string
+	Consistent(context.Context) error
+	Now() time.Time
+}
+
+// Cluster connects a Queue to the other nodes.
+type Cluster struct {
+	Node Node
+	Open rpc.Open
+	// Boards lists the other nodes that accept changes without quorum (see package offline).
+	Boards func() []string
+	Alive  func(node string) bool
+	// HasRecording reports whether a node has a replica of a session's recording.
+	HasRecording func(session, node string) bool
+	// HasQueuedChanges reports whether changes to videos wait on this node.
+	HasQueuedChanges func() bool
+}
+
+// report is the service's reply. Its request is an empty object.
+type report struct {
+	QueuedChanges bool                `json:"queuedChanges"`
+	Activities    map[string]activity `json:"activities"`
+}
+
+// Serve answers another node.
+func (q *Queue) Serve(_ string, c net.Conn) {
+	rpc.Serve(service, c, func(struct{}) any {
+		return report{QueuedChanges: q.Cluster.HasQueuedChanges(), Activities: q.progress.snapshot()}
+	})
+}
+
+func (c *Cluster) reportOf(ctx context.Context, node string) (r report, ok bool) {
+	if node == "" || !c.Alive(node) {
+		return r, false
+	}
+	err := service.Call(ctx, c.Open, node, struct{}{}, &r)
+	return r, err == nil
+}
+
+// activities returns the leader's progress, or nil if it is unreachable.
+func (q *Queue) activities(ctx context.Context) map[string]activity {
+	if q.Cluster.Node.Leads() {
+		return q.progress.snapshot()
+	}
+	r, _ := q.Cluster.reportOf(ctx, q.Cluster.Node.Leader())
+	return r.Activities
+}
+
+// checkBoards fails if a deletion or restriction of the video may be waiting on a board. The boards
+// of a venue share their queues, so a spare one that is off and lacks the recording does not count.
+func (c *Cluster) checkBoards(ctx context.Context, v *catalog.Video, skipUnreachable bool) error {
+	errWaiting := &remote.Error{Reason: reasonBoard}
+	if c.HasQueuedChanges() {
+		return errWaiting
+	}
+	boards := c.Boards()
+	unreachable := 0
+	for _, board := range boards {
+		r, ok := c.reportOf(ctx, board)
+		if r.QueuedChanges {
+			return errWaiting
+		}
+		if ok || skipUnreachable {
+			continue
+		}
+		unreachable++
+		hasRecording := slices.ContainsFunc(v.Recordings, func(r catalog.Recording) bool { return c.HasRecording(r.Session, board) })
+		if hasRecording || unreachable == len(boards) {
+			return errWaiting
+		}
+	}
+	return nil
+}

@@ -1,0 +1,174 @@
+package publishing
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+	"shoal/internal/media"
+	"shoal/internal/storage/publishing/remote"
+)
+
+// Restreams sends streams to accounts; restream.Accounts implements it.
+type Restreams interface {
+	// Set adds or replaces a target, which gets the stream unless it is restricted beyond privacy.
+	Set(ctx context.Context, stream media.LiveID, id, address, key string, privacy catalog.Privacy, admin bool) error
+	// Remove removes a target if it exists.
+	Remove(ctx context.Context, stream media.LiveID, id string) error
+	// Status returns the state of a target's connection, or nil.
+	Status(c *api.Call, stream media.LiveID, id string) *api.JobStatus
+}
+
+// streamOf returns the stream that is to go live there. It returns nil if the switch is off, or if the
+// stream has been deleted, restricted or ended for good.
+func (q *Queue) streamOf(ctx context.Context, l remoteLive) (*catalog.Video, error) {
+	if l.isOff() {
+		return nil, nil
+	}
+	v, err := q.Catalog.Video(ctx, l.Stream)
+	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
+		return nil, err
+	}
+	if !v.IsLive || v.State == catalog.LiveEnded || l.Chosen.MorePublicThan(v.Privacy) {
+		return nil, nil
+	}
+	return &v, nil
+}
+
+// liveDetails changes whenever the remote live must be prepared again.
+func liveDetails(d *destination, v *catalog.Video) string {
+	return digest(d.Channel.ID, v.UUID, v.Name, v.Description, v.Tags, v.NSFW, v.Privacy)
+}
+
+func (l remoteLive) isOff() bool { return l.Chosen == 0 }
+
+func (l *remoteLive) forgetRef() { l.Ref, l.Details = remote.Ref{}, "" }
+
+// isSettled reports whether there is nothing to do, given the result of streamOf.
+func (l remoteLive) isSettled(d *destination, stream *catalog.Video) bool {
+	if stream == nil {
+		return l.isOff() && !l.InUse
+	}
+	return l.Details == liveDetails(d, stream)
+}
+
+// liveOf returns the remote live that was last assigned to a stream, or nil.
+func (d *destination) liveOf(stream string) *remoteLive {
+	return find(d.Lives, func(l remoteLive) bool { return l.Stream == stream })
+}
+
+func find[T any](list []T, match func(T) bool) *T {
+	i := slices.IndexFunc(list, match)
+	if i < 0 {
+		return nil
+	}
+	return &list[i]
+}
+
+// assignLive turns a stream's switch on.
+func (d *destination) assignLive(v *catalog.Video) {
+	l := d.liveOf(v.UUID)
+	if l == nil {
+		l = find(d.Lives, remoteLive.isOff)
+	}
+	if l == nil {
+		d.Lives = append(d.Lives, remoteLive{ID: rand.Text()[:12]})
+		l = &d.Lives[len(d.Lives)-1]
+	}
+	l.Stream, l.Chosen, l.Details = v.UUID, v.Privacy, ""
+}
+
+func (q *Queue) saveLive(ctx context.Context, t task, change func(*remoteLive)) error {
+	return q.Store.updateDestination(ctx, t.to.ID, func(d *destination) { change(t.liveIn(d)) })
+}
+
+// liveIn returns a task's subject. A destination never loses one of its Lives.
+func (t task) liveIn(d *destination) *remoteLive {
+	return find(d.Lives, func(l remoteLive) bool { return l.ID == t.subject })
+}
+
+// syncLive does the next step for a remote live.
+func (q *Queue) syncLive(ctx context.Context, t task) error {
+	l := *t.liveIn(t.to)
+	stream, err := q.streamOf(ctx, l)
+	switch {
+	case err != nil:
+	case stream == nil, l.InUse && l.UsedBy != l.Stream:
+		err = q.releaseLive(ctx, t, l, stream == nil)
+	case l.Ref.ID == "":
+		return q.createLive(ctx, t, l)
+	case l.UsedBy != l.Stream && stream.Privacy != catalog.Public: // the link must be a secret
+		if err := q.account(t.to).Delete(ctx, l.Ref); err != nil {
+			return err
+		}
+		return q.saveLive(ctx, t, (*remoteLive).forgetRef)
+	default:
+		err = q.prepareLive(ctx, t, l, stream)
+	}
+	if errors.Is(err, remote.ErrGone) {
+		return errors.Join(err, q.saveLive(ctx, t, (*remoteLive).forgetRef))
+	}
+	return err
+}
+
+func (q *Queue) createLive(ctx context.Context, t task, l remoteLive) error {
+	ref, err := q.account(t.to).CreateLive(ctx, "Shoal "+l.ID)
+	if err != nil {
+		return err
+	}
+	return q.saveLive(ctx, t, func(saved *remoteLive) { saved.Ref, saved.UsedBy = ref, l.Stream })
+}
+
+func (q *Queue) prepareLive(ctx context.Context, t task, l remoteLive, stream *catalog.Video) error {
+	err := q.saveLive(ctx, t, func(saved *remoteLive) {
+		saved.UsedBy, saved.InUse = l.Stream, true
+		if saved.Stream == l.Stream && saved.Chosen == l.Chosen {
+			saved.Chosen = stream.Privacy // it may have widened
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if l.InUse && l.Chosen != stream.Privacy { // the privacy cannot change during a broadcast
+		if err := q.Restreams.Remove(ctx, stream.LiveID(), l.ID); err != nil {
+			return err
+		}
+	}
+	address, key, err := q.account(t.to).PrepareLive(ctx, l.Ref, stream, remotePrivacy(stream.Privacy))
+	if err != nil {
+		return err
+	}
+	if err := q.Restreams.Set(ctx, stream.LiveID(), l.ID, address, key, stream.Privacy, t.to.Admin); err != nil {
+		return err
+	}
+	err = q.saveLive(ctx, t, func(l *remoteLive) { l.Details = liveDetails(t.to, stream) })
+	if errors.Is(err, catalog.ErrNotFound) { // disconnected meanwhile
+		return q.Restreams.Remove(ctx, stream.LiveID(), l.ID)
+	}
+	return err
+}
+
+// releaseLive ends the restream and hides the remote live.
+func (q *Queue) releaseLive(ctx context.Context, t task, l remoteLive, turnOff bool) error {
+	err := q.saveLive(ctx, t, func(saved *remoteLive) {
+		if turnOff && *saved == l {
+			saved.Chosen = 0
+		}
+		saved.Details = ""
+	})
+	if err != nil || !l.InUse {
+		return err
+	}
+	if err := q.Restreams.Remove(ctx, media.LiveID(l.UsedBy), l.ID); err != nil {
+		return err
+	}
+	if l.Ref.ID != "" {
+		if err := q.account(t.to).Restrict(ctx, l.Ref, catalog.Private); err != nil {
+			return err
+		}
+	}
+	return q.saveLive(ctx, t, func(l *remoteLive) { l.InUse = false })
+}

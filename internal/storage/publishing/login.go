@@ -1,0 +1,116 @@
+package publishing
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"shoal/internal/storage/publishing/peertube"
+	"shoal/internal/storage/publishing/remote"
+	"shoal/internal/storage/publishing/webdav"
+)
+
+const (
+	// renewInterval keeps an unused login alive. Refresh tokens usually last two or four weeks.
+	renewInterval = 5 * 24 * time.Hour
+	// renewGrace is how long a renewal may continue after its task is canceled.
+	renewGrace = 5 * time.Second
+)
+
+// name returns the account as user@host.
+func (d *destination) name() string {
+	_, rest, _ := strings.Cut(d.URL, "://")
+	host, _, _ := strings.Cut(rest, "/")
+	return d.Username + "@" + host
+}
+
+func (q *Queue) client(d *destination) *remote.Client {
+	if d.Admin {
+		return q.private
+	}
+	return q.public
+}
+
+func (q *Queue) server(d *destination) remote.Server {
+	if d.Kind == kindWebDAV {
+		return q.folder(d)
+	}
+	return q.account(d)
+}
+
+func (q *Queue) folder(d *destination) *webdav.Client {
+	return &webdav.Client{HTTP: q.client(d), URL: d.URL, Username: d.Username, Password: d.AppPassword}
+}
+
+func (q *Queue) anonymous(d *destination) *peertube.Client {
+	return &peertube.Client{HTTP: q.client(d), URL: d.URL, Channel: d.Channel}
+}
+
+// account returns a client that renews the login, which only the leader may do.
+func (q *Queue) account(d *destination) *peertube.Client {
+	c := q.anonymous(d)
+	c.Token = d.Tokens.Access
+	c.Renew = func(ctx context.Context, rejected string) (string, error) { return q.renew(ctx, d.ID, rejected) }
+	return c
+}
+
+// renewal holds tokens until they are committed.
+type renewal struct{ previous, next peertube.Tokens }
+
+// renew returns an access token other than the rejected one. A refresh token works only once, so
+// renewals take turns, and their results survive a cancellation and a failed commit.
+func (q *Queue) renew(task context.Context, id, rejected string) (string, error) {
+	select {
+	case q.renewing <- struct{}{}:
+		defer func() { <-q.renewing }()
+	case <-task.Done():
+		return "", task.Err()
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(task))
+	defer cancel()
+	defer context.AfterFunc(task, func() { time.AfterFunc(renewGrace, cancel) })()
+
+	d, err := q.Store.destination(ctx, id)
+	if err != nil {
+		return "", err
+	}
+	if d.Tokens.Access != rejected {
+		return d.Tokens.Access, nil
+	}
+	if q.unsaved[id].previous != d.Tokens {
+		next, err := q.anonymous(d).Refresh(ctx, d.Tokens)
+		if err != nil {
+			return "", loginError(err)
+		}
+		q.unsaved[id] = renewal{previous: d.Tokens, next: next}
+	}
+	r := q.unsaved[id]
+	err = q.Store.updateDestination(ctx, id, func(d *destination) {
+		if d.Tokens == r.previous { // the user has not logged in meanwhile
+			d.Tokens, d.RenewedAt = r.next, q.Cluster.Node.Now()
+		}
+	})
+	if err != nil {
+		return "", err
+	}
+	delete(q.unsaved, id)
+	return r.next.Access, nil
+}
+
+// loginError keeps a refused renewal from counting against the video that needed it.
+func loginError(err error) error {
+	refusal, err := splitRefusal(err)
+	if err != nil {
+		return err
+	}
+	return &remote.Error{Reason: remote.LoginNeeded, Detail: refusal}
+}
+
+// expire stops a destination's work until the user logs in again, unless they just have.
+func (q *Queue) expire(ctx context.Context, failed *destination) error {
+	return q.Store.updateDestination(ctx, failed.ID, func(d *destination) {
+		if d.Revision == failed.Revision {
+			d.Expired = true
+		}
+	})
+}

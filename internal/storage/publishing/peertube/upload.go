@@ -1,0 +1,178 @@
+package peertube
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/storage/publishing/remote"
+)
+
+// A chunk that is cut is lost whole, but every chunk counts against the rate limit. Chunks therefore
+// take about chunkDuration.
+const (
+	minChunkBytes = 256 << 10
+	maxChunkBytes = 64 << 20
+	chunkDuration = 5 * time.Second
+)
+
+const newestVideos = "users/me/videos?sort=-createdAt"
+
+// Begin implements remote.Server. The video is private until SetPrivacy is called.
+func (c *Client) Begin(ctx context.Context, v *remote.Video, f remote.File) (remote.Upload, error) {
+	u := remote.Upload{Name: "shoal-" + v.Key + ".mp4", Size: f.Size}
+	// The queue forgets its copies when an account is disconnected or a backup is restored.
+	existing, err := c.search(ctx, newestVideos, func(e entry) (bool, error) {
+		u.After = max(u.After, e.ID)
+		if e.Name != title(v.Name) {
+			return false, nil
+		}
+		return c.isResult(ctx, e, u)
+	})
+	if err != nil || existing.UUID != "" {
+		u.After = existing.ID - 1
+		return u, err
+	}
+	header := http.Header{
+		"X-Upload-Content-Length": {strconv.FormatInt(f.Size, 10)},
+		"X-Upload-Content-Type":   {"video/mp4"}, // some servers refuse audio/mp4
+	}
+	fields := object{
+		"name":      title(v.Name),
+		"channelId": c.Channel.ID,
+		"filename":  u.Name,
+		"privacy":   catalog.Private,
+		"nsfw":      v.NSFW,
+		// The server joins uploads that agree in name, size and this number.
+		"lastModified": crc32.ChecksumIEEE([]byte(v.Key + f.Fingerprint)),
+	}
+	reply, err := c.do(ctx, "POST", "videos/upload-resumable", header, fields.body())
+	if err != nil {
+		return u, err
+	}
+	if !reply.OK() {
+		return u, c.failure(reply)
+	}
+	// The location has no scheme, and its host is not to be trusted with the token.
+	location, err := url.Parse(reply.Header.Get("Location"))
+	if err != nil {
+		return u, errUnexpected
+	}
+	u.ID = location.Query().Get("upload_id")
+	if u.ID == "" || len(u.ID) > 500 {
+		return u, errUnexpected
+	}
+	return u, nil
+}
+
+// Send implements remote.Server. It always continues where the server says, because the server
+// silently accepts a gap.
+func (c *Client) Send(ctx context.Context, u remote.Upload, f remote.File) (remote.Ref, error) {
+	ref, stored, err := c.put(ctx, u, "*", remote.Body{})
+	chunkBytes := int64(minChunkBytes)
+	for err == nil && ref.ID == "" {
+		offset, start := stored, time.Now()
+		length := min(chunkBytes, u.Size-offset)
+		ref, stored, err = c.put(ctx, u, fmt.Sprintf("%d-%d", offset, offset+length-1), f.Range(offset, length))
+		if err == nil && ref.ID == "" && (stored <= offset || stored > offset+length) {
+			return ref, errUnexpected
+		}
+		if time.Since(start) < chunkDuration {
+			chunkBytes = min(2*chunkBytes, maxChunkBytes)
+		} else {
+			chunkBytes = max(chunkBytes/2, minChunkBytes)
+		}
+	}
+	return ref, err
+}
+
+// Cancel implements remote.Server.
+func (c *Client) Cancel(ctx context.Context, u remote.Upload) error {
+	ref, _, err := c.put(ctx, u, "*", remote.Body{})
+	switch {
+	case ref.ID != "":
+		return c.Delete(ctx, ref)
+	case err != nil && remote.ReasonOf(err) != remote.Refused:
+		return ignoreGone(err)
+	}
+	return c.delete(ctx, uploadPath(u))
+}
+
+func uploadPath(u remote.Upload) string {
+	return "videos/upload-resumable?upload_id=" + url.QueryEscape(u.ID)
+}
+
+// put sends a chunk, or none if byteRange is "*". It returns the video if the upload has finished,
+// and otherwise the number of bytes that the server has.
+func (c *Client) put(ctx context.Context, u remote.Upload, byteRange string, body remote.Body) (ref remote.Ref, stored int64, err error) {
+	if u.ID == "" { // Begin has found the video
+		ref, err = c.findResult(ctx, u)
+		return ref, 0, err
+	}
+	header := http.Header{"Content-Range": {fmt.Sprintf("bytes %s/%d", byteRange, u.Size)}}
+	reply, err := c.do(ctx, "PUT", uploadPath(u), header, body)
+	if err != nil {
+		return ref, 0, err
+	}
+	switch reply.Status {
+	case http.StatusPermanentRedirect:
+		stored, err = storedBytes(reply.Header.Get("Range"), u.Size)
+	case http.StatusNotFound, http.StatusGone: // expired or finished
+		ref, err = c.findResult(ctx, u)
+	default:
+		var created struct{ Video entry }
+		if err := c.decode(reply, &created); err != nil {
+			return ref, 0, err
+		}
+		ref, err = c.refOf(created.Video)
+	}
+	return ref, stored, err
+}
+
+// storedBytes parses the Range header of an unfinished upload. For an empty one, PeerTube sends
+// "bytes=0--1" and Shoal sends none.
+func storedBytes(header string, size int64) (int64, error) {
+	if header == "" {
+		return 0, nil
+	}
+	last, err := strconv.ParseInt(strings.TrimPrefix(header, "bytes=0-"), 10, 64)
+	if err != nil || last < -1 || last >= size-1 {
+		return 0, errUnexpected
+	}
+	return last + 1, nil
+}
+
+// findResult returns the video that an upload has become, or remote.ErrGone.
+func (c *Client) findResult(ctx context.Context, u remote.Upload) (remote.Ref, error) {
+	found, err := c.search(ctx, newestVideos, func(e entry) (bool, error) {
+		if e.ID <= u.After {
+			return false, nil
+		}
+		return c.isResult(ctx, e, u)
+	})
+	if err != nil {
+		return remote.Ref{}, err
+	}
+	if found.UUID == "" {
+		return remote.Ref{}, remote.ErrGone
+	}
+	return c.refOf(found)
+}
+
+func (c *Client) isResult(ctx context.Context, e entry, u remote.Upload) (bool, error) {
+	if e.IsLive {
+		return false, nil
+	}
+	var source struct {
+		InputFilename string
+		Filename      string // in older versions
+	}
+	err := c.get(ctx, "videos/"+url.PathEscape(e.UUID)+"/source", &source)
+	return source.InputFilename == u.Name || source.Filename == u.Name, ignoreGone(err)
+}

@@ -1,0 +1,153 @@
+package publishing
+
+import (
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"shoal/internal/storage/publishing/remote"
+	"shoal/internal/sys/retry"
+)
+
+// The reasons for waiting that lie on this side.
+const (
+	reasonBoard     remote.Reason = "board"
+	reasonMedia     remote.Reason = "media"
+	reasonSpareLine remote.Reason = "spare_line"
+	reasonInternal  remote.Reason = "internal"
+)
+
+const (
+	minRetryDelay = 500 * time.Millisecond
+	maxRetryDelay = 15 * time.Minute
+	// maxPromptDelay applies to failures that can end at any moment, and cost the server nothing.
+	maxPromptDelay = time.Minute
+)
+
+// activity is what the leader reports about a task.
+type activity struct {
+	Sending bool          `json:"sending,omitempty"`
+	Percent int           `json:"percent,omitempty"`
+	Reason  remote.Reason `json:"reason,omitempty"`
+	Detail  string        `json:"detail,omitempty"`
+}
+
+type attempt struct {
+	activity
+	running  bool
+	step     step
+	revision int // of the destination
+	furthest int // the highest Percent
+	backoff  retry.Backoff
+	retryAt  time.Time
+}
+
+// progress tracks the attempts at tasks. It is safe for concurrent use.
+type progress struct {
+	mu sync.Mutex
+	// entries is indexed by task.key or, for a failure that concerns all its tasks, by destination.
+	entries map[string]*attempt
+}
+
+// entry returns the attempts since the step or the user's request last changed.
+func (p *progress) entry(key string, s step, revision int) *attempt {
+	a := p.entries[key]
+	if a == nil || a.step != s || a.revision < revision {
+		a = &attempt{step: s, revision: revision, backoff: retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}}
+		p.entries[key] = a
+	}
+	return a
+}
+
+func (p *progress) entriesOf(t task) (own, server *attempt) {
+	return p.entry(t.key(), t.step, t.to.Revision), p.entry(t.to.ID, stepNone, t.to.Revision)
+}
+
+// start marks a task as running, unless it must wait after a failure.
+func (p *progress) start(t task) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	own, server := p.entriesOf(t)
+	own.running = time.Until(own.retryAt) <= 0 && time.Until(server.retryAt) <= 0
+	return own.running
+}
+
+// advance records an upload's position. An upload that gets further than before is retried promptly.
+func (p *progress) advance(t task, percent int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	own := p.entries[t.key()]
+	if own == nil || !own.running || own.step != t.step {
+		return
+	}
+	server := p.entry(t.to.ID, stepNone, t.to.Revision)
+	own.activity = activity{Sending: true, Percent: percent}
+	if time.Until(server.retryAt) <= 0 {
+		server.activity = activity{}
+	}
+	if percent > own.furthest {
+		own.furthest = percent
+		own.backoff.Reset()
+		server.backoff.Reset()
+	}
+}
+
+// finish records a task's result, and reports whether it has failed for a new reason.
+func (p *progress) finish(t task, err error) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	own, server := p.entriesOf(t)
+	own.running, own.Sending = false, false
+	failure, ok := errors.AsType[*remote.Error](err)
+	if ok && (failure.Reason == remote.Unreachable || failure.Reason == remote.RateLimited) {
+		isNew := server.fail(failure)
+		own.retryAt = server.retryAt.Add(min(own.backoff.Next(), maxPromptDelay) - minRetryDelay) // others get a turn
+		return isNew
+	}
+	if time.Until(server.retryAt) <= 0 {
+		delete(p.entries, t.to.ID)
+	}
+	if err == nil {
+		delete(p.entries, t.key())
+		return false
+	}
+	if !ok {
+		failure = &remote.Error{Reason: reasonInternal, Detail: err.Error()}
+	}
+	return own.fail(failure)
+}
+
+func (a *attempt) fail(failure *remote.Error) (isNew bool) {
+	delay := a.backoff.Next()
+	if a.step <= stepLive || failure.Reason == reasonBoard || failure.Reason == reasonSpareLine || failure.Reason == reasonMedia {
+		delay = min(delay, maxPromptDelay)
+	}
+	a.retryAt = time.Now().Add(max(delay, failure.RetryAfter))
+	isNew = a.Reason != failure.Reason
+	a.Reason, a.Detail = failure.Reason, failure.Detail
+	return isNew
+}
+
+// retain forgets the attempts at tasks that are no longer needed.
+func (p *progress) retain(tasks []task) {
+	needed := map[string]bool{}
+	for _, t := range tasks {
+		needed[t.key()], needed[t.to.ID] = true, true
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.entries, func(key string, _ *attempt) bool { return !needed[key] })
+}
+
+func (p *progress) snapshot() map[string]activity {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	all := map[string]activity{}
+	for key, a := range p.entries {
+		if a.activity != (activity{}) {
+			all[key] = a.activity
+		}
+	}
+	return all
+}

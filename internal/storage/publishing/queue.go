@@ -1,0 +1,220 @@
+package publishing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/network/fetch"
+	"shoal/internal/network/uplink"
+	"shoal/internal/storage/publishing/remote"
+	"shoal/internal/sys/retry"
+)
+
+const (
+	pollInterval = time.Second
+	// rescanInterval finds the logins that are due for renewal while nothing changes.
+	rescanInterval = time.Hour
+)
+
+// Media reads local videos.
+type Media interface {
+	// Download answers a HEAD or GET request for a video's MP4, or writes nothing and fails.
+	Download(http.ResponseWriter, *http.Request, *catalog.Video) error
+	// Thumbnail returns a JPEG.
+	Thumbnail(*catalog.Video) ([]byte, error)
+	// Caption returns WebVTT that fits the MP4.
+	Caption(ctx context.Context, v *catalog.Video, language string) ([]byte, error)
+	// IsTalk reports whether a video is the replay of a talk in a program.
+	IsTalk(context.Context, *catalog.Video) (bool, error)
+}
+
+// Options holds a Queue's dependencies. All fields are required.
+type Options struct {
+	Store     *Store
+	Catalog   *catalog.Catalog
+	Media     Media
+	Restreams Restreams
+	Cluster   Cluster
+	Uplink    *uplink.Background
+	Log       *slog.Logger
+}
+
+// Queue does the publishing while its node is the leader, and has the routes. It is safe for
+// concurrent use.
+type Queue struct {
+	Options
+	public, private *remote.Client
+	progress        progress
+
+	renewing chan struct{}      // held while a login is renewed
+	unsaved  map[string]renewal // by destination; guarded by renewing
+}
+
+// New returns a Queue.
+func New(o Options) *Queue {
+	return &Queue{
+		Options:  o,
+		public:   remote.NewClient(o.Uplink.Dialer(fetch.Dialer(false))),
+		private:  remote.NewClient(o.Uplink.Dialer(fetch.Dialer(true))),
+		progress: progress{entries: map[string]*attempt{}},
+		renewing: make(chan struct{}, 1),
+		unsaved:  map[string]renewal{},
+	}
+}
+
+// task is a step for one subject.
+type task struct {
+	to      *destination
+	subject string // a video's UUID, a remoteLive's ID, or "login"
+	step    step
+}
+
+func (t task) key() string { return t.to.ID + "/" + t.subject }
+
+// lane names the tasks that run one at a time. All uploads share a lane, and each destination has one
+// for the rest, so that a deletion waits neither for an upload nor for another server.
+func (t task) lane() string {
+	if t.step == stepUpload {
+		return "uploads"
+	}
+	return t.to.ID
+}
+
+type runningTask struct {
+	task
+	cancel context.CancelFunc
+}
+
+// Run works until ctx ends.
+func (q *Queue) Run(ctx context.Context) error {
+	defer q.public.Close()
+	defer q.private.Close()
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	var plan schedule
+	var running []runningTask
+	finished := make(chan task)
+	for tick := retry.Tick(pollInterval); ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick:
+		case t := <-finished:
+			running = slices.DeleteFunc(running, func(r runningTask) bool { return r.task == t })
+		}
+		q.reschedule(ctx, &plan)
+		for _, r := range running {
+			isNeeded := slices.ContainsFunc(plan.tasks, func(t task) bool { return t.key() == r.key() && t.step == r.step })
+			if !isNeeded && r.step == stepUpload {
+				r.cancel()
+			}
+		}
+		for _, t := range plan.tasks {
+			isBlocked := slices.ContainsFunc(running, func(r runningTask) bool { return r.lane() == t.lane() || r.key() == t.key() })
+			if isBlocked || !q.progress.start(t) {
+				continue
+			}
+			taskCtx, cancel := context.WithCancel(ctx)
+			running = append(running, runningTask{task: t, cancel: cancel})
+			workers.Go(func() {
+				defer cancel()
+				q.perform(taskCtx, t)
+				select {
+				case finished <- t:
+				case <-ctx.Done():
+				}
+			})
+		}
+	}
+}
+
+// schedule is the work that one version of the replicated state calls for.
+type schedule struct {
+	tasks  []task
+	index  uint64
+	readAt time.Time
+}
+
+func (q *Queue) reschedule(ctx context.Context, s *schedule) {
+	if !q.Cluster.Node.Leads() {
+		*s = schedule{}
+		return
+	}
+	index := q.Catalog.Index()
+	if index == s.index && time.Since(s.readAt) < rescanInterval {
+		return
+	}
+	tasks, err := q.tasks(ctx)
+	if err != nil {
+		q.Log.Debug("failed to read the publishing queue", "error", err)
+		*s = schedule{}
+		return
+	}
+	*s = schedule{tasks: tasks, index: index, readAt: time.Now()}
+	q.progress.retain(tasks)
+}
+
+// tasks lists the work of all destinations, the most urgent first.
+func (q *Queue) tasks(ctx context.Context) (tasks []task, err error) {
+	all, err := q.Store.destinations(ctx, 0)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range all {
+		if d.Expired {
+			continue
+		}
+		if d.Kind == kindPeerTube && q.Cluster.Node.Now().Sub(d.RenewedAt).Abs() > renewInterval {
+			tasks = append(tasks, task{to: d, subject: "login", step: stepRenew})
+		}
+		for _, l := range d.Lives {
+			stream, err := q.streamOf(ctx, l)
+			if err != nil {
+				return nil, err
+			}
+			if !l.isSettled(d, stream) {
+				tasks = append(tasks, task{to: d, subject: l.ID, step: stepLive})
+			}
+		}
+		items, err := q.Store.items(ctx, d, "")
+		if err != nil {
+			return nil, err
+		}
+		for _, it := range items {
+			if next := it.nextStep(); next != stepNone {
+				tasks = append(tasks, task{to: d, subject: it.uuid, step: next})
+			}
+		}
+	}
+	slices.SortStableFunc(tasks, func(a, b task) int { return cmp.Compare(a.step, b.step) })
+	return tasks, nil
+}
+
+func (q *Queue) perform(ctx context.Context, t task) {
+	err := q.Cluster.Node.Consistent(ctx)
+	switch {
+	case err != nil:
+	case t.step == stepRenew:
+		_, err = q.renew(ctx, t.to.ID, t.to.Tokens.Access)
+	case t.step == stepLive:
+		err = q.syncLive(ctx, t)
+	default:
+		err = q.syncCopy(ctx, t)
+	}
+	if remote.ReasonOf(err) == remote.LoginNeeded {
+		err = errors.Join(err, q.expire(ctx, t.to))
+	}
+	if ctx.Err() != nil {
+		err = nil
+	}
+	if isNew := q.progress.finish(t, err); isNew {
+		q.Log.Info("publishing waits", "destination", t.to.ID, "subject", t.subject, "error", err)
+	}
+}

@@ -1,0 +1,91 @@
+package publishing
+
+import (
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/storage/publishing/peertube"
+	"shoal/internal/storage/publishing/remote"
+)
+
+const kindPeerTube, kindWebDAV = "peertube", "webdav"
+
+// destination is a user's account on another server. It holds secrets, so it must not be logged.
+type destination struct {
+	ID       string `json:"id"`
+	User     int64  `json:"user"`
+	Kind     string `json:"kind"`
+	URL      string `json:"url"`
+	Username string `json:"username"`
+	Admin    bool   `json:"admin"` // an administrator entered it, so it may be a private address
+
+	AppPassword string          `json:"appPassword,omitempty"` // WebDAV has no tokens
+	Tokens      peertube.Tokens `json:"tokens,omitzero"`
+	RenewedAt   time.Time       `json:"renewedAt"`
+	Expired     bool            `json:"expired,omitempty"`
+	// Revision grows with the user's requests, which end any wait after a failure.
+	Revision int `json:"revision"`
+
+	Channels  []peertube.Channel `json:"channels,omitempty"`
+	Channel   peertube.Channel   `json:"channel,omitzero"`
+	Automatic []int64            `json:"automatic,omitempty"` // local channels whose public videos are copied
+	Lives     []remoteLive       `json:"lives,omitempty"`
+}
+
+// videoCopy is what is wanted and known of one video at one destination. The zero value is a video
+// that waits because of destination.Automatic.
+type videoCopy struct {
+	Name string `json:"name,omitempty"` // shown once the video is deleted
+	// Chosen is the video's privacy when the user chose it, or 0 if it is copied automatically.
+	Chosen     catalog.Privacy `json:"chosen,omitempty"`
+	Excluded   bool            `json:"excluded,omitempty"`   // the user has removed the copy, here or there
+	Discard    bool            `json:"discard,omitempty"`    // the current transfer is to be removed
+	SkipBoards bool            `json:"skipBoards,omitempty"` // the user does not wait for unreachable boards
+	// Kept is the privacy of a video that was deleted only to free space. Its copy stays.
+	Kept catalog.Privacy `json:"kept,omitempty"`
+
+	transfer
+}
+
+// transfer is the part of a videoCopy that starts anew with each upload.
+type transfer struct {
+	Media       string        `json:"media,omitempty"` // source.media at the upload's start
+	Fingerprint string        `json:"fingerprint,omitempty"`
+	Upload      remote.Upload `json:"upload,omitzero"` // until Ref is known
+	Ref         remote.Ref    `json:"ref,omitzero"`
+	// Refusal is why the server has rejected the upload or, once Ref is known, some detail.
+	Refusal string `json:"refusal,omitempty"`
+
+	Details   string   `json:"details,omitempty"`   // source.details when they were last sent
+	Languages []string `json:"languages,omitempty"` // of the captions that the copy may have
+	// Privacy is the widest audience that the copy may have, and Confirmed means that it has it.
+	Privacy   catalog.Privacy `json:"privacy,omitempty"`
+	Confirmed bool            `json:"confirmed,omitempty"`
+	Listed    bool            `json:"listed,omitempty"` // it is in its event's playlist, or needs none
+	Playable  bool            `json:"playable,omitempty"`
+}
+
+func (t *transfer) hasUpload() bool { return t.Upload != remote.Upload{} }
+
+// remoteLive is a permanent live stream on a PeerTube account. An account may have only a few, so one
+// that is off is reused for the next stream.
+type remoteLive struct {
+	ID     string `json:"id"`
+	Stream string `json:"stream"` // UUID of the local stream
+	// Chosen is the stream's privacy when the user turned the switch on, or 0 while it is off.
+	Chosen catalog.Privacy `json:"chosen,omitempty"`
+	Ref    remote.Ref      `json:"ref,omitzero"`
+	// UsedBy is the stream whose viewers know Ref's link, and InUse means that Ref may not be private.
+	UsedBy  string `json:"usedBy,omitempty"`
+	InUse   bool   `json:"inUse,omitempty"`
+	Details string `json:"details,omitempty"` // see liveDetails; "" until the restream is set up
+}
+
+// remotePrivacy returns the privacy of a video's copy. Another server knows neither this one's users
+// nor its passwords.
+func remotePrivacy(p catalog.Privacy) catalog.Privacy {
+	if p == catalog.Public || p == catalog.Unlisted {
+		return p
+	}
+	return catalog.Private
+}

@@ -1,0 +1,46 @@
+package remote
+
+import (
+	"errors"
+	"time"
+)
+
+// Reason says why something has not been done. The web UI translates it.
+type Reason string
+
+// The reasons that a server can cause.
+const (
+	Unreachable  Reason = "unreachable"
+	RateLimited  Reason = "rate_limited"
+	ServerError  Reason = "server_error"
+	Unexpected   Reason = "unexpected_reply"
+	Refused      Reason = "refused"
+	Quota        Reason = "quota"
+	LoginNeeded  Reason = "login"
+	CodeNeeded   Reason = "code_needed" // two-factor authentication
+	WrongCode    Reason = "wrong_code"
+	LiveDisabled Reason = "live_disabled"
+	LiveLimit    Reason = "live_limit"
+	Moderation   Reason = "moderation"
+	Processing   Reason = "processing"
+)
+
+// Error is a failure that the user is shown.
+type Error struct {
+	Reason     Reason
+	Detail     string // in English, and free of secrets
+	RetryAfter time.Duration
+	cause      error
+}
+
+func (e *Error) Error() string { return string(e.Reason) + ": " + e.Detail }
+
+func (e *Error) Unwrap() error { return e.cause }
+
+// ReasonOf returns the reason of an *Error, and "" for any other error.
+func ReasonOf(err error) Reason {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Reason
+	}
+	return ""
+}

@@ -1,0 +1,95 @@
+package publishing
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"shoal/internal/catalog"
+	"shoal/internal/network/uplink"
+	"shoal/internal/storage/publishing/remote"
+)
+
+// upload sends a video's file. A refusal is stored, because another attempt could cost gigabytes.
+func (q *Queue) upload(ctx context.Context, t task, it *item) error {
+	refusal, err := splitRefusal(q.send(ctx, t, it))
+	if refusal == "" {
+		return err
+	}
+	return q.save(ctx, it, func(c *videoCopy) { c.Refusal = refusal })
+}
+
+func (q *Queue) send(ctx context.Context, t task, it *item) error {
+	if _, err := q.pace(ctx, 0); err != nil {
+		return err
+	}
+	v, err := q.video(ctx, it)
+	if err != nil {
+		return err
+	}
+	file, err := openDownload(ctx, q.Media, &v.Video)
+	if err != nil {
+		return err
+	}
+	server := q.server(it.to)
+	if !it.hasUpload() {
+		upload, err := server.Begin(ctx, v, file)
+		if err != nil {
+			return err
+		}
+		begun := transfer{Media: it.source.media, Fingerprint: file.Fingerprint, Upload: upload}
+		if err := q.save(ctx, it, func(c *videoCopy) { c.Name, c.transfer = v.Name, begun }); err != nil {
+			return err
+		}
+	}
+	if it.nextStep() != stepUpload {
+		return nil
+	}
+	if it.Fingerprint != file.Fingerprint {
+		return q.save(ctx, it, func(c *videoCopy) { c.Discard = true })
+	}
+	ref, err := server.Send(ctx, it.Upload, q.paced(ctx, t, file))
+	if errors.Is(err, remote.ErrGone) {
+		expired := &remote.Error{Reason: remote.ServerError, Detail: "The server has discarded the unfinished upload."}
+		return errors.Join(expired, q.save(ctx, it, func(c *videoCopy) { c.transfer = transfer{} }))
+	}
+	if err != nil {
+		return err
+	}
+	return q.save(ctx, it, func(c *videoCopy) { c.transfer = transfer{Media: c.Media, Ref: ref, Privacy: catalog.Private} })
+}
+
+func (q *Queue) pace(ctx context.Context, size int) (int, error) {
+	size, err := q.Uplink.Wait(ctx, size)
+	if errors.Is(err, uplink.ErrHeld) {
+		err = &remote.Error{Reason: reasonSpareLine}
+	}
+	return size, err
+}
+
+// paced returns a file whose readers yield to live streams and report their progress.
+func (q *Queue) paced(ctx context.Context, t task, f remote.File) remote.File {
+	open := f.Open
+	f.Open = func(offset, length int64) (io.ReadCloser, error) {
+		content, err := open(offset, length)
+		read := func(p []byte) (int, error) {
+			size, err := q.pace(ctx, len(p))
+			if err != nil {
+				return 0, err
+			}
+			n, err := content.Read(p[:size])
+			offset += int64(n)
+			q.progress.advance(t, int(100*offset/f.Size))
+			return n, err
+		}
+		return readCloser{Closer: content, read: read}, err
+	}
+	return f
+}
+
+type readCloser struct {
+	io.Closer
+	read func([]byte) (int, error)
+}
+
+func (r readCloser) Read(p []byte) (int, error) { return r.read(p) }

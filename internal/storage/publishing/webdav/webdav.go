@@ -1,0 +1,191 @@
+// Package webdav copies videos to a WebDAV folder (RFC 4918). Each video gets a subfolder with its
+// MP4, description, thumbnail and captions.
+package webdav
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"shoal/internal/storage/publishing/remote"
+)
+
+// Client writes to one folder. It implements remote.Server. The ID of a copy is the escaped path of
+// its MP4 within the folder.
+type Client struct {
+	HTTP               *remote.Client
+	URL                string // ends with a slash
+	Username, Password string
+}
+
+// do sends a request, which fails unless its status is 2xx or one of those accepted.
+func (c *Client) do(ctx context.Context, method, address string, header http.Header, body remote.Body, accepted ...int) (*remote.Reply, error) {
+	header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(c.Username+":"+c.Password)))
+	reply, err := c.HTTP.Do(ctx, method, address, header, body)
+	if err != nil || reply.OK() || slices.Contains(accepted, reply.Status) {
+		return reply, err
+	}
+	failure := reply.Failure()
+	if reply.Status == http.StatusUnauthorized {
+		failure.Reason = remote.LoginNeeded
+	}
+	return nil, failure
+}
+
+func (c *Client) createFolder(ctx context.Context, address string, header http.Header) error {
+	const exists = http.StatusMethodNotAllowed // RFC 4918, section 9.3.1
+	_, err := c.do(ctx, "MKCOL", address, header, remote.Body{}, exists)
+	return err
+}
+
+func (c *Client) put(ctx context.Context, name string, body remote.Body) error {
+	_, err := c.do(ctx, "PUT", c.URL+name, http.Header{}, body)
+	return err
+}
+
+func (c *Client) delete(ctx context.Context, address string) error {
+	_, err := c.do(ctx, "DELETE", address, http.Header{}, remote.Body{}, http.StatusNotFound)
+	return err
+}
+
+// size returns the length of a file, or -1 if it does not exist.
+func (c *Client) size(ctx context.Context, name string) (int64, error) {
+	reply, err := c.do(ctx, "HEAD", c.URL+name, http.Header{}, remote.Body{}, http.StatusNotFound)
+	if err != nil || !reply.OK() {
+		return -1, err
+	}
+	size, _ := strconv.ParseInt(reply.Header.Get("Content-Length"), 10, 64) // 0 matches no file
+	return size, nil
+}
+
+// Check creates the folder if necessary, and tests that a file can be stored in it.
+func (c *Client) Check(ctx context.Context) error {
+	// Servers refuse in various ways to create a folder that exists.
+	err := c.createFolder(ctx, c.URL, http.Header{})
+	if reason := remote.ReasonOf(err); reason == remote.Unreachable || reason == remote.LoginNeeded {
+		return err
+	}
+	name := "shoal-test-" + rand.Text()
+	reply, err := c.do(ctx, "PUT", c.URL+name, http.Header{}, remote.Bytes("text/plain", []byte(name)), http.StatusConflict, http.StatusMethodNotAllowed)
+	if err != nil {
+		return err
+	}
+	if reply.Status != http.StatusCreated {
+		return &remote.Error{Reason: remote.Unexpected, Detail: "The URL is not that of a WebDAV folder."}
+	}
+	return c.delete(ctx, c.URL+name)
+}
+
+// Begin implements remote.Server.
+func (c *Client) Begin(_ context.Context, v *remote.Video, f remote.File) (remote.Upload, error) {
+	name := fileName(v.Name)
+	folder := fmt.Sprintf("%s %s %.8s", v.Date.UTC().Format(time.DateOnly), name, v.Key)
+	return remote.Upload{ID: "shoal-" + rand.Text(), Name: url.PathEscape(folder) + "/" + url.PathEscape(name) + ".mp4", Size: f.Size}, nil
+}
+
+// fileName converts a title to a name that all common file systems accept.
+func fileName(title string) string {
+	words := strings.FieldsFunc(fmt.Sprintf("%.50s", title), func(r rune) bool {
+		return !unicode.In(r, unicode.Letter, unicode.Mark, unicode.Digit) && r != '-'
+	})
+	return cmp.Or(strings.Join(words, " "), "Video")
+}
+
+func (c *Client) folderOf(name string) string { return c.URL + path.Dir(name) + "/" }
+
+// Send implements remote.Server. The file gets its name only when it is complete.
+func (c *Client) Send(ctx context.Context, u remote.Upload, f remote.File) (remote.Ref, error) {
+	ref := remote.Ref{ID: u.Name, URL: c.URL + u.Name}
+	size, err := c.size(ctx, u.Name)
+	if err != nil || size == u.Size {
+		return ref, err
+	}
+	if err := c.createFolder(ctx, c.folderOf(u.Name), http.Header{}); err != nil {
+		return ref, err
+	}
+	header := http.Header{"Destination": {ref.URL}}
+	var temporary string
+	if chunks := c.chunkFolder(u); chunks != "" {
+		temporary = chunks + ".file"
+		header.Set("OC-Total-Length", strconv.FormatInt(u.Size, 10))
+		err = c.sendChunks(ctx, chunks, header, f)
+	} else { // WebDAV itself cannot resume
+		temporary = ref.URL + ".uploading"
+		err = c.put(ctx, u.Name+".uploading", f.Range(0, f.Size))
+	}
+	if err != nil {
+		return ref, err
+	}
+	header.Set("Overwrite", "T")
+	if _, err := c.do(ctx, "MOVE", temporary, header, remote.Body{}); err != nil {
+		return ref, err
+	}
+	size, err = c.size(ctx, u.Name)
+	if err == nil && size != u.Size {
+		err = &remote.Error{Reason: remote.Refused, Detail: fmt.Sprintf("The server has stored %d of %d bytes.", max(size, 0), u.Size)}
+	}
+	return ref, err
+}
+
+// Cancel implements remote.Server.
+func (c *Client) Cancel(ctx context.Context, u remote.Upload) error {
+	if chunks := c.chunkFolder(u); chunks != "" {
+		if err := c.delete(ctx, chunks); err != nil {
+			return err
+		}
+	}
+	return c.delete(ctx, c.folderOf(u.Name))
+}
+
+// sidecar returns the name of a file that accompanies a copy.
+func sidecar(ref remote.Ref, extension string) string {
+	return strings.TrimSuffix(ref.ID, "mp4") + extension
+}
+
+// Describe implements remote.Server.
+func (c *Client) Describe(ctx context.Context, ref remote.Ref, v *remote.Video) error {
+	size, err := c.size(ctx, ref.ID)
+	if err != nil {
+		return err
+	}
+	if size < 0 {
+		return &remote.Error{Reason: remote.Refused, Detail: "The file is no longer in its folder."}
+	}
+	text := fmt.Appendf(nil, "%s\n%s\n\n%s\n", v.Name, v.Date.UTC().Format(time.RFC3339), v.Description)
+	if err := c.put(ctx, sidecar(ref, "txt"), remote.Bytes("text/plain", text)); err != nil {
+		return err
+	}
+	for _, language := range v.Languages {
+		caption, err := v.Caption(language)
+		if err != nil {
+			return err
+		}
+		if err := c.put(ctx, sidecar(ref, language+".vtt"), remote.Bytes("text/vtt", caption)); err != nil {
+			return err
+		}
+	}
+	if len(v.Thumbnail) == 0 {
+		return nil
+	}
+	return c.put(ctx, sidecar(ref, "jpg"), remote.Bytes("image/jpeg", v.Thumbnail))
+}
+
+// DeleteCaption implements remote.Server.
+func (c *Client) DeleteCaption(ctx context.Context, ref remote.Ref, language string) error {
+	return c.delete(ctx, c.URL+sidecar(ref, language+".vtt"))
+}
+
+// Delete implements remote.Server.
+func (c *Client) Delete(ctx context.Context, ref remote.Ref) error {
+	return c.delete(ctx, c.folderOf(ref.ID))
+}

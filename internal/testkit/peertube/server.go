@@ -1,0 +1,226 @@
+// Package peertube imitates the REST API that a user of PeerTube 8.2.1 sees behind nginx, including
+// the behavior that misleads clients. Package tube imitates its federation.
+package peertube
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+)
+
+// The only account. Its channels have the IDs 1 and 2.
+const Username, Password, Code = "organizer", "remote-pass-phrase", "314159"
+
+// State is what a test may read and change through Server.Do.
+type State struct {
+	TwoFactor bool
+	AutoBlock bool   // new videos await a moderator
+	QuotaUsed bool   // no upload can begin
+	Corrupt   bool   // finished uploads are unreadable
+	RTMP      string // "" turns live streams off
+	// RateWindow, if set, allows 50 requests in each such period. It is 10 s on a real server.
+	RateWindow time.Duration
+	// Fault, if set, chooses what happens to a request.
+	Fault func(*http.Request) Fault
+
+	Access, Refresh string             // clear them to let them expire
+	Uploads         map[string]*Upload // clear it to imitate a restart
+	Videos          []*Video           // oldest first
+	Playlists       []*Playlist
+	Begun, Created  int   // uploads
+	Received        int64 // bytes of chunks
+}
+
+// Fault is a failure of the network or the proxy.
+type Fault int
+
+// The faults.
+const (
+	None      Fault = iota
+	Cut             // the connection breaks halfway through the request
+	LostReply       // the request takes effect
+	TooMany         // 429
+	ProxyDown       // an HTML page with the status 404
+)
+
+// Server is an http.Handler. It is safe for concurrent use.
+type Server struct {
+	mux http.ServeMux
+
+	mu          sync.Mutex
+	state       State
+	lastID      int
+	windowStart time.Time
+	requests    int
+	grants      int
+}
+
+type object = map[string]any
+
+// exchange is a request whose body has been read.
+type exchange struct {
+	*http.Request
+	header http.Header // of the reply
+	body   []byte
+	chunk  chunk
+	video  *Video
+}
+
+type handler func(*exchange) (status int, reply any)
+
+// New returns a Server.
+func New(initial State) *Server {
+	s := &Server{state: initial}
+	s.state.Uploads = map[string]*Upload{}
+	for pattern, h := range map[string]handler{
+		"GET oauth-clients/local":                   func(*exchange) (int, any) { return 200, object{"client_id": "id", "client_secret": "secret"} },
+		"POST users/token":                          s.grant,
+		"POST users/revoke-token":                   s.revoke,
+		"GET users/me":                              me,
+		"GET users/me/videos":                       s.listVideos,
+		"POST videos/upload-resumable":              s.beginUpload,
+		"PUT videos/upload-resumable":               s.continueUpload,
+		"DELETE videos/upload-resumable":            s.cancelUpload,
+		"GET videos/{video}":                        func(x *exchange) (int, any) { return 200, x.video.reply() },
+		"GET videos/{first}/{second}":               s.getSourceOrLive,
+		"PUT videos/{video}":                        updateVideo,
+		"DELETE videos/{video}":                     s.deleteVideo,
+		"PUT videos/{video}/chapters":               putChapters,
+		"PUT videos/{video}/captions/{language}":    changeCaption,
+		"DELETE videos/{video}/captions/{language}": changeCaption,
+		"POST videos/live":                          s.createLive,
+		"GET video-channels/{name}/video-playlists": s.listPlaylists,
+		"POST video-playlists":                      s.createPlaylist,
+		"POST video-playlists/{playlist}/videos":    s.addElement,
+		"GET users/me/video-playlists/videos-exist": s.listElements,
+	} {
+		s.mux.HandleFunc(strings.Replace(pattern, " ", " /api/v1/", 1), func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, h) })
+	}
+	return s
+}
+
+// Do calls f while no request takes effect.
+func (s *Server) Do(f func(*State)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f(&s.state)
+}
+
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.mux.ServeHTTP(w, r) }
+
+func (s *Server) faultOf(r *http.Request) Fault {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.windowStart) >= s.state.RateWindow {
+		s.windowStart, s.requests = time.Now(), 0
+	}
+	s.requests++
+	switch {
+	case s.requests > 50 || s.grants >= 15 && strings.HasSuffix(r.URL.Path, "/token"):
+		return TooMany
+	case s.state.Fault != nil:
+		return s.state.Fault(r)
+	}
+	return None
+}
+
+func (s *Server) serve(w http.ResponseWriter, r *http.Request, h handler) {
+	fault := s.faultOf(r)
+	isChunk := r.Header.Get("Content-Range") != ""
+	switch {
+	case fault == Cut:
+		_, _ = io.CopyN(io.Discard, r.Body, r.ContentLength/2)
+		panic(http.ErrAbortHandler)
+	case fault == TooMany:
+		w.Header().Set("Retry-After", "1")
+		http.Error(w, "Too many requests", http.StatusTooManyRequests)
+		return
+	case fault == ProxyDown:
+		http.Error(w, "<html>Not found</html>", http.StatusNotFound)
+		return
+	case !isChunk && r.ContentLength > 12<<20:
+		http.Error(w, "<html>Too large</html>", http.StatusRequestEntityTooLarge)
+		return
+	}
+	x := &exchange{Request: r, header: w.Header()}
+	var err error
+	if isChunk {
+		x.chunk, err = s.readChunk(r)
+	} else {
+		x.body, err = io.ReadAll(r.Body)
+	}
+	if err != nil {
+		panic(http.ErrAbortHandler)
+	}
+	status, reply := s.apply(x, h)
+	if fault == LostReply {
+		panic(http.ErrAbortHandler)
+	}
+	w.WriteHeader(status)
+	if reply != nil {
+		_ = json.NewEncoder(w).Encode(reply)
+	}
+}
+
+func (s *Server) apply(x *exchange, h handler) (int, any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	isPublic := strings.HasSuffix(x.URL.Path, "/local") || strings.HasSuffix(x.URL.Path, "/token")
+	if !isPublic && x.Header.Get("Authorization") != "Bearer "+s.state.Access {
+		return problem(401, "invalid_token")
+	}
+	x.video = s.video(x.PathValue("video"))
+	if x.video == nil && x.PathValue("video") != "" {
+		return problem(404, "")
+	}
+	return h(x)
+}
+
+func problem(status int, code string) (int, any) {
+	return status, object{"status": status, "code": code, "detail": fmt.Sprint(http.StatusText(status), " ", code)}
+}
+
+func (s *Server) grant(x *exchange) (int, any) {
+	s.grants++
+	x.rewind()
+	code := x.Header.Get("X-Peertube-Otp")
+	switch {
+	case x.PostFormValue("client_id") != "id" || x.PostFormValue("client_secret") != "secret":
+		return problem(400, "invalid_client")
+	case x.PostFormValue("grant_type") == "refresh_token":
+		if x.PostFormValue("refresh_token") != s.state.Refresh {
+			return problem(400, "invalid_grant")
+		}
+	case x.PostFormValue("username") != Username || x.PostFormValue("password") != Password:
+		return problem(400, "invalid_grant")
+	case s.state.TwoFactor && code == "":
+		return problem(401, "missing_two_factor")
+	case s.state.TwoFactor && code != Code:
+		return problem(400, "invalid_two_factor")
+	}
+	s.state.Access, s.state.Refresh = SecretPrefix+rand.Text(), SecretPrefix+rand.Text()
+	return 200, object{"access_token": s.state.Access, "refresh_token": s.state.Refresh}
+}
+
+// SecretPrefix starts all tokens and stream keys.
+const SecretPrefix = "remotesecret"
+
+// rewind lets the request's form be parsed.
+func (x *exchange) rewind() { x.Body = io.NopCloser(strings.NewReader(string(x.body))) }
+
+func (s *Server) revoke(*exchange) (int, any) {
+	s.state.Access, s.state.Refresh = "", ""
+	return 200, object{"success": true}
+}
+
+func me(*exchange) (int, any) {
+	return 200, object{"username": Username, "videoChannels": []object{
+		{"id": 1, "name": "main", "displayName": "Main channel"},
+		{"id": 2, "name": "talks", "displayName": "Talks <2030>"},
+	}}
+}

@@ -1,0 +1,110 @@
+package peertube
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+// finishingTime is how long a complete upload answers 503 before it answers 404.
+const finishingTime = time.Second
+
+// Upload is a resumable upload. Its data is not kept, so it can have any size.
+type Upload struct {
+	video      *Video
+	stored     int64
+	finishedAt time.Time
+}
+
+// chunk is the state of an upload after a request's data.
+type chunk struct {
+	end      int64 // 0 for a query
+	checksum uint32
+}
+
+func (c *chunk) Write(p []byte) (int, error) {
+	c.checksum = crc32.Update(c.checksum, crc32.IEEETable, p)
+	return len(p), nil
+}
+
+// readChunk accepts overlaps and gaps. A gap shows only in the checksum.
+func (s *Server) readChunk(r *http.Request) (c chunk, err error) {
+	var first, last, stored int64
+	if n, _ := fmt.Sscanf(r.Header.Get("Content-Range"), "bytes %d-%d/", &first, &last); n < 2 {
+		return c, nil
+	}
+	s.Do(func(state *State) {
+		if u := state.Uploads[r.URL.Query().Get("upload_id")]; u != nil {
+			stored, c.checksum = u.stored, u.video.Checksum
+		}
+	})
+	c.end = max(stored, last+1)
+	if _, err := io.CopyN(io.Discard, r.Body, min(max(stored-first, 0), r.ContentLength)); err != nil {
+		return c, err
+	}
+	_, err = io.Copy(&c, r.Body)
+	return c, err
+}
+
+func (s *Server) beginUpload(x *exchange) (int, any) {
+	v := newVideo()
+	v.Size, _ = strconv.ParseInt(x.Header.Get("X-Upload-Content-Length"), 10, 64)
+	switch {
+	case json.Unmarshal(x.body, &v.Fields) != nil || !v.valid() || v.Size == 0 || v.Filename == "":
+		return problem(400, "")
+	case x.Header.Get("X-Upload-Content-Type") != "video/mp4":
+		return problem(415, "")
+	case s.state.QuotaUsed:
+		return problem(413, "quota_reached")
+	}
+	id := fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, v.Name, v.Size, v.LastModified)))
+	x.header.Set("Location", "//"+x.Host+x.URL.Path+"?upload_id="+id)
+	if u := s.state.Uploads[id]; u != nil && u.finishedAt.IsZero() {
+		x.header.Set("Range", fmt.Sprint("bytes=0-", u.stored-1))
+		return 200, nil
+	}
+	s.state.Uploads[id] = &Upload{video: v}
+	s.state.Begun++
+	return 201, nil
+}
+
+func (s *Server) continueUpload(x *exchange) (int, any) {
+	u := s.state.Uploads[x.URL.Query().Get("upload_id")]
+	switch {
+	case u != nil && time.Since(u.finishedAt) < finishingTime:
+		x.header.Set("Retry-After", "300")
+		return problem(503, "")
+	case u == nil || !u.finishedAt.IsZero():
+		return problem(404, "")
+	case x.chunk.end > u.stored:
+		u.stored, u.video.Checksum = x.chunk.end, x.chunk.checksum
+	}
+	s.state.Received += x.ContentLength
+	if u.stored < u.video.Size {
+		x.header.Set("Range", fmt.Sprint("bytes=0-", u.stored-1))
+		return 308, nil
+	}
+	u.finishedAt = time.Now()
+	if s.state.Corrupt {
+		return problem(422, "")
+	}
+	s.state.Created++
+	return s.add(u.video)
+}
+
+func (s *Server) cancelUpload(x *exchange) (int, any) {
+	delete(s.state.Uploads, x.URL.Query().Get("upload_id"))
+	return 204, nil
+}
+
+// IsLastChunk reports whether a request completes an upload.
+func IsLastChunk(r *http.Request) bool {
+	var first, last, size int64
+	_, _ = fmt.Sscanf(r.Header.Get("Content-Range"), "bytes %d-%d/%d", &first, &last, &size)
+	return last+1 == size
+}

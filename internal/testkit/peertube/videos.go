@@ -1,0 +1,248 @@
+package peertube
+
+import (
+	"encoding/json"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/google/uuid"
+)
+
+// Fields are the parts of a video that requests set.
+type Fields struct {
+	Name                  string
+	Description           *string
+	Tags                  []string
+	Language              string
+	Privacy               int
+	VideoPasswords        []string
+	ChannelID             int
+	OriginallyPublishedAt time.Time
+	Filename              string
+	LastModified          int64
+	PermanentLive         bool
+	SaveReplay            bool
+}
+
+// Video is an uploaded video or a live stream.
+type Video struct {
+	Fields
+	ID        int
+	UUID      string
+	Size      int64
+	Checksum  uint32 // CRC-32
+	Thumbnail string
+	Captions  map[string]string
+	Chapters  []Chapter
+	Blocked   bool
+	StreamKey string // "" unless it is a live stream
+	OnAir     bool   // set by the test
+}
+
+// Chapter is a section of a video.
+type Chapter struct {
+	Timecode int
+	Title    string
+}
+
+// Playlist is a list of videos.
+type Playlist struct {
+	DisplayName    string
+	Privacy        int
+	VideoChannelID int
+	Videos         []int
+}
+
+func newVideo() *Video {
+	return &Video{Fields: Fields{Privacy: 3}, UUID: uuid.NewString(), Captions: map[string]string{}}
+}
+
+func hasLength(text string, least, most int) bool {
+	n := utf8.RuneCountInString(text)
+	return least <= n && n <= most
+}
+
+func isLanguage(code string) bool { return len(code) == 2 || code == "pt-PT" }
+
+func (f *Fields) valid() bool {
+	return hasLength(f.Name, 3, 120) &&
+		(f.Description == nil || hasLength(*f.Description, 3, 10_000)) &&
+		len(f.Tags) <= 5 && !slices.ContainsFunc(f.Tags, func(tag string) bool { return !hasLength(tag, 2, 30) }) &&
+		(f.Language == "" || isLanguage(f.Language)) &&
+		(f.ChannelID == 1 || f.ChannelID == 2) &&
+		(f.Privacy >= 1 && f.Privacy <= 4 || f.Privacy == 5 && len(f.VideoPasswords) > 0)
+}
+
+func (v *Video) reply() object {
+	return object{
+		"id": v.ID, "uuid": v.UUID, "name": v.Name, "isLive": v.StreamKey != "", "blacklisted": v.Blocked,
+		"privacy": object{"id": v.Privacy}, "state": object{"id": 1},
+	}
+}
+
+func (s *Server) add(v *Video) (int, any) {
+	s.lastID++
+	v.ID, v.Blocked = s.lastID, s.state.AutoBlock
+	s.state.Videos = append(s.state.Videos, v)
+	return 200, object{"video": object{"id": v.ID, "uuid": v.UUID}}
+}
+
+func (s *Server) video(id string) *Video {
+	for _, v := range s.state.Videos {
+		if v.UUID == id {
+			return v
+		}
+	}
+	return nil
+}
+
+func (x *exchange) page(all []object) (int, any) {
+	start, _ := strconv.Atoi(x.FormValue("start"))
+	count, _ := strconv.Atoi(x.FormValue("count"))
+	if count > 100 {
+		return problem(400, "")
+	}
+	return 200, object{"total": len(all), "data": all[min(start, len(all)):min(start+count, len(all))]}
+}
+
+func (s *Server) listVideos(x *exchange) (int, any) {
+	all := []object{}
+	for _, v := range slices.Backward(s.state.Videos) {
+		all = append(all, v.reply())
+	}
+	return x.page(all)
+}
+
+// getSourceOrLive serves two routes whose patterns would conflict.
+func (s *Server) getSourceOrLive(x *exchange) (int, any) {
+	first, second := x.PathValue("first"), x.PathValue("second")
+	if v := s.video(first); v != nil && second == "source" {
+		return 200, object{"inputFilename": v.Filename}
+	}
+	if v := s.video(second); v != nil && first == "live" {
+		return 200, object{"rtmpUrl": s.state.RTMP, "rtmpsUrl": nil, "streamKey": v.StreamKey}
+	}
+	return problem(404, "")
+}
+
+// file returns the content of a form's file, or "".
+func (x *exchange) file(field, extension string) string {
+	x.rewind()
+	f, header, err := x.FormFile(field)
+	if err != nil || !strings.HasSuffix(header.Filename, extension) {
+		return ""
+	}
+	data, _ := io.ReadAll(f)
+	return string(data)
+}
+
+func updateVideo(x *exchange) (int, any) {
+	if image := x.file("thumbnailfile", ".jpg"); image != "" {
+		x.video.Thumbnail = image
+		return 204, nil
+	}
+	changed := x.video.Fields
+	changed.VideoPasswords = nil // required in every update
+	if json.Unmarshal(x.body, &changed) != nil || !changed.valid() || x.video.OnAir && changed.Privacy != x.video.Privacy {
+		return problem(400, "")
+	}
+	x.video.Fields = changed
+	return 204, nil
+}
+
+func (s *Server) deleteVideo(x *exchange) (int, any) {
+	s.state.Videos = slices.DeleteFunc(s.state.Videos, func(v *Video) bool { return v == x.video })
+	return 204, nil
+}
+
+func putChapters(x *exchange) (int, any) {
+	var body struct{ Chapters []Chapter }
+	if json.Unmarshal(x.body, &body) != nil || body.Chapters == nil {
+		return problem(400, "")
+	}
+	for i, c := range body.Chapters {
+		if !hasLength(c.Title, 1, 100) || i > 0 && c.Timecode == body.Chapters[i-1].Timecode {
+			return problem(400, "")
+		}
+	}
+	x.video.Chapters = body.Chapters
+	return 204, nil
+}
+
+func changeCaption(x *exchange) (int, any) {
+	language, text := x.PathValue("language"), x.file("captionfile", ".vtt")
+	switch {
+	case !isLanguage(language) || x.Method == "PUT" && !strings.HasPrefix(text, "WEBVTT"):
+		return problem(400, "")
+	case x.Method == "PUT":
+		x.video.Captions[language] = text
+	default:
+		delete(x.video.Captions, language)
+	}
+	return 204, nil
+}
+
+func (s *Server) createLive(x *exchange) (int, any) {
+	v := newVideo()
+	v.StreamKey = SecretPrefix + uuid.NewString()
+	lives := slices.DeleteFunc(slices.Clone(s.state.Videos), func(v *Video) bool { return v.StreamKey == "" })
+	switch {
+	case json.Unmarshal(x.body, &v.Fields) != nil || !v.valid():
+		return problem(400, "")
+	case s.state.RTMP == "":
+		return problem(403, "live_not_enabled")
+	case v.SaveReplay:
+		return problem(403, "live_not_allowing_replay")
+	case len(lives) >= 3:
+		return problem(403, "max_user_lives_limit_reached")
+	}
+	return s.add(v)
+}
+
+func (s *Server) playlistReply(i int) object {
+	return object{"id": i + 1, "uuid": strconv.Itoa(i), "displayName": s.state.Playlists[i].DisplayName}
+}
+
+func (s *Server) listPlaylists(x *exchange) (int, any) {
+	all := []object{}
+	for i := range s.state.Playlists {
+		all = append(all, s.playlistReply(i))
+	}
+	return x.page(all)
+}
+
+func (s *Server) createPlaylist(x *exchange) (int, any) {
+	var p Playlist
+	if json.Unmarshal(x.body, &p) != nil || p.Privacy == 1 && p.VideoChannelID == 0 {
+		return problem(400, "")
+	}
+	s.state.Playlists = append(s.state.Playlists, &p)
+	return 200, object{"videoPlaylist": s.playlistReply(len(s.state.Playlists) - 1)}
+}
+
+// addElement also adds a video that the playlist already has.
+func (s *Server) addElement(x *exchange) (int, any) {
+	var body struct{ VideoID int }
+	i, err := strconv.Atoi(x.PathValue("playlist"))
+	if err != nil || json.Unmarshal(x.body, &body) != nil {
+		return problem(400, "")
+	}
+	p := s.state.Playlists[i]
+	p.Videos = append(p.Videos, body.VideoID)
+	return 200, object{"videoPlaylistElement": object{"id": len(p.Videos)}}
+}
+
+func (s *Server) listElements(x *exchange) (int, any) {
+	id, _ := strconv.Atoi(x.FormValue("videoIds"))
+	elements := []object{}
+	for i, p := range s.state.Playlists {
+		if slices.Contains(p.Videos, id) {
+			elements = append(elements, object{"playlistId": i + 1})
+		}
+	}
+	return 200, object{strconv.Itoa(id): elements}
+}

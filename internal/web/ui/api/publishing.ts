@@ -1,0 +1,38 @@
+// Publishing to PeerTube accounts and WebDAV folders.
+import { call, path, query } from "./call.ts";
+import type { Body, Reply } from "./types.ts";
+
+export type Destination = Reply<"getPublishing">["destinations"][number];
+export type Copy = Destination["videos"][number];
+
+const base = "/api/v1/shoal/publishing";
+const patience = 30_000; // ms; another server must answer, or many records are written
+const batchSize = 50;
+
+/** @param video limits the lists to one video or stream */
+export async function getDestinations(video?: string): Promise<Destination[]> {
+  return (await call<Reply<"getPublishing">>("GET", base + query({ video }))).destinations;
+}
+
+export function connect(json: Body<"connectDestination">): Promise<Reply<"connectDestination">> {
+  return call("POST", base, { json, patience });
+}
+
+export function configure(id: string, json: Body<"updateDestination">): Promise<void> {
+  return call("PUT", base + path`/${id}`, { json });
+}
+
+export function disconnect(id: string): Promise<void> {
+  return call("DELETE", base + path`/${id}`);
+}
+
+export async function changeCopies(id: string, request: Body<"publishVideos">): Promise<void> {
+  for (let i = 0; i < request.videos.length; i += batchSize) {
+    const json = { ...request, videos: request.videos.slice(i, i + batchSize) };
+    await call("POST", base + path`/${id}/videos`, { json, patience });
+  }
+}
+
+export function switchLive(id: string, json: Body<"publishLive">): Promise<void> {
+  return call("POST", base + path`/${id}/lives`, { json });
+}

@@ -1,0 +1,37 @@
+// The user's accounts on other servers, and what has been published there.
+import { type Destination, getDestinations } from "../api/publishing.ts";
+import { find } from "../dom.ts";
+import { showFailure } from "../failure.ts";
+import { keyed } from "../keyed.ts";
+import { pollInterval } from "../publishing/copy.ts";
+import { destinationCard } from "../publishing/destination.ts";
+import { loginForm } from "../publishing/login.ts";
+import "../words/publishing.ts";
+import { startMyPage, whileSeen } from "./common.ts";
+
+const me = await startMyPage();
+const show = keyed<Destination>(
+  find("#destinations"),
+  ({ id }) => id,
+  (destination) => destinationCard(destination, me.channels, reload),
+);
+let latestRequest = 0;
+
+async function reload(): Promise<void> {
+  const request = ++latestRequest;
+  try {
+    const destinations = await getDestinations();
+    if (request === latestRequest) show(destinations);
+    showFailure(find("#failure"), undefined);
+  } catch (error) {
+    showFailure(find("#failure"), error);
+  }
+}
+
+find("#connect").append(
+  loginForm(async (id) => {
+    await reload();
+    document.getElementById(`destination-${id}`)?.focus();
+  }),
+);
+whileSeen(pollInterval, reload);

@@ -1,0 +1,93 @@
+// The state of a video's copy, and what its owner can do about it.
+import { privacy } from "../api/lives.ts";
+import { type Copy, changeCopies, type Destination } from "../api/publishing.ts";
+import { getVideo, type Video } from "../api/videos.ts";
+import { button, outcome, words } from "../buttons.ts";
+import { confirmed } from "../confirm.ts";
+import { el, refill } from "../dom.ts";
+import { type Key, known, percent, say } from "../i18n.ts";
+import type { Kept } from "../keyed.ts";
+import { text } from "../studio/text.ts";
+import "../words/publishing.ts";
+
+export const pollInterval = 3000; // ms
+
+export function badge(copy: Copy): HTMLElement {
+  const isBad = copy.state === "refused" || copy.state === "outdated";
+  const kind = isBad ? "bad" : copy.state === "published" ? "good" : "";
+  const state = copy.state === "published" && copy.private ? "private" : copy.state;
+  return words("span", `publish.state.${state}`, { percent: percent(copy.percent) }, `badge ${kind}`);
+}
+
+export function explanation({ reason, detail }: { reason: string; detail: string }): Node[] {
+  const key = `publish.reason.${reason}`;
+  const lines = reason ? [words("p", known(key) ? key : "publish.reason.unknown")] : [];
+  return detail ? [...lines, el("p", { class: "hint", lang: "en" }, detail)] : lines;
+}
+
+export function remoteLink(href: string): HTMLElement {
+  return text("a", "publish.open", { class: "button slim", href, target: "_blank", rel: "noreferrer" });
+}
+
+/** Queues videos, after a question if any is not public. Resolves to false if the user declines. */
+export async function publish(to: Destination, videos: Video[], skipBoards = false): Promise<boolean> {
+  const nonPublic = videos.some((video) => video.privacy.id !== privacy.public);
+  if (nonPublic && !(await ask("publish.send", `publish.private.${to.kind}`, to))) return false;
+  await changeCopies(to.id, { action: "publish", videos: videos.map((video) => video.uuid), nonPublic, skipBoards });
+  return true;
+}
+
+export function ask(action: Key, question: Key, { name }: Destination): Promise<boolean> {
+  return confirmed({ title: action, text: question, args: { name }, yes: action });
+}
+
+/** Returns a list item for a video at a destination. Its copy is undefined until the video is chosen. */
+export function copyRow(
+  to: Destination,
+  uuid: string,
+  title: Node,
+  reload: () => Promise<void>,
+): Kept<Copy | undefined> {
+  const state = el("span");
+  const reason = el("div", { role: "status" });
+  const link = el("div");
+  const result = outcome();
+  const action = (name: "send" | "skip" | "replace" | "remove", run: () => Promise<unknown>) =>
+    button(`publish.${name}`, `slim ${name}`, result, async () => {
+      await run();
+      await reload();
+      node.focus(); // the button may be hidden now
+    });
+  const change = async (name: "replace" | "remove") => {
+    if (await ask(`publish.${name}`, `publish.${name}.text`, to))
+      await changeCopies(to.id, { action: name, videos: [uuid], nonPublic: true });
+  };
+  const send = action("send", async () => publish(to, [await getVideo(uuid)]));
+  const skip = action("skip", async () => publish(to, [await getVideo(uuid)], true));
+  const replace = action("replace", () => change("replace"));
+  const remove = action("remove", () => change("remove"));
+  const node: HTMLElement = el(
+    "li",
+    { class: "remote-copy", "data-uuid": uuid, tabindex: "-1" },
+    el("div", { class: "head-row" }, title, state),
+    reason,
+    el("div", { class: "actions" }, link, send, skip, replace, remove),
+    result,
+  );
+
+  function update(copy: Copy | undefined): void {
+    const isAbsent = !copy || copy.state === "removed";
+    const isActive = !isAbsent && copy.state !== "removing";
+    const isOutdated = copy?.state === "outdated";
+    const why = isOutdated ? { reason: "trimmed", detail: "" } : copy;
+    state.replaceChildren(copy ? badge(copy) : "");
+    refill(reason, [why?.reason, why?.detail], () => (why ? explanation(why) : []));
+    refill(link, [copy?.url], () => (copy?.url ? [remoteLink(copy.url)] : []));
+    say(send, isAbsent ? "publish.send" : "publish.retry");
+    send.hidden = !isAbsent && !(isActive && ["refused", "quota", "server_error"].includes(copy.reason));
+    skip.hidden = copy?.reason !== "board";
+    replace.hidden = !isOutdated;
+    remove.hidden = !isActive;
+  }
+  return { node, update };
+}

@@ -1,0 +1,86 @@
+// One account or folder on the Publishing page.
+import { type Copy, configure, type Destination, disconnect } from "../api/publishing.ts";
+import { button, outcome } from "../buttons.ts";
+import { el, find, refill } from "../dom.ts";
+import { onSubmit } from "../form.ts";
+import { type Kept, keyed } from "../keyed.ts";
+import { row, text } from "../studio/panel.ts";
+import "../words/publishing.ts";
+import { ask, copyRow } from "./copy.ts";
+import { loginForm } from "./login.ts";
+
+interface Channel {
+  id: number;
+  displayName: string;
+}
+
+type Reload = () => Promise<void>;
+
+function settingsForm(to: Destination, channels: Channel[], reload: Reload): HTMLElement {
+  const options = to.channels.map(({ id, displayName }) =>
+    el("option", { value: String(id), selected: id === to.channelId }, displayName),
+  );
+  const remoteChannel = el("select", { name: "channelId" }, ...options);
+  const choices = channels.map(({ id, displayName }) => {
+    const box = el("input", { type: "checkbox", id: `automatic-${to.id}-${id}`, checked: to.automatic.includes(id) });
+    return { id, box, node: el("div", { class: "check" }, box, el("label", { for: box.id }, displayName)) };
+  });
+  const result = outcome();
+  const leave = button("publish.disconnect", "disconnect", result, async () => {
+    if (!(await ask("publish.disconnect", "publish.disconnect.text", to))) return;
+    await disconnect(to.id);
+    await reload();
+    find("#heading").focus();
+  });
+  const save = text("button", "form.save", { type: "submit", class: "button strong" });
+  const form = el(
+    "form",
+    { class: "form remote-settings" },
+    options.length > 0 && row("publish.channel", remoteChannel),
+    el("fieldset", { class: "choices" }, text("legend", "publish.automatic"), ...choices.map(({ node }) => node)),
+    el("div", { class: "form-actions" }, save, leave, result),
+  );
+  onSubmit(form, {
+    done: "form.saved",
+    send: async () => {
+      const automatic = choices.filter(({ box }) => box.checked).map(({ id }) => id);
+      await configure(to.id, { channelId: Number(remoteChannel.value), automatic });
+      await reload();
+    },
+  });
+  return form;
+}
+
+export function destinationCard(to: Destination, channels: Channel[], reload: Reload): Kept<Destination> {
+  const heading = el("h2", { id: `destination-${to.id}`, tabindex: "-1" }, to.name);
+  const expired = el(
+    "div",
+    { class: "form expired" },
+    text("p", "publish.reason.login", { class: "notice", role: "alert" }),
+    loginForm(() => reload().then(() => heading.focus()), to),
+  );
+  const settings = el("div");
+  const list = el("ul", { class: "rows" });
+  const showCopies = keyed<Copy>(
+    list,
+    (copy) => copy.uuid,
+    ({ uuid, name }) => copyRow(to, uuid, el("a", { href: `/my/videos/${uuid}` }, name), reload),
+  );
+  return {
+    node: el(
+      "section",
+      { class: "sheet destination", "aria-labelledby": heading.id },
+      heading,
+      el("p", { class: "hint" }, text("span", `publish.kind.${to.kind}`), " · ", to.url),
+      expired,
+      settings,
+      el("p", {}, text("a", "publish.choose", { href: "/my/videos" })),
+      list,
+    ),
+    update: (now) => {
+      expired.hidden = !now.expired;
+      refill(settings, now.channels, () => [settingsForm(now, channels, reload)]);
+      showCopies(now.videos);
+    },
+  };
+}
