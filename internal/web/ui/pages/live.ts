@@ -1,6 +1,7 @@
 // The studio of one stream (/studio/UUID). It has three views: before, during and after a broadcast.
 import { role } from "../api/session.ts";
 import type { Studio } from "../api/studio.ts";
+import { getProgram } from "../api/talks.ts";
 import { find } from "../dom.ts";
 import { Actions } from "../studio/actions.ts";
 import { Dock } from "../studio/dock.ts";
@@ -44,6 +45,7 @@ function show(change: Change): void {
   if (isOpen(studio) || isRejected(studio)) summarizing = false;
   else if (last && isOpen(last.studio)) summarizing = studio.permanent;
   else if (!last) summarizing = studio.permanent && studio.state === "ended" && !studio.rehearsalRunning;
+  if (!last && studio.permanent && studio.state === "waiting") void summarizeIfProgramIsOver();
   last = change;
   radio = isAudioOnly(studio) ?? (radio || onAir.station);
   room.classList.toggle("audio-only", radio);
@@ -62,6 +64,16 @@ function show(change: Change): void {
   monitor.show(studio, view === "live", radio);
   onAir.show(studio, radio);
   void details.then((d) => d.show(studio, radio, after));
+}
+
+/** A stream is "ended" only for minutes, but a room lists its talks until it has more to come. */
+async function summarizeIfProgramIsOver(): Promise<void> {
+  const program = await getProgram(ref).catch(() => undefined);
+  if (!program || program.now || !program.replays.some((replay) => replay.talk)) return;
+  const hasMore = program.next && Date.parse(program.next.end) > Date.now();
+  if (hasMore || view !== "before" || !last) return;
+  summarizing = true;
+  show(last);
 }
 
 function setView(next: View, studio: Studio): void {

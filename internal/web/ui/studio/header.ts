@@ -28,7 +28,8 @@ export class Header {
   }
 
   show(s: Studio, page: PageState): void {
-    const { live, state } = s;
+    const { live } = s;
+    const state = page.summarizing && s.state === "waiting" ? "ended" : s.state;
     // Viewers may see a break while the source is lost, but the studio must tell the two apart.
     const name = s.paused && state === "interrupted" ? "break" : s.rehearsalRunning && !isOpen(s) ? "rehearsal" : state;
     this.showTitle(live, name);
