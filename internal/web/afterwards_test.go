@@ -100,7 +100,7 @@ func (r *endedRoom) stayOnAir(entry, viewers, seconds int) {
 	})
 }
 
-// audit checks the page on a phone and a laptop, in both themes.
+// audit checks the page on a phone and a laptop, in both themes. The soak suite adds all languages.
 func (r *endedRoom) audit(name string) {
 	r.Helper()
 	for _, width := range []int{390, 1366} {
@@ -110,6 +110,18 @@ func (r *endedRoom) audit(name string) {
 			auditPage(r.T, r.page, fmt.Sprintf("after-%s-%d-%s", name, width, theme))
 		}
 	}
+	if !testenv.Soak() {
+		return
+	}
+	r.page.Emulate(browser.Emulation{Width: 390, Height: 900})
+	for _, language := range []string{"de", "es", "fr", "it", "pt", "en"} {
+		r.choose("#language", language)
+		r.page.Wait(waitTimeout, `document.documentElement.lang === `+quote(language))
+		for _, finding := range browser.Eval[[]string](r.page, audit) {
+			r.Errorf("%s in %s: %s", name, language, finding)
+		}
+	}
+	r.page.Emulate(browser.Emulation{Width: 1366, Height: 900})
 }
 
 func (r *endedRoom) expectAll(what, got string, want ...string) {
@@ -269,7 +281,7 @@ func (r *endedRoom) tidyUp() {
 	p.Click("#select-all")
 	p.Wait(waitTimeout, contains("#bulk-count", "3 selected"))
 	r.audit("videos")
-	p.Click(`[data-uuid="` + r.pause + `"] input`)
+	p.Do(`document.querySelector('[data-uuid="` + r.pause + `"] input').click()`)
 	p.Click("#bulk-privacy")
 	r.choose("#bulk-privacy-choice", "2")
 	submit(p, "#privacy-dialog form")

@@ -22,8 +22,7 @@ export function row({ uuid }: Video, href: string, ...more: (Node | undefined)[]
       refill(facts, [state, duration, mediaMissing, video.privacy.id, video.publishedAt, views, language()], () => {
         const [who, when, seenBy] = [el("span"), el("span"), el("span")] as const;
         say(who, privacyWords[video.privacy.id]);
-        if (state === "waiting") say(when, "card.never");
-        else when.textContent = time(new Date(video.publishedAt ?? video.createdAt));
+        if (state !== "waiting") when.textContent = time(new Date(video.publishedAt ?? video.createdAt));
         if (views !== undefined) count(seenBy, "views", views);
         return [badge({ state, duration, mediaMissing }), who, when, ...(views === undefined ? [] : [seenBy])];
       });

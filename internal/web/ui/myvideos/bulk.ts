@@ -33,7 +33,7 @@ export class BulkActions {
 
   /** Returns a row's checkbox. A stream has none, so that deleting everything cannot end a broadcast. */
   checkbox(video: Video): HTMLElement {
-    if (video.isLive) return el("span", { class: "row-check" });
+    if (video.isLive) return el("span", { hidden: true });
     const checked = this.selected.has(video.uuid);
     const box = el("input", { type: "checkbox", value: video.uuid, "aria-label": video.name, checked });
     box.addEventListener("change", () => {
@@ -41,7 +41,7 @@ export class BulkActions {
       else this.selected.delete(video.uuid);
       this.draw(false);
     });
-    return el("label", { class: "row-check" }, box);
+    return el("label", { class: "check row-check" }, box);
   }
 
   clear(): void {
