@@ -84,18 +84,26 @@ func request(ctx context.Context, p protocol, last router, internal, external ui
 	if err != nil {
 		return nil, Mapping{Err: err}
 	}
-	var errs [3]error
-	for i, r := range []router{last, newPMPRouter(gateway, p), &upnpRouter{protocol: p, gateway: gateway}} {
+	var pmp, upnp router = newPMPRouter(gateway, p), &upnpRouter{protocol: p, gateway: gateway}
+	order := []router{last, pmp, upnp}
+	if p.exact { // NAT-PMP opens another port where UPnP refuses
+		order = []router{last, upnp, pmp}
+	}
+	errs := map[router]error{}
+	for _, r := range order {
 		if r == nil || ctx.Err() != nil {
 			continue
 		}
-		var granted netip.AddrPort
-		granted, errs[i] = r.add(ctx, internal, external)
-		if errs[i] == nil {
+		granted, err := r.add(ctx, internal, external)
+		if err == nil {
 			return r, Mapping{External: granted}
 		}
+		if _, refused := errors.AsType[refusalError](err); refused && p.exact && r == upnp {
+			return nil, Mapping{Err: fmt.Errorf("UPnP: %.200v", err)}
+		}
+		errs[r] = err
 	}
-	return nil, Mapping{Err: fmt.Errorf("NAT-PMP: %.200v; UPnP: %.200v", errs[1], errs[2])}
+	return nil, Mapping{Err: fmt.Errorf("NAT-PMP: %.200v; UPnP: %.200v", errs[pmp], errs[upnp])}
 }
 
 // DefaultGateway returns the router's IPv4 address on the local network. It sends nothing.

@@ -28,6 +28,9 @@ const (
 	maxReplyLength = 256 << 10
 )
 
+// refusalError is the router's negative answer to AddPortMapping.
+type refusalError struct{ error }
+
 type upnpRouter struct {
 	protocol
 	gateway netip.Addr
@@ -88,7 +91,7 @@ func (r *upnpRouter) addMapping(ctx context.Context, internal, external uint16) 
 			break
 		}
 		detail := fault.Detail.UPnPError
-		err = fmt.Errorf("error %d (%s)", detail.Errorcode, detail.ErrorDescription)
+		err = refusalError{fmt.Errorf("error %d (%s)", detail.Errorcode, detail.ErrorDescription)}
 		switch detail.Errorcode {
 		case codeConflict:
 			if r.exact {
