@@ -31,6 +31,12 @@ type Config struct {
 	Hosts     []string // names to obtain certificates for
 	HTTPPort  int      // local HTTP port, which public port 80 must reach
 	HTTPSPort int      // local HTTPS port, which public port 443 must reach
+
+	// NoHTTPChallenge avoids a failed validation where port 80 is known to be closed.
+	NoHTTPChallenge bool
+	// SetTXT, if set, replaces the other challenges with dns-01. It sets a TXT record and waits until
+	// that is served, or deletes the record if the value is empty.
+	SetTXT func(ctx context.Context, name, value string) error
 }
 
 // Manager obtains and renews certificates. It is safe for concurrent use.
@@ -85,9 +91,20 @@ func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manag
 		// listeners of its own. The HTTPChallengeHandler and TLSConfig methods answer the
 		// challenges instead.
 		AltHTTPPort: cfg.HTTPPort, AltTLSALPNPort: cfg.HTTPSPort,
+		DisableHTTPChallenge: cfg.NoHTTPChallenge,
 	})
+	if cfg.SetTXT != nil {
+		m.issuer.DNS01Solver = dnsSolver(cfg.SetTXT)
+	}
 	m.certConfig.Issuers = []certmagic.Issuer{m.issuer}
 	return m, nil
+}
+
+// Load serves the stored certificates, even expired ones, for a caller that delays Run.
+func (m *Manager) Load(ctx context.Context) {
+	for _, host := range m.hosts {
+		_, _ = m.certConfig.CacheManagedCertificate(ctx, host) // Run obtains what is missing
+	}
 }
 
 // Run loads or obtains a certificate for each host, and returns when ctx ends. Handshakes for a
@@ -187,6 +204,14 @@ func (m *Manager) TLSConfig() *tls.Config {
 	c.MinVersion = tls.VersionTLS12
 	c.NextProtos = append([]string{"h2", "http/1.1"}, c.NextProtos...)
 	return c
+}
+
+// Manages reports whether a lowercase name is one of the hosts.
+func (m *Manager) Manages(name string) bool { return slices.Contains(m.hosts, name) }
+
+// GetCertificate is the function of the same name in TLSConfig.
+func (m *Manager) GetCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	return m.certConfig.GetCertificate(hello)
 }
 
 // HasCertificate reports whether there is an unexpired certificate for name.

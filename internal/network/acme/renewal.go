@@ -21,6 +21,12 @@ func (m *Manager) newest(host string) (hash string, notBefore, notAfter time.Tim
 	return hash, notBefore, notAfter
 }
 
+// Expiry returns when a host's certificate expires, or the zero Time if there is none.
+func (m *Manager) Expiry(host string) time.Time {
+	_, _, notAfter := m.newest(host)
+	return notAfter
+}
+
 // RenewalErrors returns, by host, why a certificate could not be obtained or renewed. An error
 // lasts until the certificate has been replaced, by any node.
 func (m *Manager) RenewalErrors() map[string]error {
