@@ -122,7 +122,7 @@ promtool() {
 
 # miniupnpd is unpacked too, because its package would set up a service that changes the firewall.
 miniupnpd_daemon() {
-	packages nftables
+	packages nftables dnsmasq-base
 	[ ! -x build/tools/miniupnpd ] || return 0
 	command -v apt-get >/dev/null || {
 		say "not a Debian-based system; put miniupnpd with the nftables backend in build/tools"

@@ -18,9 +18,12 @@ import (
 type Router struct {
 	*Host        // the router itself, to which the network's rules apply
 	Inside *Host // at 192.168.0.2
+
+	isRoutable bool // see NewRoutable
 }
 
-// routerRules has the chains in which miniupnpd expects to put its rules.
+// routerRules has the chains in which miniupnpd expects to put its rules. Port 443 is closed
+// instead of filtered, so that clients fail at once.
 const routerRules = `table inet filter {
 	chain miniupnpd {
 	}
@@ -29,7 +32,7 @@ const routerRules = `table inet filter {
 	chain postrouting_miniupnpd {
 	}
 	chain input {
-		type filter hook input priority 0; iifname "eth0" drop
+		type filter hook input priority 0; ct state established accept; tcp dport 443 accept; iifname "eth0" drop
 	}
 	chain prerouting {
 		type nat hook prerouting priority -100; jump prerouting_miniupnpd
@@ -40,23 +43,70 @@ const routerRules = `table inet filter {
 }
 `
 
-// Router adds a Router. It needs iproute2 and nftables.
+// NewRoutable is like NewInternet, but hosts get addresses in 11.0.0.0/24, for programs that refuse
+// documentation addresses. As on any Network, no packet leaves the namespaces.
+func NewRoutable(tb testing.TB, seed uint64) *Network {
+	tb.Helper()
+	n := New(tb, seed)
+	n.subnet = routableSubnet
+	return n
+}
+
+var routableSubnet = [3]byte{11, 0, 0}
+
+// Router adds a Router, which has no NAT loopback. It needs iproute2 and nftables.
 func (n *Network) Router(tb testing.TB, name string) *Router {
 	tb.Helper()
-	r := &Router{n.Host(tb, name+"'s router"), newNamespace(tb, name)}
-	r.Inside.Addr, r.Inside.ExternalAddr = netip.MustParseAddr("192.168.0.2"), r.Addr
-	r.ip(tb, "link add lan0 up type veth peer name eth0 netns "+r.Inside.Namespace(), "address add 192.168.0.1/24 dev lan0")
+	return n.newRouter(tb, n.Host(tb, name+"'s router"), name, "192.168.0")
+}
+
+// NestedRouter adds a Router that is at 100.64.0.2, behind its provider's NAT.
+func (n *Network) NestedRouter(tb testing.TB, name string) *Router {
+	tb.Helper()
+	provider := n.newRouter(tb, n.Host(tb, name+"'s provider"), name+"'s router", "100.64.0")
+	return n.newRouter(tb, provider.Inside, name, "192.168.0")
+}
+
+// newRouter makes h the router of a /24 network, given by its first three numbers.
+func (n *Network) newRouter(tb testing.TB, h *Host, name, subnet string) *Router {
+	tb.Helper()
+	r := &Router{Host: h, Inside: newNamespace(tb, name), isRoutable: n.subnet == routableSubnet}
+	r.Inside.Addr, r.Inside.ExternalAddr = netip.MustParseAddr(subnet+".2"), r.ExternalAddr
+	r.ip(tb, "link add lan0 up type veth peer name eth0 netns "+r.Inside.Namespace(), "address add "+subnet+".1/24 dev lan0")
 	r.Inside.ip(tb, "link set lo up", "link set eth0 addrgenmode none", fmt.Sprint("link set eth0 up mtu ", mtu),
-		"address add 192.168.0.2/24 dev eth0", "route add default via 192.168.0.1 congctl cubic")
+		"address add "+subnet+".2/24 dev eth0", "route add default via "+subnet+".1 congctl cubic")
 	r.setSysctl(tb, "ipv4/ip_forward", "1")
-	r.run(tb, routerRules, "nft", "-f", "-")
+	r.nft(tb, routerRules)
 	return r
+}
+
+func (r *Router) nft(tb testing.TB, commands string) {
+	tb.Helper()
+	r.run(tb, commands+"\n", "nft", "-f", "-")
 }
 
 // ForwardUDP forwards a port to the machine inside, as the router's owner would.
 func (r *Router) ForwardUDP(tb testing.TB, port int) {
 	tb.Helper()
-	r.run(tb, fmt.Sprintf("add rule inet filter prerouting iifname eth0 udp dport %d dnat ip to %s\n", port, r.Inside.Addr), "nft", "-f", "-")
+	r.nft(tb, fmt.Sprintf("add rule inet filter prerouting iifname eth0 udp dport %d dnat ip to %s", port, r.Inside.Addr))
+}
+
+// ForwardTCP is like ForwardUDP.
+func (r *Router) ForwardTCP(tb testing.TB, external, internal int) {
+	tb.Helper()
+	r.nft(tb, fmt.Sprintf("add rule inet filter prerouting iifname eth0 tcp dport %d dnat ip to %s:%d", external, r.Inside.Addr, internal))
+}
+
+// RewriteSources makes forwarded connections appear to come from the router's inner address.
+func (r *Router) RewriteSources(tb testing.TB) {
+	tb.Helper()
+	r.nft(tb, "add rule inet filter postrouting oifname lan0 masquerade")
+}
+
+// ForgetMappings removes miniupnpd's rules, as a power cut would.
+func (r *Router) ForgetMappings(tb testing.TB) {
+	tb.Helper()
+	r.nft(tb, "flush chain inet filter prerouting_miniupnpd; flush chain inet filter miniupnpd")
 }
 
 // Mappings returns the number of ports that miniupnpd forwards.
@@ -67,27 +117,27 @@ func (r *Router) Mappings(tb testing.TB) int {
 
 // StartMiniUPnPd runs miniupnpd on the router until the test ends. The arguments are lines of its
 // configuration, such as "enable_natpmp=yes".
-func (r *Router) StartMiniUPnPd(tb testing.TB, lines ...string) {
+func (r *Router) StartMiniUPnPd(tb testing.TB, lines ...string) (stop func()) {
 	tb.Helper()
 	dir := tb.TempDir()
 	// miniupnpd refuses to work with a documentation address, so it reports a wrong one. Like any
 	// address that no host has, that leads nowhere.
-	config := "ext_ifname=eth0\next_ip=11.0.0.1\nlistening_ip=lan0\nipv6_disable=yes\nsecure_mode=yes\n" +
+	if !r.isRoutable {
+		lines = append([]string{"ext_ip=11.0.0.1"}, lines...)
+	}
+	config := "ext_ifname=eth0\nlistening_ip=lan0\nipv6_disable=yes\nsecure_mode=yes\n" +
 		"minissdpdsocket=" + filepath.Join(dir, "none") + "\nuuid=5b0f3c1e-0000-4000-8000-000000000001\n" + strings.Join(lines, "\n") + "\n"
 	if err := os.WriteFile(filepath.Join(dir, "conf"), []byte(config), 0o600); err != nil {
 		tb.Fatal(err)
 	}
 	cmd := exec.Command(testenv.Program(tb, testenv.Path("build/tools/miniupnpd")), "-d", "-f", filepath.Join(dir, "conf"), "-P", filepath.Join(dir, "pid"))
-	var log strings.Builder
-	cmd.Stdout, cmd.Stderr = &log, &log
-	if err := r.Start(cmd); err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		if tb.Failed() {
-			tb.Logf("miniupnpd:\n%s", &log)
-		}
-	})
+	return r.StartDaemon(tb, cmd)
+}
+
+// StartDNSMasq runs the router's resolver at 192.168.0.1, without a cache, until the test ends.
+func (r *Router) StartDNSMasq(tb testing.TB, upstream netip.Addr, flags ...string) (stop func()) {
+	tb.Helper()
+	// With --no-daemon, dnsmasq keeps its user, and so is still killed with its parent.
+	args := []string{"--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--cache-size=0", "--interface=lan0", "--server=" + upstream.String()}
+	return r.StartDaemon(tb, exec.Command(testenv.Program(tb, "dnsmasq"), append(args, flags...)...))
 }
