@@ -35,6 +35,7 @@ type API struct {
 	sessionEnds memo.Cache[string, time.Time] // by session UUID
 
 	listeners    Listeners
+	certified    certifiedNames
 	liveCaptions captionLanguages // nil without UseLiveCaptions
 	replaceLinks linkReplacer     // nil without UseLinkReplacer
 

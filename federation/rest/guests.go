@@ -27,11 +27,42 @@ type Listeners struct {
 // must be called before the first request.
 func (a *API) UseListeners(l Listeners) { a.listeners = l }
 
+// certifiedNames describes a node that has both public certificates and the local authority.
+type certifiedNames struct {
+	get           func() (public, hall string)
+	localFallback bool
+}
+
+// UseCertifiedNames sets a function that returns the node's names with a public certificate: the one
+// that leads to it from the Internet, and the one of its private address. Either may be "".
+// localFallback means that private addresses use the local authority even without Listeners.LocalCA.
+// It must be called before the first request.
+func (a *API) UseCertifiedNames(names func() (public, hall string), localFallback bool) {
+	a.certified = certifiedNames{get: names, localFallback: localFallback}
+}
+
+// usesCertifiedName reports which of the certified names, if any, is the request's host.
+func (c *call) usesCertifiedName() (public, hall bool) {
+	host := strings.ToLower(api.Origin{Host: c.Request.Host}.Hostname())
+	if c.api.certified.get == nil || host == "" {
+		return false, false
+	}
+	publicName, hallName := c.api.certified.get()
+	if tls := c.Request.TLS; tls != nil && tls.ServerName != "" {
+		host = strings.ToLower(tls.ServerName) // a client on the Internet can send any Host header
+	}
+	return host == publicName, host == hallName
+}
+
 // guestOrigin returns the origin for the links and QR codes that viewers ("guests") open on their
 // own devices. Their phones do not trust a private certificate authority and may not resolve a
 // local host name, so an origin that depends on either is replaced with plain HTTP and an IP
 // address.
 func (c *call) guestOrigin() api.Origin {
+	isPublic, isHall := c.usesCertifiedName()
+	if isPublic { // the caller may be on the Internet, even if the router gave it a private source
+		return c.Origin
+	}
 	origin, listeners := c.shareOrigin(), c.api.listeners
 	if origin == c.Origin {
 		origin = c.encoderOrigin() // the public URL may lead out of the venue
@@ -40,8 +71,9 @@ func (c *call) guestOrigin() api.Origin {
 	ip, _ := netip.ParseAddr(name)
 	isLocalName := !ip.IsValid() && listen.IsLocalName(name) && !isLoopback(name)
 	// The certificate is known to be untrusted only on the node's own HTTPS port. Any other port
-	// belongs to a proxy, whose certificate the node cannot see.
-	untrusted := origin.Scheme == "https" && portOf(origin) == listeners.HTTPS.Port() && (listeners.LocalCA || isLocalName || ip.IsPrivate())
+	// belongs to a proxy, whose certificate the node cannot see. The hall's name counts as untrusted
+	// too, because it may fail without the Internet.
+	untrusted := origin.Scheme == "https" && portOf(origin) == listeners.HTTPS.Port() && (listeners.LocalCA || isHall || isLocalName || ip.IsPrivate())
 	// Keep the origin if it already works for guests, if there is no HTTP listener to use instead,
 	// or if the request came through a proxy.
 	if !untrusted && !(isLocalName && origin.Scheme == "http") || !listeners.HTTP.IsValid() || c.Request.Header.Get("X-Forwarded-For") != "" {
@@ -100,8 +132,14 @@ func (c *call) usesLoopbackListener() bool {
 
 // secureOrigin returns the origin at which the caller can open the pages over HTTPS, or "".
 func (c *call) secureOrigin() string {
-	if l := c.api.listeners; l.LocalCA && l.HTTPS.IsValid() {
-		return newOrigin("https", api.Origin{Host: c.Request.Host}.Hostname(), l.HTTPS.Port()).String()
+	host := api.Origin{Host: c.Request.Host}.Hostname()
+	if isPublic, _ := c.usesCertifiedName(); isPublic {
+		return "https://" + host
+	}
+	ip, _ := netip.ParseAddr(host)
+	usesFallback := c.api.certified.localFallback && (ip.IsPrivate() || strings.HasSuffix(host, ".local"))
+	if l := c.api.listeners; (l.LocalCA || usesFallback) && l.HTTPS.IsValid() {
+		return newOrigin("https", host, l.HTTPS.Port()).String()
 	}
 	if c.Origin.Scheme == "https" {
 		return c.Origin.String()

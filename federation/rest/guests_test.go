@@ -52,6 +52,32 @@ func TestGuestOrigin(t *testing.T) {
 	}
 }
 
+func TestOriginsWithCertifiedNames(t *testing.T) {
+	t.Parallel()
+	const public, plain = "https://mill.example", "http://192.168.1.11"
+	for _, tt := range []struct {
+		page          string
+		localCA       bool
+		guest, secure string
+	}{
+		{page: public, localCA: true, guest: public, secure: public},
+		{page: "https://hall.mill.example", localCA: true, guest: plain, secure: "https://hall.mill.example"},
+		{page: plain, localCA: true, guest: plain, secure: "https://192.168.1.11"},
+		{page: plain, guest: plain, secure: "https://192.168.1.11"},
+		{page: "http://203.0.113.7", guest: "http://203.0.113.7", secure: public},
+	} {
+		a := &API{}
+		a.UseListeners(Listeners{netip.MustParseAddrPort("192.168.1.11:80"), netip.MustParseAddrPort("[::]:443"), tt.localCA})
+		a.UseCertifiedNames(func() (string, string) { return "mill.example", "hall.mill.example" }, !tt.localCA)
+		r := httptest.NewRequest("GET", tt.page, nil)
+		r.RemoteAddr = "192.168.1.1:1"
+		c := &call{api: a, Call: &api.Call{Request: r, Origin: api.Origin{Scheme: "https", Host: "mill.example"}}}
+		if guest, secure := c.guestOrigin().String(), c.secureOrigin(); guest != tt.guest || secure != tt.secure {
+			t.Errorf("%+v: got %s and %s", tt, guest, secure)
+		}
+	}
+}
+
 func TestHostsOfLoopbackListener(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t, func(o *Options) { o.Hosts = func() []string { return []string{"10.0.0.5"} } })

@@ -60,7 +60,8 @@ func (c *call) encoderOrigin() api.Origin {
 	}
 	name := local.Hostname()
 	_, notIP := netip.ParseAddr(name)
-	isPublicName := name == c.Origin.Hostname() || notIP != nil && !listen.IsLocalName(name)
+	_, isHall := c.usesCertifiedName()
+	isPublicName := name == c.Origin.Hostname() || notIP != nil && !listen.IsLocalName(name) && !isHall
 	isProxied := r.Header.Get("X-Forwarded-For") != ""
 	if !httpd.IsHost(r.Host) || isPublicName || isLoopback(name) || isProxied {
 		return c.Origin

@@ -35,7 +35,7 @@ const (
 		/admin /admin/users /admin/limits /admin/storage /admin/nodes /admin/federation /admin/instance
 		/feeds/videos.xml /feeds/videos.atom /feeds/videos.json /feeds/podcast/videos.xml?videoChannelName=concerts
 		/admin/board
-		/admin/network /admin/backup
+		/admin/network /admin/internet /admin/backup
 		/admin/search /search-index
 		/admin/plugins
 		/hall/{public} /interpret /phone-test

@@ -18,7 +18,7 @@ import (
 func (n *features) attachAlerts(deadAir *deadair.Monitor) {
 	detector := alerts.Detector{
 		Agent: n.agent, Lives: n.lives, DeadAir: deadAir, Library: n.library, Store: n.store, Capacity: n.capacity,
-		NetworkFailures: n.networkFailures, Catalog: n.catalog, DataDir: n.cfg.Data, ACME: n.acme, Backup: n.backups.Err,
+		NetworkFailures: n.networkFailures, Catalog: n.catalog, DataDir: n.cfg.Data, ACME: n.acme, Internet: n.internet, Backup: n.backups.Err,
 		PublicServer: n.monitor.PublicServer, Retention: n.retention, Mistakes: &n.mistakes, Trims: n.trims,
 		Publishing: n.publications(),
 	}

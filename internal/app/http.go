@@ -10,6 +10,7 @@ import (
 	"shoal/federation/rest"
 	"shoal/firmware/machine"
 	"shoal/firmware/portal"
+	"shoal/internal/app/netconfig/internet"
 	"shoal/internal/network/carrier"
 	"shoal/internal/network/httpd"
 	"shoal/internal/network/listen"
@@ -46,6 +47,7 @@ func (n *core) listenHTTP(ctx context.Context) (s httpSockets, err error) {
 			return s, err
 		}
 		s.secure.EvictIdle(idleLimit)
+		internet.Shield(n.cfg, s.secure)
 	}
 	if n.cfg.HTTP3 {
 		s.h3 = httpd.NewHTTP3Acceptor(n.cfg.Listen.MaxConnections, n.listenMetrics)
@@ -83,7 +85,7 @@ func (n *outputs) serveHTTP() {
 		n.addrs["http3"] = n.agent.Addr()
 	}
 	server := httpd.New(httpd.Options{
-		Handler: n.handler(), Log: n.log, Metrics: n.metrics, Direct: n.hls, DirectPrefix: hls.Prefix,
+		Handler: n.internet.Guard(n.handler()), Log: n.log, Metrics: n.metrics, Direct: n.hls, DirectPrefix: hls.Prefix,
 		DirectByPrefix: map[string]httpd.Direct{edge.ProxyPrefix: n.edge},
 		MaxBody:        rest.MaxBody, IsLongRequest: isUpload, HTTP3Port: n.port("http3"), Proxies: n.cfg.Listen.TrustedProxies,
 		BytesSent: &n.capacity.Sent,

@@ -7,6 +7,7 @@ import (
 
 	"shoal/cluster/floating"
 	"shoal/federation/follows"
+	"shoal/internal/app/netconfig/internet"
 	"shoal/internal/network/acme"
 	"shoal/internal/sys/retry"
 )
@@ -18,6 +19,7 @@ type identity struct {
 	floating     *floating.Manager // nil on a standalone node
 	tls          *tls.Config       // nil if HTTPS is off
 	acme         *acme.Manager     // nil unless certificates come from ACME
+	internet     *internet.Service
 }
 
 func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {

@@ -7,6 +7,7 @@ import (
 	"shoal/federation/rest"
 	"shoal/firmware/machine"
 	"shoal/internal/app/netconfig"
+	"shoal/internal/app/netconfig/internet"
 )
 
 // attachNetworkSettings lets administrators change the node's network settings from the browser.
@@ -26,12 +27,39 @@ func (n *site) attachNetworkSettings(store *netconfig.Store) {
 	if n.acme != nil {
 		node.Certificate = n.acme.Diagnose
 	}
-	if n.opts.DemoStream != "" { // a demo does not restart
-		node.LockedBy = "shoal demo"
-	}
+	node.LockedBy = n.networkLockedBy()
 	n.network = netconfig.NewService(store, node)
 	n.mount(n.network)
+	n.mount(n.internet)
+	n.api.UseCertifiedNames(n.internet.Names, n.acme != nil)
 	routes := machine.Forward(n.api, n.proxy, n.agent.ID(), n.agent.MayBeMember)
 	n.mux.Handle(netconfig.Path, routes)
 	n.mux.Handle(netconfig.Path+"/", routes)
+}
+
+// networkLockedBy names what locks all network settings, or returns "".
+func (n *core) networkLockedBy() string {
+	if n.opts.DemoStream != "" { // a demo does not restart
+		return "shoal demo"
+	}
+	return ""
+}
+
+// newInternet builds the service behind Admin > Network > Internet.
+func (n *identity) newInternet() *internet.Service {
+	node := internet.Node{
+		Config:     n.cfg,
+		BootID:     n.bootID,
+		Log:        n.log,
+		Auth:       n.auth,
+		HTTPS:      n.http.secure,
+		HTTPSPort:  n.port("https"),
+		ACME:       n.acme,
+		NewManager: n.newACMEManager,
+		LockedBy:   n.networkLockedBy(),
+	}
+	if !n.hasOwnDomain {
+		node.InheritedURL = n.cfg.PublicURL
+	}
+	return internet.New(node)
 }

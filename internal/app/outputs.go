@@ -123,9 +123,7 @@ func (n *streams) attachMoQ() (*moq.Server, *webtransport.Server) {
 	}
 	limit := int(min(int64(n.cfg.MoQ.MaxConnections), n.cfg.Limits.MemoryBytes()/memoryPerQUICConnection)) + spareQUICConnections
 	o := webtransport.Options{Conn: n.webtransportUDP, Sessions: server, Places: n.listenMetrics.NewConnLimiter("webtransport", limit, limit)}
-	if !n.cfg.TLS.LocalCA { // Chromium's QUIC accepts only public certificate authorities
-		o.TLS = n.tls
-	}
+	o.TLS = n.trustedTLS() // Chromium's QUIC accepts only public certificate authorities
 	quic := webtransport.New(o)
 	n.mux.Handle(webtransport.HashPattern, http.HandlerFunc(quic.ServeHash))
 	return server, quic

@@ -13,6 +13,7 @@ import (
 	setupfile "shoal/firmware/provision"
 	"shoal/internal/app/bucketconfig"
 	"shoal/internal/app/netconfig"
+	"shoal/internal/app/netconfig/internet"
 	"shoal/internal/app/recovery"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/config"
@@ -114,6 +115,7 @@ func (n *Recovery) serveHTTPS(ctx context.Context, server *httpd.Server) error {
 	if err != nil {
 		return err
 	}
+	internet.Shield(n.cfg, secure)
 	secure.EvictIdle(maxRecoveryConnections / 2)
 	n.serve(actor{
 		name: "https",

@@ -13,6 +13,7 @@ var smallFiles = []damage.File{
 	{Name: "relay.json", Part: damage.Settings, Permanent: true},       // without it, a relay would be an unclaimed node
 	{Name: postponedTalksFile, Part: damage.Settings, Permanent: true}, // without it, an unrecorded talk could be published
 	{Name: "network.json", Part: damage.Settings, Expendable: true},
+	{Name: "internet.json", Part: damage.Settings, Expendable: true},
 	{Name: "cluster/revocation.json", Part: damage.Settings, Expendable: true},
 	{Name: "cluster/offline.json", Part: damage.Settings, Expendable: true},
 	{Name: "cluster/provisional.json", Part: damage.Settings, Expendable: true},

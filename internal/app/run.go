@@ -96,6 +96,7 @@ func (n *Node) Run(ctx context.Context) error {
 		g.add(task("update trial", func(ctx context.Context) { n.updateTrial.Run(ctx, healthy, n.agent.MigrateIfAlone) }))
 	}
 	g.add(task("network settings", n.network.Run))
+	g.add(untilCanceled("internet", n.internet.Run))
 	g.add(n.readinessActor())
 	if err = g.run(ctx, stopTimeout); errors.Is(err, ErrRestart) {
 		n.savePorts()

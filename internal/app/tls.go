@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"crypto/tls"
 	"net/http"
 	"path/filepath"
 	"time"
@@ -14,34 +15,53 @@ import (
 // certificatesCheck names the readiness check that fails until ACME has provided a certificate.
 const certificatesCheck = "certificates"
 
-// setUpTLS loads certificates from files, the instance's own certificate authority or ACME.
+// setUpTLS loads certificates from files or the instance's own certificate authority, and adds
+// those from ACME.
 func (n *identity) setUpTLS() (err error) {
-	tlsCfg := n.cfg.TLS
-	if tlsCfg.LocalCA {
+	own := n.cfg.TLS
+	if own.ACME && n.cfg.HTTPS != "" {
+		n.acme, err = n.newACMEManager(acme.Config{Hosts: own.Hosts, HTTPPort: int(n.port("http")), HTTPSPort: int(n.port("https"))})
+		if err != nil {
+			return err
+		}
+		n.onClose(n.acme.Close)
+		n.health.Ready(certificatesCheck, n.acme.Ready)
+		own = listen.TLSConfig{LocalCA: true} // for addresses and local names
+	}
+	n.internet = n.newInternet()
+	if own.LocalCA {
 		n.mux.Handle("GET /ca.pem", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			// This content type makes devices offer to trust the certificate.
 			w.Header().Set("Content-Type", "application/x-x509-ca-cert")
 			http.ServeFile(w, r, filepath.Join(n.cfg.Data, listen.CAFile))
 		}))
 	}
-	switch {
-	case n.cfg.HTTPS == "":
+	if n.cfg.HTTPS == "" {
 		return nil
-	case !tlsCfg.ACME:
-		n.tls, err = tlsCfg.ServerTLSWithAliases(n.cfg.Data, n.sharedSecret, n.floating.Aliases, n.log)
-		return err
 	}
-	n.acme, err = acme.New(acme.Config{
-		Directory: tlsCfg.Directory, Email: tlsCfg.Email, Roots: tlsCfg.Roots, Hosts: tlsCfg.Hosts,
-		HTTPPort: int(n.port("http")), HTTPSPort: int(n.port("https")),
-	}, n.cluster, n.cluster, n.log)
+	ownTLS, err := own.ServerTLSWithAliases(n.cfg.Data, n.sharedSecret, n.floating.Aliases, n.log)
 	if err != nil {
 		return err
 	}
-	n.onClose(n.acme.Close)
-	n.health.Ready(certificatesCheck, n.acme.Ready)
-	n.tls = n.acme.TLSConfig()
+	n.tls = n.internet.TLSConfig(ownTLS)
 	return nil
+}
+
+// newACMEManager returns a manager that uses the configured certificate authority.
+func (n *identity) newACMEManager(c acme.Config) (*acme.Manager, error) {
+	c.Directory, c.Email, c.Roots = n.cfg.TLS.Directory, n.cfg.TLS.Email, n.cfg.TLS.Roots
+	return acme.New(c, n.cluster, n.cluster, n.log)
+}
+
+// trustedTLS returns a configuration that never uses the local certificate authority, or nil.
+func (n *identity) trustedTLS() *tls.Config {
+	switch {
+	case n.acme != nil:
+		return n.acme.TLSConfig()
+	case n.cfg.TLS.LocalCA:
+		return nil
+	}
+	return n.tls
 }
 
 // redirectToHTTPS redirects plain HTTP requests for the public host once it has a certificate.

@@ -161,6 +161,7 @@ func rootPages(c *community) []pageCase {
 		{"notifications", "/my/notifications", `document.querySelectorAll('#notifications li').length >= ` + strconv.Itoa(len(notificationTypes)) + ` && !document.querySelector('#told').hidden`},
 		{"users", "/admin/users", `document.querySelectorAll('#users details').length >= 4`},
 		{"limits", "/admin/limits", `document.querySelector('#max-lives').value === '20'`},
+		{"internet", "/admin/internet", `document.querySelector('#dns-token')?.checkVisibility()`},
 		{"network", "/admin/network", `document.querySelector('#protocol-srt')?.checkVisibility()`},
 		{"backup", "/admin/backup", `document.querySelector('#backup-form').checkVisibility()`},
 		{"storage", "/admin/storage", `document.querySelector('#kept .row')`},

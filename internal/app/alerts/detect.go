@@ -11,6 +11,7 @@ import (
 	"shoal/cluster/agent"
 	"shoal/firmware/board"
 	"shoal/ingest/limit"
+	"shoal/internal/app/netconfig/internet"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/library"
 	"shoal/internal/catalog/offline"
@@ -46,7 +47,8 @@ type Detector struct {
 	NetworkFailures string
 	Catalog         *catalog.Catalog
 	DataDir         string
-	ACME            *acme.Manager // nil unless certificates come from ACME
+	ACME            *acme.Manager     // nil unless certificates come from ACME
+	Internet        *internet.Service // may be nil
 	// Backup returns the error of the last daily backup, or nil.
 	Backup func() error
 	// Publishing holds the logins at other servers.
@@ -94,8 +96,14 @@ func (d *Detector) encoderMistakes() []Problem {
 
 // certificateProblems reports the hosts whose certificate cannot be obtained or renewed.
 func (d *Detector) certificateProblems() (all []Problem) {
+	if d.Internet != nil {
+		for _, f := range d.Internet.Failures() {
+			// The prefix of the subject makes the UI link to the Internet page.
+			all = append(all, Problem{Kind: CertificateFailed, Warning: f.StillValid, Subject: "internet:" + f.Host, Name: f.Host, Detail: f.Err.Error()})
+		}
+	}
 	if d.ACME == nil {
-		return nil
+		return all
 	}
 	for host, err := range d.ACME.RenewalErrors() {
 		all = append(all, Problem{Kind: CertificateFailed, Warning: d.ACME.HasCertificate(host), Subject: host, Name: host, Detail: err.Error()})

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import en from "./locales/en/errors.json";
 import federation from "./locales/en/federation.json";
+import internet from "./locales/en/internet.json";
 import updates from "./locales/en/updates.json";
 import upload from "./locales/en/upload.json";
 import fr from "./locales/fr/errors.json";
@@ -28,8 +29,8 @@ test("every server error code has an English and a French text", () => {
   );
   codes.push(...findAll(/\bCode\w+ += "([a-z_]+)"/g, readFileSync(join(SHOAL_UI, "../../api/codes.go"), "utf8")));
   const keys = [...new Set(codes)].map((code) => `error.${code}`).sort();
-  // Only Admin > Updates loads its errors. locales.test.ts checks that French has the same keys.
-  const updateKeys = Object.keys(updates).filter((key) => key.startsWith("error."));
+  // Some pages load their own errors. locales.test.ts checks that French has the same keys.
+  const updateKeys = Object.keys({ ...updates, ...internet }).filter((key) => key.startsWith("error."));
   assert.deepEqual([...Object.keys(en), ...updateKeys].sort(), keys);
   assert.deepEqual([...Object.keys(fr), ...updateKeys].sort(), keys);
 });

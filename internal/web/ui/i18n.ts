@@ -38,6 +38,7 @@ import type livecaptions from "./locales/en/livecaptions.json";
 import type login from "./locales/en/login.json";
 import type moderation from "./locales/en/moderation.json";
 import type my from "./locales/en/my.json";
+import type internet from "./locales/en/internet.json";
 import type network from "./locales/en/network.json";
 import type nodes from "./locales/en/nodes.json";
 import type notifications from "./locales/en/notifications.json";
@@ -113,6 +114,7 @@ export type Key =
   | keyof typeof mirrors
   | keyof typeof moderation
   | keyof typeof my
+  | keyof typeof internet
   | keyof typeof network
   | keyof typeof nodes
   | keyof typeof notifications

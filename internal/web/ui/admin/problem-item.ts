@@ -39,7 +39,7 @@ function pageOf(p: Problem): string | undefined {
     repair_unverified: "/admin/backup",
     file_lost: network,
     backup_failed: "/admin/backup",
-    certificate_failed: "/admin/network",
+    certificate_failed: p.subject.startsWith("internet:") ? "/admin/internet" : "/admin/network",
     node_lost: "/admin/nodes",
     no_quorum: "/admin/nodes",
     floating: "/admin/nodes",

@@ -26,3 +26,13 @@ export const confirmNetworkSettings = (node: string): Promise<void> =>
 
 export const checkPublicUrl = (node: string): Promise<Reachability> =>
   call("GET", url(node, "/check"), { patience: 15_000 });
+
+export type Internet = Reply<"getInternet">;
+
+export const getInternet = (node: string): Promise<Internet> => call("GET", url(node, "/internet"));
+
+export const checkInternetLine = (node: string): Promise<Internet> =>
+  call("GET", url(node, "/internet/line"), { patience: 30_000 });
+
+export const changeInternet = (node: string, json: Body<"changeInternet">): Promise<void> =>
+  call<void>("PUT", url(node, "/internet"), { json, patience: 30_000 }).catch(ignoreAuditFailure);

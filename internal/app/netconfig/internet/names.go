@@ -1,0 +1,201 @@
+package internet
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"shoal/internal/network/acme"
+	"shoal/internal/network/dyndns"
+	"shoal/internal/sys/retry"
+)
+
+const (
+	lookupTimeout       = 3 * time.Second
+	mappingPollInterval = 200 * time.Millisecond
+)
+
+// managedName is the state of the job that maintains a name's address and certificate.
+type managedName struct {
+	restart signal
+	manager atomic.Pointer[acme.Manager] // nil while the name is not served
+	failure atomic.Pointer[error]        // of the last address check; nil after a success
+}
+
+func (n *managedName) hasCertificate(host string) bool {
+	m := n.manager.Load()
+	return m != nil && m.HasCertificate(host)
+}
+
+// addressError returns why the name may not point at the node.
+func (n *managedName) addressError() error {
+	if failure := n.failure.Load(); failure != nil {
+		return *failure
+	}
+	return nil
+}
+
+// certificateError returns why the certificate could not be obtained or renewed.
+func (n *managedName) certificateError(host string) error {
+	if m := n.manager.Load(); m != nil {
+		return m.RenewalErrors()[host]
+	}
+	return nil
+}
+
+// report stores the result of an address check, and logs the first of a series of failures.
+func (s *Service) report(n *managedName, host string, err error) {
+	if err == nil {
+		n.failure.Store(nil)
+	} else if n.failure.Swap(&err) == nil {
+		s.node.Log.Warn("failed to update the DNS name", "host", host, "error", err)
+	}
+}
+
+// certify serves a name's stored certificate until ctx ends. It orders or renews it only after the
+// signal that the name is up to date, which shows that the line and the clock work. An earlier
+// attempt would count against the authority's limits, and delay the next one.
+func (s *Service) certify(ctx context.Context, n *managedName, cfg acme.Config, ready signal) {
+	m, err := s.node.NewManager(cfg)
+	if err != nil {
+		s.node.Log.Error("cannot obtain certificates", "error", err)
+		return
+	}
+	defer m.Close()
+	m.Load(ctx)
+	n.manager.Store(m)
+	defer n.manager.Store(nil)
+	if ready.wait(ctx) {
+		_ = m.Run(ctx) // always nil
+	}
+}
+
+// runPublicName maintains the name from the first time that the node is opened. A closed node
+// still updates it, so that the service does not delete it.
+func (s *Service) runPublicName(ctx context.Context) {
+	current, isOpen := s.settings.Load(), s.access() == accessOpen
+	if !isOpen && !current.PublicRecord.Address.IsValid() || s.belongsToOtherNode(current.Account.Name) {
+		return
+	}
+	host, client, ready := current.Account.Name, dyndns.New(current.Account), newSignal()
+	var certifying sync.WaitGroup
+	defer certifying.Wait()
+	defer s.public.failure.Store(nil)
+	if isOpen {
+		cfg := acme.Config{Hosts: []string{host}, HTTPSPort: int(s.node.HTTPSPort), NoHTTPChallenge: true}
+		certifying.Go(func() { s.certify(ctx, &s.public, cfg, ready) })
+		s.awaitMapping(ctx)
+	}
+	isWaiting := isOpen
+	for record, err := range client.Follow(ctx, host, current.PublicRecord, s.addressFinder(client)) {
+		s.report(&s.public, host, err)
+		s.record(current.Account, func(next *settings) {
+			if record.Address != next.PublicRecord.Address {
+				next.Reached = time.Time{}
+			}
+			next.PublicRecord = record
+		})
+		if err == nil && isWaiting {
+			client.AwaitAddress(ctx, host, record.Address)
+			ready.send()
+			isWaiting = false
+		}
+	}
+}
+
+// belongsToOtherNode reports whether publishing a name would take it from the cluster's public
+// server.
+func (s *Service) belongsToOtherNode(name string) bool {
+	return s.node.InheritedURL == "https://"+name
+}
+
+// awaitMapping waits until the router has granted or refused the port.
+func (s *Service) awaitMapping(ctx context.Context) {
+	for range retry.Poll(ctx, mappingPollInterval) {
+		if s.mapping.Load() != nil {
+			return
+		}
+	}
+}
+
+func (s *Service) runHallName(ctx context.Context) {
+	current := s.settings.Load()
+	if !current.Hall || s.node.HTTPS == nil {
+		return
+	}
+	host, client, ready := current.hallName(), dyndns.New(current.Account), newSignal()
+	var certifying sync.WaitGroup
+	defer certifying.Wait()
+	defer s.hall.failure.Store(nil)
+	defer s.hallBlocked.Store(false)
+	cfg := acme.Config{Hosts: []string{host}, SetTXT: client.SetTXT}
+	certifying.Go(func() { s.certify(ctx, &s.hall, cfg, ready) })
+	var served netip.Addr
+	for record, err := range client.Follow(ctx, host, current.HallRecord, findLocalAddress) {
+		s.report(&s.hall, host, err)
+		s.record(current.Account, func(next *settings) { next.HallRecord = record })
+		if err == nil && served != record.Address {
+			ready.send()
+			client.AwaitAddress(ctx, host, record.Address)
+			served = record.Address
+		}
+		if record.Address.IsValid() { // an earlier look-up would leave a negative answer in caches
+			s.hallBlocked.Store(!resolvesTo(ctx, host, localAddress()))
+		}
+	}
+}
+
+func findLocalAddress(context.Context) (netip.Addr, error) {
+	addr := localAddress()
+	if !addr.IsValid() {
+		return addr, errors.New("this machine has no IPv4 address")
+	}
+	return addr, nil
+}
+
+// resolvesTo asks the network's resolver, which may filter private addresses to prevent rebinding.
+func resolvesTo(ctx context.Context, host string, addr netip.Addr) bool {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	found, _ := net.DefaultResolver.LookupHost(ctx, host+".")
+	return slices.Contains(found, addr.String())
+}
+
+// Failure explains why a name has no certificate, or is about to lose it.
+type Failure struct {
+	Host       string
+	Err        error
+	StillValid bool
+}
+
+// Failures lists the names that need attention. Being offline with a fresh certificate does not.
+func (s *Service) Failures() (all []Failure) {
+	check := func(n *managedName, host string) {
+		addressErr, certErr, valid := n.addressError(), n.certificateError(host), n.hasCertificate(host)
+		isMissing := !valid && addressErr != nil && n.manager.Load() != nil
+		if certErr != nil || isMissing || errors.Is(addressErr, dyndns.ErrRejected) {
+			all = append(all, Failure{Host: host, Err: errors.Join(certErr, addressErr), StillValid: valid})
+		}
+	}
+	current := s.settings.Load()
+	check(&s.public, current.Account.Name)
+	check(&s.hall, current.hallName())
+	return all
+}
+
+// Names returns the names that the node serves with certificates of this package, or "".
+func (s *Service) Names() (public, hall string) {
+	current := s.settings.Load()
+	if s.access() == accessOpen {
+		public = current.Account.Name
+	}
+	if current.Hall {
+		hall = current.hallName()
+	}
+	return public, hall
+}

@@ -1,0 +1,174 @@
+// Package internet makes a node behind a home router reachable. It keeps a DNS name pointed at the
+// router, forwards port 443 and obtains a certificate. It also certifies a name for the node's
+// private address, for use in the hall. It contacts nothing until an administrator asks.
+//
+// Unlike those of package netconfig, these settings apply without a restart or a trial. They add
+// certificates to a running HTTPS listener, so a name is proven before it becomes the public URL.
+package internet
+
+import (
+	"context"
+	"log/slog"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"shoal/internal/catalog/auth"
+	"shoal/internal/config"
+	"shoal/internal/network/acme"
+	"shoal/internal/network/listen"
+	"shoal/internal/network/portmap"
+	"shoal/internal/sys/retry"
+)
+
+const (
+	publicPort = 443
+	// closeDelay lets the reply reach an administrator who closes the node from outside.
+	closeDelay = time.Second
+	// Let's Encrypt allows five failed validations an hour, of which opening the node may use one.
+	retryBurst, retryInterval = 3, 15 * time.Minute
+)
+
+// Node describes the running node to a Service.
+type Node struct {
+	Config *config.Config
+	BootID string
+	Log    *slog.Logger
+	Auth   *auth.Auth
+	// HTTPS is nil, and HTTPSPort is 0, if HTTPS is off.
+	HTTPS     *listen.TCP
+	HTTPSPort uint16
+	// ACME holds the certificates of the configured hosts. It is nil without tls.acme.
+	ACME *acme.Manager
+	// NewManager completes a configuration with the node's certificate authority and storage.
+	NewManager func(acme.Config) (*acme.Manager, error)
+	// InheritedURL is the public URL if it comes from another node, and otherwise "".
+	InheritedURL string
+	// LockedBy, if not empty, names what forbids changes.
+	LockedBy string
+}
+
+// Service applies the settings. It is safe for concurrent use.
+type Service struct {
+	node     Node
+	settings atomic.Pointer[settings]
+	updating chan struct{} // a lock that is held during disk writes
+	retries  *rate.Limiter
+
+	public, hall managedName
+	restartPort  signal
+	visited      signal // a client on the Internet has connected
+
+	line        atomic.Pointer[Line]            // nil until the router has been asked
+	mapping     atomic.Pointer[portmap.Mapping] // likewise
+	hallBlocked atomic.Bool                     // the network's resolver hides the hall's name
+}
+
+// New returns a service with the stored settings.
+func New(node Node) *Service {
+	s := &Service{
+		node:        node,
+		updating:    make(chan struct{}, 1),
+		retries:     rate.NewLimiter(rate.Every(retryInterval), retryBurst),
+		public:      managedName{restart: newSignal()},
+		hall:        managedName{restart: newSignal()},
+		restartPort: newSignal(),
+		visited:     newSignal(),
+	}
+	stored, err := readSettings(node.Config.Data)
+	if err != nil {
+		node.Log.Error("ignoring the Internet settings", "error", err)
+	}
+	s.settings.Store(stored)
+	return s
+}
+
+// Run applies the settings until ctx ends, and then releases the router's port.
+func (s *Service) Run(ctx context.Context) error {
+	var jobs sync.WaitGroup
+	jobs.Go(func() { supervise(ctx, s.restartPort, s.runPort) })
+	jobs.Go(func() { supervise(ctx, s.public.restart, s.runPublicName) })
+	jobs.Go(func() { supervise(ctx, s.hall.restart, s.runHallName) })
+	jobs.Go(func() { s.recordVisits(ctx) })
+	jobs.Wait()
+	return nil
+}
+
+// A signal wakes one goroutine. Sending never blocks.
+type signal chan struct{}
+
+func newSignal() signal { return make(signal, 1) }
+
+func (s signal) send() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// wait returns false if ctx ends first.
+func (s signal) wait(ctx context.Context) bool {
+	select {
+	case <-s:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// supervise runs a job, and starts it again after each signal.
+func supervise(ctx context.Context, restart signal, job func(context.Context)) {
+	for ctx.Err() == nil {
+		jobCtx, cancel := context.WithCancel(ctx)
+		var running sync.WaitGroup
+		running.Go(func() { job(jobCtx) })
+		restart.wait(ctx)
+		cancel()
+		running.Wait()
+	}
+}
+
+// access returns the effective settings.Access. A node with certificate files or tls.acme is
+// published by its operator, so it is neither opened nor closed here.
+func (s *Service) access() string {
+	if s.node.HTTPS == nil || !s.node.Config.TLS.LocalCA {
+		return ""
+	}
+	return s.settings.Load().Access
+}
+
+func (s *Service) runPort(ctx context.Context) {
+	switch s.access() {
+	case accessOpen:
+		s.node.HTTPS.Refuse(nil)
+		portmap.RunTCP(ctx, s.node.HTTPSPort, publicPort, func(m portmap.Mapping) { s.mapping.Store(&m) })
+		s.mapping.Store(nil)
+	case accessClosed:
+		// The router keeps established connections, and any rule that its owner has entered.
+		_ = retry.Sleep(ctx, closeDelay)
+		s.node.HTTPS.Refuse(isOutside)
+	}
+}
+
+func (s *Service) recordVisits(ctx context.Context) {
+	for s.visited.wait(ctx) {
+		s.record(s.settings.Load().Account, func(next *settings) {
+			if next.Access == accessOpen && next.Reached.IsZero() {
+				next.Reached = time.Now()
+			}
+		})
+	}
+}
+
+// localAddress returns the node's address on the local network, or the zero Addr.
+func localAddress() netip.Addr {
+	for _, host := range listen.Hosts() {
+		if addr, _ := netip.ParseAddr(host); addr.Is4() {
+			return addr
+		}
+	}
+	return netip.Addr{}
+}

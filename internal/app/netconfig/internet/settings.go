@@ -1,0 +1,98 @@
+package internet
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"shoal/internal/network/dyndns"
+	"shoal/internal/sys/damage"
+)
+
+// fileName is the name of the settings file in the data directory.
+const fileName = "internet.json"
+
+// Values of settings.Access. A node that was never opened has neither, and filters nothing.
+const (
+	accessOpen   = "open"
+	accessClosed = "closed"
+)
+
+type settings struct {
+	Account dyndns.Account `json:"account"`
+	Access  string         `json:"access,omitempty"`
+	Hall    bool           `json:"hall,omitempty"`
+
+	PublicRecord dyndns.Record `json:"publicRecord,omitzero"`
+	HallRecord   dyndns.Record `json:"hallRecord,omitzero"`
+	// Reached is when a client on the Internet first connected to the address in PublicRecord.
+	Reached time.Time `json:"reached,omitzero"`
+}
+
+// hallName returns the name of the node's private address, or "" if the account cannot have one.
+func (s *settings) hallName() string {
+	if s.Account.Token == "" {
+		return ""
+	}
+	return "hall." + s.Account.Name
+}
+
+// readSettings returns the stored settings. If they are unreadable, it returns those of a closed
+// node with the error, because the router may still forward the port.
+func readSettings(dataDir string) (*settings, error) {
+	var s settings
+	text, err := os.ReadFile(filepath.Join(dataDir, fileName))
+	if err == nil {
+		err = json.Unmarshal(text, &s)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return &settings{Access: accessClosed}, fmt.Errorf("read %s: %w", fileName, err)
+	}
+	return &s, nil
+}
+
+// update edits the settings, stores them if they have changed, and restarts the affected jobs.
+func (s *Service) update(edit func(*settings) error) error {
+	s.updating <- struct{}{}
+	defer func() { <-s.updating }()
+	old := *s.settings.Load()
+	next := old
+	if err := edit(&next); err != nil || next == old {
+		return err
+	}
+	text, err := json.Marshal(next)
+	if err == nil {
+		err = damage.WriteFile(filepath.Join(s.node.Config.Data, fileName), append(text, '\n'))
+	}
+	if err != nil {
+		return fmt.Errorf("save Internet settings: %w", err)
+	}
+	s.settings.Store(&next)
+	if next.Access != old.Access {
+		s.restartPort.send()
+	}
+	if next.Account != old.Account || next.Access != old.Access {
+		s.public.restart.send()
+	}
+	if next.Account != old.Account || next.Hall != old.Hall {
+		s.hall.restart.send()
+	}
+	return nil
+}
+
+// record stores what a job has found out about an account, unless that has been replaced.
+func (s *Service) record(account dyndns.Account, edit func(*settings)) {
+	err := s.update(func(next *settings) error {
+		if next.Account == account {
+			edit(next)
+		}
+		return nil
+	})
+	if err != nil {
+		s.node.Log.Warn("failed to record the state of the DNS name", "error", err)
+	}
+}

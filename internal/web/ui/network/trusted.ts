@@ -1,0 +1,19 @@
+// Finds HTTPS without a certificate warning, from a page that was opened by the server's address.
+import type { Reply } from "../api/types.ts";
+
+async function ask(origin: string): Promise<Reply<"getTrustedOrigin">> {
+  const response = await fetch(`${origin}/api/v1/shoal/trusted-origin`);
+  return response.json();
+}
+
+/** Returns an origin that this browser trusts and that leads to the same node. A failed navigation could not go back. */
+export async function findTrustedOrigin(): Promise<string | undefined> {
+  try {
+    const here = await ask("");
+    if (!here.origin) return undefined;
+    const there = await ask(here.origin);
+    return there.boot === here.boot ? here.origin : undefined;
+  } catch {
+    return undefined; // the name does not resolve here, or its certificate has expired
+  }
+}

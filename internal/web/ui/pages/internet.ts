@@ -1,0 +1,218 @@
+// Admin > Internet: makes a node behind a home router reachable, and certifies a name for its hall.
+import { showNodeTabs } from "../admin/nodetabs.ts";
+import { Failure } from "../api/call.ts";
+import {
+  changeInternet,
+  checkInternetLine,
+  getInternet,
+  getNetworkSettings,
+  type Internet,
+  type NetworkChange,
+  type NetworkSettings,
+} from "../api/network.ts";
+import { button, outcome, words } from "../buttons.ts";
+import { confirmed } from "../confirm.ts";
+import { el, find, refill } from "../dom.ts";
+import { onSubmit, showFilled } from "../form.ts";
+import { type Key, say } from "../i18n.ts";
+import { applyNetwork, notListening } from "../network/apply.ts";
+import {
+  hallState,
+  hasFailed,
+  type Lines,
+  lineState,
+  nameState,
+  portState,
+  proofState,
+} from "../network/internet-states.ts";
+import { federationState } from "../network/states.ts";
+import { qrCode } from "../qr.ts";
+import "../words/internet.ts";
+import { isAdmin, startMyPage, whileSeen } from "./common.ts";
+
+const refreshInterval = 2000; // ms
+
+await startMyPage(isAdmin);
+const node = new URLSearchParams(location.search).get("node") ?? "";
+const provider = find<HTMLSelectElement>("#dns-provider");
+const name = find<HTMLInputElement>("#dns-name");
+const token = find<HTMLInputElement>("#dns-token");
+const updateUrl = find<HTMLInputElement>("#dns-url");
+const password = find<HTMLInputElement>("#open-password");
+const federate = find<HTMLInputElement>("#federate");
+const forgetOutcome = outcome();
+const forget = button("internet.name.forget", "", forgetOutcome, forgetName);
+// The forms are hidden until both are loaded.
+let state: Internet;
+let network: NetworkSettings;
+let lastRefresh = 0;
+let lastShown = 0;
+
+const publicUrl = () => `https://${state.public.name}`;
+
+function showLines(selector: string, lines: Lines): void {
+  const shown = lines.filter((line) => line !== false);
+  const texts = shown.map((line) => line.textContent);
+  refill(find(selector), texts, () => shown);
+}
+
+function showProvider(): void {
+  find("#dns-token-row").hidden = provider.value !== "desec";
+  find("#dns-url-row").hidden = provider.value === "desec";
+}
+
+/** Offers the other ways below the step that shows that this one may not work. */
+function showAlternatives(): void {
+  const list = find("#alternatives");
+  const isBehindNAT = state.line?.kind === "carrier" || state.line?.kind === "nested";
+  const proofFailed = state.public.certificateError !== "" && state.public.addressError === "";
+  const step = find(isBehindNAT ? "#line-state" : "#proof-retry");
+  if (step.nextElementSibling !== list) step.after(list);
+  list.hidden = !isBehindNAT && !proofFailed;
+}
+
+function showPort(): void {
+  const isOpen = state.public.on;
+  const hasOwnCertificate = network.https.mode === "public" || network.https.mode === "files";
+  const canOpen = state.provider !== "none" && !hasOwnCertificate && state.line?.kind !== "carrier";
+  find("#own-certificate").hidden = !hasOwnCertificate;
+  find("#port-form").hidden = !canOpen && !isOpen;
+  find("#open-password-row").hidden = isOpen;
+  say(find("#port-toggle"), isOpen ? "internet.close" : "internet.open");
+  find("#port-toggle").classList.toggle("strong", !isOpen);
+  showLines("#port-state", portState(state, network.https.port));
+}
+
+function showProof(): void {
+  const url = publicUrl();
+  const { on, valid } = state.public;
+  find("#proof-form").hidden = !on;
+  find("#proof-retry").hidden = !hasFailed(state.public);
+  showLines("#proof-state", proofState(state));
+  refill(find("#proof-link"), [valid, url], () =>
+    valid ? [words("p", "internet.proof.phone"), qrCode(url), el("a", { href: url }, url)] : [],
+  );
+  const isAdopted = network.publicUrl.active === url;
+  find("#adopt-form").hidden = !valid;
+  showLines("#adopt-state", [words("p", isAdopted ? "internet.adopt.done" : "internet.adopt.hint", { url })]);
+  const showsFederation = isAdopted || network.federation.lockedBy !== "";
+  showLines("#federate-state", showsFederation ? federationState(network.federation) : []);
+}
+
+function showHall(): void {
+  showLines("#hall-state", hallState(state));
+  find("#hall-actions").hidden = state.provider !== "desec";
+  say(find("#hall-toggle"), state.hall.on ? "internet.hall.off" : "internet.hall.on");
+  find("#hall-retry").hidden = !state.hall.on || !(hasFailed(state.hall) || state.hallBlocked);
+}
+
+async function refresh(): Promise<void> {
+  const current = ++lastRefresh;
+  const replies = await Promise.all([getInternet(node), getNetworkSettings(node)]);
+  if (current < lastShown) return;
+  lastShown = current;
+  [state, network] = replies;
+  showLines("#line-state", lineState(state));
+  showAlternatives();
+  showLines("#name-state", nameState(state));
+  name.readOnly = state.provider !== "none";
+  forget.hidden = state.provider === "none";
+  showPort();
+  showProof();
+  showHall();
+}
+
+async function fill(): Promise<void> {
+  await refresh();
+  provider.value = state.provider === "url" ? "url" : "desec";
+  name.value = state.public.name;
+  token.value = "";
+  updateUrl.value = "";
+  const { on, status, lockedBy } = network.federation;
+  federate.disabled = lockedBy !== "";
+  federate.checked = federate.disabled ? on : status === "active";
+  showProvider();
+}
+
+/** Shows a note in a form while a slow action runs. */
+async function withNote<T>(form: string, key: Key, action: () => Promise<T>): Promise<T> {
+  const note = words("p", key, undefined, "hint");
+  note.setAttribute("role", "status");
+  find(form).append(note);
+  return action().finally(() => note.remove());
+}
+
+async function restartWith(form: string, change: NetworkChange): Promise<void> {
+  const settings = await withNote(form, "network.restarting", () => applyNetwork(change, { node }));
+  if (!settings) throw new Failure(409, "", "restart_interrupts", 0); // the admin has declined
+}
+
+async function requireHTTPS(form: string): Promise<void> {
+  if (network.https.failed) throw notListening();
+  if (network.https.mode === "off") await restartWith(form, { https: { mode: "local" } });
+}
+
+async function forgetName(): Promise<void> {
+  const question = {
+    title: "internet.name.forget",
+    text: "internet.name.warning",
+    yes: "internet.name.forget",
+  } as const;
+  if (!(await confirmed(question))) return;
+  if (network.publicUrl.value === publicUrl() && state.port !== "unused" && network.publicUrl.lockedBy === "") {
+    await restartWith("#name-form", { publicUrl: "" });
+  }
+  await changeInternet(node, { name: "" });
+  await fill();
+  name.focus();
+}
+
+function onStep(form: string, action: (pressed: HTMLElement | null) => Promise<unknown>): void {
+  onSubmit(find(form), {
+    send: async (pressed) => {
+      await action(pressed);
+      await refresh();
+    },
+  });
+}
+
+find("#name-form .form-actions").append(forget, forgetOutcome);
+say(find("#dns-url-hint"), "internet.url.hint", { placeholder: "{ip}" });
+provider.addEventListener("change", showProvider);
+
+onStep("#line-form", () => withNote("#line-form", "internet.port.asking", () => checkInternetLine(node)));
+onSubmit(find("#name-form"), {
+  send: async () => {
+    const secret = provider.value === "desec" ? { token: token.value } : { updateUrl: updateUrl.value };
+    await changeInternet(node, { name: name.value, ...secret });
+    await fill();
+  },
+  done: "form.saved",
+});
+onStep("#port-form", async () => {
+  const open = !state.public.on;
+  if (open) await requireHTTPS("#port-form");
+  await changeInternet(node, { open, password: password.value });
+  password.value = "";
+  find("#port-toggle").focus();
+});
+onStep("#proof-form", async () => {
+  await changeInternet(node, { retry: true });
+  find("#proof-heading").focus();
+});
+onStep("#adopt-form", () => {
+  const change: NetworkChange = {};
+  if (network.publicUrl.active !== publicUrl()) change.publicUrl = publicUrl();
+  if (!federate.disabled) change.federation = federate.checked;
+  return restartWith("#adopt-form", change);
+});
+onStep("#hall-form", async (pressed) => {
+  const change = pressed?.id === "hall-retry" ? { retry: true } : { hall: !state.hall.on };
+  if (change.hall) await requireHTTPS("#hall-form");
+  await changeInternet(node, change);
+  find("#hall-toggle").focus();
+});
+
+showNodeTabs(find("#internet-nodes"), node).catch(console.warn); // the selected node works without the list
+await showFilled(find("#internet-steps"), fill);
+whileSeen(refreshInterval, () => refresh().catch(console.warn)); // the node may be restarting
