@@ -92,6 +92,7 @@ func TestOrganizer(t *testing.T) {
 	}
 	phone.Click(".edge")
 	phone.Wait(waitTimeout, `Number(document.querySelector("#seek").max) - Number(document.querySelector("#seek").value) < 5`)
+	phone.Wait(waitTimeout, playerPhaseIs("playing")) // a connection that overlaps the end is refused
 
 	// The organizer ends the stream from the studio.
 	p.Click("#end")
