@@ -101,6 +101,10 @@ func TestGuestReadsAndListens(t *testing.T) {
 	startInterpreting(crew.Page, interpreterLink)
 	guest.Goto(h.node.URL("/w/" + v.UUID))
 	watchInLanguage(guest.Page, "fr")
+	guest.Reload()
+	guest.awaitText("#language-button", "Français")
+	guest.Click("#name") // a browser may need any tap before it plays the remembered language
+	awaitTone(guest.Page, true)
 	listenInRoom(guest.Page, "fr")
 	guest.awaitText("#status", "listening live")
 }

@@ -56,8 +56,8 @@ async function showOwner(who: Owner): Promise<void> {
   find("#owner-banner").replaceChildren(...(wide ? [banner(wide)] : []));
   find("#owner-text").replaceChildren(...render(who.description ?? ""));
   const above = find("#owner-of");
-  // The first administrator's default name means nothing to a guest.
-  if (kind === "c" && who.ownerAccount && who.ownerAccount.displayName !== "root") above.append(el("a", { href: `/a/${encodeURIComponent(who.ownerAccount.name + host)}` }, who.ownerAccount.displayName));
+  // Neither the same name again nor the first administrator's default name helps a guest.
+  if (kind === "c" && who.ownerAccount && ![who.displayName, "root"].includes(who.ownerAccount.displayName)) above.append(el("a", { href: `/a/${encodeURIComponent(who.ownerAccount.name + host)}` }, who.ownerAccount.displayName));
   if (host) above.append(` ${host}`);
   find<HTMLAnchorElement>("#feed").href = `/feeds/videos.xml?${kind === "c" ? "videoChannelName" : "accountName"}=${encodeURIComponent(name)}`;
   find<HTMLAnchorElement>("#podcast").href = `/feeds/podcast/videos.xml?videoChannelId=${who.id}`;
