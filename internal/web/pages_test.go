@@ -146,6 +146,7 @@ func rootPages(c *community) []pageCase {
 	return []pageCase{
 		{"setup", "/setup", `!document.querySelector('#setup-again').hidden`},
 		{"studio", "/studio", `document.querySelectorAll('#lives .row').length === 3`},
+		{"new-stream", "/studio?radio", visible("#create-form")},
 		{"desk", "/studio/" + liveUUID, `document.querySelector('.player[data-phase=playing]') && document.querySelector('.finding[data-code=keyframe_distance]') && document.querySelector('.finding[data-code=b_frames]') && document.querySelector('#code .qr') && document.querySelector('.chart-line').getAttribute('d')`},
 		{"desk-waiting", "/studio/" + otherUUID, `document.querySelector('#code .qr') && !document.querySelector('#declared').hidden && document.querySelector('#source-capture')`},
 		{"upload", "/my/upload", `document.querySelector('#upload-privacy').value`},
