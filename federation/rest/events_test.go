@@ -117,7 +117,12 @@ func TestRehearsalAPI(t *testing.T) {
 	s.lives.status[v.LiveID()] = broadcast.Status{
 		Live: broadcast.Live{Keep: time.Hour}, State: broadcast.Interrupted, Recording: broadcast.RecordingStatus{On: true},
 	}
-	s.do("alice", "GET", studio, nil).want(200).wantFields("live.onBreak", true, "live.sourceLost", true, "rehearsalRunning", false, "recording.rewindOnly", true)
+	s.do("alice", "GET", studio, nil).want(200).wantFields("live.onBreak", true, "rehearsalRunning", false, "recording.rewindOnly", true)
+
+	// A source that still feeds the preview is about to resume.
+	s.do("alice", "GET", studio, nil).want(200).wantFields("live.sourceLost", nil)
+	delete(s.lives.status, id)
+	s.do("alice", "GET", studio, nil).want(200).wantFields("live.sourceLost", true)
 }
 
 func TestSetUpChannelIsDefault(t *testing.T) {
