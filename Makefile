@@ -47,7 +47,7 @@ stage-%:
 # Building
 
 .PHONY: run build install
-run: build ## build and run a temporary server with a demo stream (ARGS="--http :9000" adds flags)
+run: build ## build and run a temporary server with a small live event (ARGS="--nodes 3" adds flags)
 	exec build/shoal demo $(ARGS)
 
 build: ## build build/shoal for this machine

@@ -15,12 +15,7 @@ var root = command{
 		summary: "Run a node",
 		details: "The first start creates the user root and prints its password once.",
 		example: "shoal serve --data /var/lib/shoal --http :8080",
-	}, {
-		name: "shoal demo", run: demo, config: wholeConfig,
-		summary: "Run a temporary node with a sample live stream",
-		details: "The demo uses a temporary data directory and deletes it on exit.",
-		example: "shoal demo --http :9000",
-	}, relayCommand, clusterCommand, configCommand, doctorCommand, {
+	}, demoCommand, relayCommand, clusterCommand, configCommand, doctorCommand, {
 		name: "shoal password", args: "USER [-]", run: resetPassword,
 		summary: "Reset a user's password",
 		details: "Prints a temporary password. With -, reads the new password from standard input instead.\nThe node must be running.",

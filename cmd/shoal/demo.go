@@ -2,146 +2,72 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
 	"fmt"
 	"io"
-	"log/slog"
-	"net"
-	"os"
-	"syscall"
-	"time"
+	"slices"
+	"strconv"
 
-	"shoal/internal/app"
-	"shoal/internal/config"
+	"shoal/internal/app/demo"
 	"shoal/internal/network/listen"
-	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/obs"
-	"shoal/internal/sys/retry"
 )
 
-// These are the names of the demo's streams. The first plays the embedded clip, and the second
-// waits for the user's encoder.
-const (
-	demoStream = "demo"
-	userStream = "yours"
-)
+var demoCommand = command{
+	name: "shoal demo", run: runDemo, config: wholeConfig,
+	summary: "Run a temporary server with a small live event",
+	details: "The demo uses a temporary data directory and deletes it on exit.",
+	example: "shoal demo --http :9000",
+	flags: []option{{
+		name:        "nodes",
+		placeholder: "N",
+		help:        "run a cluster of 3 or 5 nodes, which you can stop and start in the browser",
+	}},
+}
 
-// demo runs a temporary node with a sample stream until ctx ends, and then deletes its data.
-func demo(ctx context.Context, c *invocation) error {
-	cfg, stdout, stderr := c.cfg, c.out, c.errOut
-	// Log only problems, so that the demo's instructions stand out.
-	if cfg.Log == obs.DefaultLogConfig() {
-		cfg.Log.Level = "warn"
+// runDemo runs the demo until ctx ends.
+func runDemo(ctx context.Context, c *invocation) error {
+	nodes := 1
+	if text, ok := c.opts["nodes"]; ok {
+		nodes, _ = strconv.Atoi(text)
+		if !slices.Contains([]int{1, 3, 5}, nodes) {
+			return fmt.Errorf("%w: --nodes is %q: must be 1, 3 or 5", errUsage, text)
+		}
 	}
-	log, err := obs.NewLogger(stderr, cfg.Log)
+	// Raft warns whenever a node stops, which would bury the demo's links.
+	if !c.cfg.IsSet("log.level") {
+		c.cfg.Log.Level = "error"
+	}
+	log, err := obs.NewLogger(c.errOut, c.cfg.Log)
 	if err != nil {
 		return err
 	}
-	tempDir, err := os.MkdirTemp("", "shoal-demo-")
-	if err != nil {
-		return fmt.Errorf("create demo directory: %w", err)
-	}
-	defer os.RemoveAll(tempDir)
-	cfg.Data = tempDir
-	host, _, _ := net.SplitHostPort(cfg.HTTP)
-	// Use free ports for the optional listeners, unless the user has configured them.
-	listeners := map[string]*string{
-		"rtsp": &cfg.RTSP, "webtransport": &cfg.WebTransport, "icecast": &cfg.Icecast, "srt": &cfg.SRT, "webrtc": &cfg.WebRTC,
-	}
-	for key, address := range listeners {
-		if !cfg.IsSet(key) {
-			*address = net.JoinHostPort(host, "0")
-		}
-	}
-	keys := map[string]string{}
-	for _, name := range []string{demoStream, userStream} {
-		keys[name] = rand.Text()
-		cfg.Lives = append(cfg.Lives, config.Live{Name: name, Key: config.Secret(keys[name])})
-	}
-	if err := cfg.Validate(); err != nil {
-		return fmt.Errorf("set up the demo: %w", err)
-	}
-	password := ""
-	node, err := demoNode(ctx, cfg, app.Options{Log: log, DemoStream: userStream, OnRootCreated: func(_ net.Addr, generated string) { password = generated }})
-	if err != nil {
-		return err
-	}
-	if err := node.EnableSharing(ctx); err != nil {
-		node.Close()
-		return err
-	}
-	clip, err := encoder.Demo()
-	if err != nil {
-		node.Close()
-		return fmt.Errorf("load the demo clip: %w", err)
-	}
-	server := "rtmp://" + listen.Dialable(node.Addr("rtmp")) + "/live"
-	publisher := &encoder.Publisher{URL: server + "/" + keys[demoStream], Source: clip.Loop()}
-	publisher.Accepted = func() { printURLs(stdout, node, server, keys[userStream], password) }
-
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	published := make(chan error, 1)
-	go func() { published <- keepPublishing(ctx, publisher, log) }()
-	err = node.Run(ctx)
-	cancel()
-	return errors.Join(err, <-published)
+	return demo.Run(ctx, demo.Options{
+		Config:  c.cfg,
+		Nodes:   nodes,
+		Log:     log,
+		NewNode: newNode,
+		OnReady: func(a demo.Access) { printDemoLinks(c.out, a) },
+	})
 }
 
-// demoNode creates the node. If a default port is in use, it falls back to a free port, so that the
-// demo always starts.
-func demoNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node, error) {
-	defaults := config.Default()
-	for {
-		n, err := newNode(ctx, cfg, o)
-		if !errors.Is(err, syscall.EADDRINUSE) {
-			return n, err
-		}
-		switch {
-		case cfg.HTTP == defaults.HTTP && addressInUse(cfg.HTTP):
-			cfg.HTTP = ":0"
-		case cfg.RTMP == defaults.RTMP && addressInUse(cfg.RTMP):
-			cfg.RTMP = ":0"
-		case cfg.Cluster.Listen == defaults.Cluster.Listen:
-			cfg.Cluster.Listen = "" // a demo needs no cluster
-		default:
-			return nil, err
-		}
-	}
-}
+func printDemoLinks(w io.Writer, a demo.Access) {
+	base := "http://" + listen.Dialable(a.HTTP)
+	fmt.Fprint(w, "\nThe demo is live. These two links log you in, so keep them to yourself.\n\n")
+	fmt.Fprintf(w, "Start here:    %s/demo/start#%s\n", base, a.Secret)
+	fmt.Fprintf(w, "Studio:        %s/demo/studio#%s\n", base, a.Secret)
 
-func addressInUse(address string) bool {
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		return true
+	fmt.Fprintf(w, "\nDemo stream:   %s/w/demo\n", base)
+	if lan := "http://" + displayAddress(a.HTTP); lan != base {
+		fmt.Fprintf(w, "From a phone:  %s/w/demo\n", lan)
 	}
-	_ = l.Close()
-	return false
-}
 
-// keepPublishing publishes the clip until ctx ends, reconnecting a second after each failure.
-func keepPublishing(ctx context.Context, p *encoder.Publisher, log *slog.Logger) error {
-	for {
-		err := p.Run(ctx)
-		if ctx.Err() != nil {
-			return nil
-		}
-		log.Warn("demo encoder disconnected; reconnecting", "error", err)
-		if retry.Sleep(ctx, time.Second) != nil {
-			return nil
-		}
-	}
-}
+	fmt.Fprint(w, "\nYour own encoder (OBS: Settings > Stream > Service \"Custom\"):\n")
+	fmt.Fprintf(w, "  Server      rtmp://%s/live\n", listen.Dialable(a.RTMP))
+	fmt.Fprintf(w, "  Stream key  %s\n", a.StreamKey)
+	fmt.Fprintf(w, "  Watch at    %s/w/yours\n", base)
 
-// printURLs prints the URLs for watching and publishing.
-func printURLs(w io.Writer, n *app.Node, server, key, password string) {
-	httpAddr := n.Addr("http")
-	fmt.Fprintf(w, "\nDemo stream:   http://%s/w/%s\n", listen.Dialable(httpAddr), demoStream)
-	if lanAddress := displayAddress(httpAddr); lanAddress != listen.Dialable(httpAddr) {
-		fmt.Fprintf(w, "From a phone:  http://%s/w/%s\n", lanAddress, demoStream)
+	if a.Password != "" {
+		fmt.Fprintf(w, "\nFor the API or %s/login:\n  User        root\n  Password    %s\n", base, a.Password)
 	}
-	fmt.Fprintf(w, "\nYour own encoder (OBS: Settings > Stream > Service \"Custom\"):\n  Server      %s\n  Stream key  %s\n  Watch at    http://%s/w/%s\n",
-		server, key, listen.Dialable(httpAddr), userStream)
-	fmt.Fprintf(w, "\nStudio:        http://%s/login\n  User        root\n  Password    %s\n\nPress Ctrl-C to stop the demo.\n", listen.Dialable(httpAddr), password)
+	fmt.Fprint(w, "\nPress Ctrl-C to stop the demo and delete its data.\n")
 }

@@ -73,6 +73,8 @@ func TestExitStatus(t *testing.T) {
 		{"cluster list", 2, `Run "shoal cluster --help"`},
 		{"cluster token --ttl soon", 2, "--ttl must be a positive duration"},
 		{"serve now", 2, `unexpected argument "now"`},
+		{"demo --nodes 2", 2, "must be 1, 3 or 5"},
+		{"demo --nodes many", 2, "must be 1, 3 or 5"},
 		{"serve --htpp :80", 2, "did you mean --http"},
 		{"relay", 2, "expected one invitation"},
 		{"relay SHOAL1-A", 2, "not a relay invitation"},

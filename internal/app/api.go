@@ -50,9 +50,10 @@ func (n *features) mountAPI() (*rest.API, error) {
 	}
 	for _, l := range n.cfg.Lives {
 		o.Declared = append(o.Declared, l.ID())
-		if l.Name == n.opts.DemoStream {
-			o.Encoders = []rest.Encoder{{Live: l.ID(), Key: string(l.Key)}}
-		}
+	}
+	if demo := n.opts.Demo; demo != nil {
+		o.Encoders = []rest.Encoder{demo.Encoder}
+		o.Mesh = optInMesh{n.mesh}
 	}
 	if !n.agent.Standalone() {
 		o.AtVenue = func(node string) bool {

@@ -39,7 +39,7 @@ func (n *site) attachNetworkSettings(store *netconfig.Store) {
 
 // networkLockedBy names what locks all network settings, or returns "".
 func (n *core) networkLockedBy() string {
-	if n.opts.DemoStream != "" { // a demo does not restart
+	if n.opts.Demo != nil { // a demo does not restart
 		return "shoal demo"
 	}
 	return ""

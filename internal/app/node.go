@@ -46,8 +46,8 @@ type Options struct {
 	OnRootCreated func(http net.Addr, password string)
 	// OnProgress, if set, is called every few seconds while New waits for the disk or the cluster.
 	OnProgress func(activity string)
-	// DemoStream names a configured stream whose key is shown on the home page.
-	DemoStream string
+	// Demo is set only by "shoal demo".
+	Demo *Demo
 	// Doctor, if set, checks the machine for the admin overview page. In production it is
 	// doctor.Findings.
 	Doctor func(ctx context.Context, cfg *config.Config, thorough bool) []alerts.Problem

@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"shoal/internal/catalog"
@@ -53,17 +52,4 @@ func (n *database) trackerNode() string {
 		return rendezvous.Rank("tracker", online)[0]
 	}
 	return n.agent.ID()
-}
-
-// EnableSharing turns on P2P sharing for all of the instance's viewers.
-func (n *Node) EnableSharing(ctx context.Context) error {
-	settings, err := n.catalog.Settings(ctx)
-	if err == nil {
-		settings.Sharing = catalog.SharingOn
-		err = n.catalog.UpdateSettings(ctx, settings)
-	}
-	if err != nil {
-		return fmt.Errorf("enable P2P sharing: %w", err)
-	}
-	return nil
 }

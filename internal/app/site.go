@@ -88,6 +88,10 @@ func newSite(n *features) (*site, error) {
 	})
 	n.mux.Handle(cards.OEmbed, previews)
 	n.mux.Handle("GET "+web.PlaylistEmbedPattern, pages)
+	if demo := n.opts.Demo; demo != nil {
+		pages.ServeDemo()
+		n.mux.Handle(DemoPrefix, demo.Handler)
+	}
 	var root http.Handler = pages
 	if n.firstBoot != nil {
 		root = n.firstBoot.RedirectToWelcome(pages)

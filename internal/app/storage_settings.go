@@ -21,7 +21,7 @@ func (n *site) attachStorageSettings() {
 		Streams:  n.runningStreams,
 		Restart:  n.requestRestart,
 	}
-	if n.opts.DemoStream != "" { // a demo does not restart
+	if n.opts.Demo != nil { // a demo does not restart
 		bucket.LockedBy = "shoal demo"
 	}
 	n.mount(bucket)

@@ -35,7 +35,7 @@ var notificationTypes = []int{1, 2, 3, 4, 6, 9, 10, 11, 13, 14, 16, 20, 21, 100}
 
 func newCommunity(t testing.TB) *community {
 	t.Helper()
-	c := &community{server: startServer(t, app.Options{DemoStream: "festival"}, federationFlags(t)...)}
+	c := &community{server: startServer(t, app.Options{}, federationFlags(t)...)}
 	s := c.site(t)
 	s.root.changeSettings(object{"name": "Harbour TV", "description": "Run by the harbour office.", "terms": "Be kind.", "follows.back": true})
 	s.root.put("/users/me", object{"displayName": "Harbour master"})

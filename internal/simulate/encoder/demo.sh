@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes demo.flv, the clip that `shoal demo` publishes: a test card with the name, a big clock, a swimming shoal, a dial
+# Makes demo.flv, the clip that `shoal doctor` and tests publish: a test card with the name, a big clock, a swimming shoal, a dial
 # that turns once in two seconds and a chime that rings with its flash on every second.
 #
 # Run by hand when the card changes; the result is committed. Needs ffmpeg >= 5.1 (libx264, drawtext) and the DejaVu

@@ -1,5 +1,5 @@
 // Package encoder simulates an encoder: it publishes a clip over RTMP as OBS or ffmpeg would.
-// `shoal demo` uses it to play the embedded clip. Benchmarks use it to send timestamped frames, and
+// `shoal demo` uses it to play its clips. Benchmarks use it to send timestamped frames, and
 // tests use it to simulate faults that ffmpeg cannot produce.
 //
 // A Clip is an FLV file in memory. Clip.Loop repeats its packets endlessly, a Transform alters such

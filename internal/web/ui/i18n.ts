@@ -9,6 +9,8 @@ import type alerts from "./locales/en/alerts.json";
 import type overview from "./locales/en/overview.json";
 import type phonetest from "./locales/en/phonetest.json";
 import type problems from "./locales/en/problems.json";
+import type demo from "./locales/en/demo.json";
+import type tour from "./locales/en/tour.json";
 import type board from "./locales/en/board.json";
 import type browser from "./locales/en/browser.json";
 import type capacity from "./locales/en/capacity.json";
@@ -84,6 +86,8 @@ export type Key =
   | keyof typeof overview
   | keyof typeof phonetest
   | keyof typeof problems
+  | keyof typeof demo
+  | keyof typeof tour
   | keyof typeof board
   | keyof typeof browser
   | keyof typeof capacity

@@ -34,6 +34,11 @@ export class Sharing {
     return this.available(live) && (this.choice ? this.choice === "on" : !!(live.mesh ?? live.swarm)?.preferred);
   }
 
+  /** Turns sharing on until the page is closed. */
+  enableOnce(): void {
+    this.choice = "on";
+  }
+
   choose(on: boolean): void {
     this.choice = on ? "on" : "off";
     try {

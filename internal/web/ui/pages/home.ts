@@ -42,6 +42,7 @@ let replays: Video[] = [];
 let elsewhere: Video[] = [];
 let wantedReplays = latest;
 let totalReplays = 0;
+let tour: Promise<void> | undefined;
 let looks = 0;
 let on = "";
 
@@ -82,6 +83,8 @@ function placeReplays(first: boolean): void {
 
 /** What this instance says of itself, where somebody has told it. */
 function showNode(): void {
+  const demo = node?.encoder && node;
+  if (demo) tour ??= import("../tour/tour.ts").then((m) => m.showTour(find("#tour"), demo, !!knownSession()));
   if (node && ownHero) {
     // The node has written the name and the tagline into the page.
     if (node.avatar && !ownHero.querySelector(".face")) ownHero.prepend(face({ name: node.name, avatar: node.avatar }));

@@ -1,0 +1,56 @@
+package app
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+
+	"shoal/federation/rest"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/media"
+)
+
+// DemoPrefix is the path under which a node serves Demo.Handler.
+const DemoPrefix = "/demo/api/"
+
+// Demo makes a node part of "shoal demo". Its home page has the tour, its network settings are
+// locked, and its viewers share with each other only if they choose to.
+type Demo struct {
+	// Encoder is the stream whose key the tour shows to every visitor.
+	Encoder rest.Encoder
+	Handler http.Handler
+}
+
+// optInMesh offers P2P sharing without making it the default, because it adds latency.
+type optInMesh struct{ rest.Mesh }
+
+// Offer implements rest.Mesh.
+func (m optInMesh) Offer(r *http.Request, id media.LiveID) (path string, preferred bool) {
+	path, _ = m.Mesh.Offer(r, id)
+	return path, false
+}
+
+// LogInRoot starts a session of the user root.
+func (n *Node) LogInRoot(ctx context.Context, password string) (auth.TokenPair, error) {
+	return n.auth.LogIn(ctx, "root", password, netip.IPv6Loopback())
+}
+
+// CreateNamedStreams creates streams at /w/NAME. Unlike those of a configuration file, they can be
+// edited in the studio.
+func (n *Node) CreateNamedStreams(ctx context.Context, streams ...catalog.Declared) error {
+	// Only a configured stream gets a name. It becomes an ordinary one if its node is not a member.
+	if err := n.catalog.Provision(ctx, "demo", streams); err != nil {
+		return err
+	}
+	return provision(ctx, n.cfg, n.catalog, n.cluster)
+}
+
+// IsLeader reports whether the node leads its cluster.
+func (n *Node) IsLeader() bool {
+	status := n.cluster.Status()
+	return status.Leader == status.ID
+}
+
+// KeepPorts makes the next node in the same data directory reopen this node's ports.
+func (n *Node) KeepPorts() { n.savePorts() }

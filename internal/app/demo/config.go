@@ -1,0 +1,119 @@
+package demo
+
+import (
+	"fmt"
+	"net"
+	"path/filepath"
+	"strconv"
+
+	"shoal/internal/config"
+	"shoal/internal/network/listen"
+)
+
+// nodeConfig returns the configuration of the node with the given index.
+func (d *demo) nodeConfig(dir string, index int) (*config.Config, error) {
+	cfg := new(*d.opts.Config)
+	cfg.Data = filepath.Join(dir, strconv.Itoa(index+1))
+	cfg.RootPassword = config.Secret(d.password)
+
+	optional := map[string]*string{
+		"rtsp":         &cfg.RTSP,
+		"webtransport": &cfg.WebTransport,
+		"icecast":      &cfg.Icecast,
+		"srt":          &cfg.SRT,
+		"webrtc":       &cfg.WebRTC,
+	}
+	for key, address := range optional {
+		if !cfg.IsSet(key) {
+			*address = anyPort(cfg.HTTP)
+		} else if index > 0 {
+			*address = anyPort(*address)
+		}
+	}
+	if d.opts.Nodes > 1 && !cfg.IsSet("cluster.listen") {
+		cfg.Cluster.Listen = anyPort(cfg.HTTP)
+	}
+	if index == 0 {
+		avoidBusyPorts(cfg)
+	} else {
+		for _, address := range []*string{&cfg.HTTP, &cfg.HTTPS, &cfg.RTMP, &cfg.RTMPS, &cfg.Cluster.Listen} {
+			*address = anyPort(*address)
+		}
+		cfg.Lives = nil
+		cfg.Cluster.URL = ""
+		cfg.Cluster.RTMP = ""
+	}
+	if d.opts.Nodes > 1 {
+		cfg.Cluster.Name = fmt.Sprintf("node-%d", index+1)
+		if !cfg.IsSet("recordings.copies") {
+			cfg.Recordings.Copies = d.opts.Nodes/2 + 1 // one more than the visitor can stop
+		}
+		if err := advertise(&cfg.Cluster); err != nil {
+			return nil, err
+		}
+	}
+	return cfg, cfg.Validate()
+}
+
+// anyPort replaces the port of a listener's address with 0. A listener that is off stays off.
+func anyPort(address string) string {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return address
+	}
+	return net.JoinHostPort(host, "0")
+}
+
+// avoidBusyPorts replaces the default ports that are in use, so that the demo always starts.
+func avoidBusyPorts(cfg *config.Config) {
+	defaults := config.Default()
+	if cfg.HTTP == defaults.HTTP && isBusy(cfg.HTTP) {
+		cfg.HTTP = ":0"
+	}
+	if cfg.RTMP == defaults.RTMP && isBusy(cfg.RTMP) {
+		cfg.RTMP = ":0"
+	}
+	if cfg.Cluster.Listen == defaults.Cluster.Listen {
+		if _, err := probeUDP(cfg.Cluster.Listen); err != nil {
+			cfg.Cluster.Listen = ""
+		}
+	}
+}
+
+func isBusy(address string) bool {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return true
+	}
+	_ = l.Close()
+	return false
+}
+
+// probeUDP returns the address that a socket opened at the given address gets.
+func probeUDP(address string) (*net.UDPAddr, error) {
+	conn, err := net.ListenPacket("udp", address)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	return conn.LocalAddr().(*net.UDPAddr), nil
+}
+
+// advertise chooses a node's cluster port and lists its addresses, including loopback. A player is
+// offered only the addresses of its own kind, so a page on 127.0.0.1 would otherwise know one node.
+func advertise(c *config.Cluster) error {
+	host, _, err := net.SplitHostPort(c.Listen)
+	if err != nil {
+		return fmt.Errorf("several nodes need a free address in cluster.listen: %w", err)
+	}
+	addr, err := probeUDP(c.Listen)
+	if err != nil {
+		return err
+	}
+	c.Listen = net.JoinHostPort(host, strconv.Itoa(addr.Port))
+	c.Advertise = []string{listen.Dialable(addr)}
+	if reachable := listen.ReachableAddrs(addr.IP, addr.Port); addr.IP.IsUnspecified() && len(reachable) > 0 {
+		c.Advertise = append(c.Advertise, reachable[0])
+	}
+	return nil
+}

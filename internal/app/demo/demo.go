@@ -1,0 +1,140 @@
+// Package demo runs "shoal demo": a small event on one temporary node, or on a cluster of nodes in
+// one process.
+//
+// The nodes are ordinary ones. The demo sets the event up through their API, and sends its media,
+// captions and track titles as an encoder, a typist and radio software would.
+package demo
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"sync"
+
+	"github.com/google/uuid"
+
+	"shoal/federation/rest"
+	"shoal/internal/app"
+	"shoal/internal/catalog"
+	"shoal/internal/config"
+	"shoal/internal/media"
+)
+
+// Options configures a demo. All fields are required.
+type Options struct {
+	// Config configures the first node. The others use the same settings with free ports.
+	Config *config.Config
+	// Nodes is 1, 3 or 5: the sizes of a cluster in which every node votes.
+	Nodes int
+	Log   *slog.Logger
+	// NewNode builds a node, like app.New.
+	NewNode func(context.Context, *config.Config, app.Options) (*app.Node, error)
+	// OnReady is called once, when the event is live.
+	OnReady func(Access)
+}
+
+// Access holds what a visitor needs to use the demo.
+type Access struct {
+	HTTP, RTMP net.Addr // of the first node
+	// Secret logs a browser in, as the fragment of /demo/start or /demo/studio.
+	Secret string
+	// Password is that of root, or "" if the configuration sets it.
+	Password string
+	// StreamKey publishes to /w/yours.
+	StreamKey string
+}
+
+// demo is a running demo.
+type demo struct {
+	opts     Options
+	secret   string
+	password string
+
+	stage, yours, radio catalog.Declared
+
+	nodes   []*node
+	stopMu  sync.Mutex // makes checking the other nodes and stopping one a single step
+	workers sync.WaitGroup
+	fail    context.CancelCauseFunc
+}
+
+// Run runs a demo until ctx ends, and then deletes its data.
+func Run(ctx context.Context, o Options) error {
+	dir, err := os.MkdirTemp("", "shoal-demo-")
+	if err != nil {
+		return fmt.Errorf("create demo directory: %w", err)
+	}
+	defer os.RemoveAll(dir)
+
+	running, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	d := &demo{
+		opts:     o,
+		secret:   rand.Text(),
+		password: cmp.Or(string(o.Config.RootPassword), rand.Text()),
+		stage:    newStream("demo", "Main stage"),
+		yours:    newStream("yours", "Your stream"),
+		radio:    newStream("radio", "Shoal Radio"),
+		fail:     fail,
+	}
+	d.radio.SaveReplay = false
+	if err := d.start(running, dir); err != nil {
+		fail(err)
+	}
+	d.workers.Wait()
+	if ctx.Err() != nil {
+		return nil
+	}
+	return context.Cause(running)
+}
+
+func newStream(name, title string) catalog.Declared {
+	return catalog.Declared{
+		UUID:       uuid.NewString(),
+		Name:       name,
+		Title:      title,
+		Key:        rand.Text(),
+		Permanent:  true,
+		SaveReplay: true,
+	}
+}
+
+// start starts the nodes and the event. They run until ctx ends.
+func (d *demo) start(ctx context.Context, dir string) error {
+	for i := range d.opts.Nodes {
+		cfg, err := d.nodeConfig(dir, i)
+		if err != nil {
+			return fmt.Errorf("configure the demo: %w", err)
+		}
+		d.nodes = append(d.nodes, &node{cfg: cfg, resume: make(chan struct{}, 1)})
+	}
+	hooks := &app.Demo{
+		Encoder: rest.Encoder{Live: media.LiveID(d.yours.UUID), Key: d.yours.Key},
+		Handler: d.handler(),
+	}
+	build := func(cfg *config.Config) (*app.Node, error) {
+		return d.opts.NewNode(ctx, cfg, app.Options{Log: d.opts.Log, Demo: hooks})
+	}
+	for _, n := range d.nodes {
+		d.workers.Go(func() { d.fail(n.run(ctx, build)) })
+	}
+	first, err := d.openEvent(ctx)
+	if err != nil {
+		return fmt.Errorf("set up the demo: %w", err)
+	}
+	access := Access{
+		HTTP:      first.Addr("http"),
+		RTMP:      first.Addr("rtmp"),
+		Secret:    d.secret,
+		StreamKey: d.yours.Key,
+	}
+	if d.opts.Config.RootPassword == "" {
+		access.Password = d.password
+	}
+	d.opts.OnReady(access)
+	return nil
+}

@@ -1,0 +1,161 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"shoal/internal/app"
+	"shoal/internal/config"
+	"shoal/internal/network/control"
+)
+
+// maxDowntime is how long a node stays stopped. The printed links lead to the first node, so a
+// visitor who has stopped it and closed the page could not otherwise return.
+const maxDowntime = time.Minute
+
+// node is a node that can be stopped and started again, on the same ports.
+type node struct {
+	cfg      *config.Config
+	current  atomic.Pointer[instance] // nil while the node is not running
+	httpPort atomic.Int32
+	resume   chan struct{}
+}
+
+// instance is one run of a node.
+type instance struct {
+	*app.Node
+	stop context.CancelFunc
+}
+
+// run runs the node until ctx ends or the node fails.
+func (n *node) run(ctx context.Context, build func(*config.Config) (*app.Node, error)) error {
+	cfg := *n.cfg
+	for ctx.Err() == nil {
+		built, err := build(new(cfg))
+		if err != nil {
+			return err
+		}
+		cfg.RootPassword = "" // root exists now
+		err = n.serve(ctx, built)
+		if errors.Is(err, app.ErrRestart) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		built.KeepPorts()
+		select {
+		case <-ctx.Done():
+		case <-n.resume:
+		case <-time.After(maxDowntime):
+		}
+	}
+	return nil
+}
+
+func (n *node) serve(ctx context.Context, built *app.Node) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	n.httpPort.Store(int32(built.Addr("http").(*net.TCPAddr).Port))
+	n.current.Store(&instance{Node: built, stop: stop})
+	defer n.current.Store(nil)
+	return built.Run(ctx)
+}
+
+// stop begins to stop the node, if it is running.
+func (n *node) stop() {
+	running := n.current.Swap(nil)
+	if running == nil {
+		return
+	}
+	select {
+	case <-n.resume: // left over from a repeated start
+	default:
+	}
+	running.stop()
+}
+
+// start begins to start the node, if it is stopped.
+func (n *node) start() {
+	select {
+	case n.resume <- struct{}{}:
+	default:
+	}
+}
+
+// anyNode returns the first running node.
+func (d *demo) anyNode() (*app.Node, error) {
+	for _, n := range d.nodes {
+		if running := n.current.Load(); running != nil {
+			return running.Node, nil
+		}
+	}
+	return nil, errors.New("no node is running")
+}
+
+// awaitRunning waits until the node accepts commands.
+func (n *node) awaitRunning(ctx context.Context) (built *app.Node, err error) {
+	client := control.Dial(n.cfg.Data)
+	err = await(ctx, func() error {
+		running := n.current.Load()
+		if running == nil {
+			return errors.New("a node has not started")
+		}
+		built = running.Node
+		_, err := client.Status(ctx, false)
+		return err
+	})
+	return built, err
+}
+
+// formCluster joins the other nodes to the first, and makes them voters.
+func (d *demo) formCluster(ctx context.Context) error {
+	first := control.Dial(d.nodes[0].cfg.Data)
+	var joined []*control.Client
+	for _, n := range d.nodes[1:] {
+		if _, err := n.awaitRunning(ctx); err != nil {
+			return err
+		}
+		client := control.Dial(n.cfg.Data)
+		if err := join(ctx, client, first); err != nil {
+			return fmt.Errorf("add %s to the cluster: %w", n.cfg.Cluster.Name, err)
+		}
+		joined = append(joined, client)
+	}
+	for _, client := range joined {
+		if err := await(ctx, func() error { return promote(ctx, client, first) }); err != nil {
+			return fmt.Errorf("form the cluster: %w", err)
+		}
+	}
+	return nil
+}
+
+func join(ctx context.Context, newcomer, member *control.Client) error {
+	token, err := member.Token(ctx, control.TokenRequest{Role: "media"})
+	if err != nil {
+		return err
+	}
+	return newcomer.Join(ctx, control.JoinRequest{Token: token.Token, Addresses: token.Addresses, Discard: true})
+}
+
+// promote asks the leader to let a new node vote, which would otherwise take 30 s. It returns nil
+// once the node knows that it votes.
+func promote(ctx context.Context, newcomer, leader *control.Client) error {
+	status, err := newcomer.Status(ctx, false)
+	if err != nil {
+		return err
+	}
+	if len(status.Nodes) < 2 {
+		return errors.New("a node has not joined yet")
+	}
+	for _, member := range status.Nodes {
+		if member.ID == status.Node && member.Voter {
+			return nil
+		}
+	}
+	return errors.Join(errors.New("a node does not vote yet"), leader.Promote(ctx, status.Node))
+}

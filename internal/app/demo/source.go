@@ -1,0 +1,107 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"shoal/internal/app"
+	"shoal/internal/catalog"
+	"shoal/internal/simulate/encoder"
+	"shoal/internal/sys/retry"
+)
+
+const (
+	minReconnectDelay = 50 * time.Millisecond
+	maxReconnectDelay = 5 * time.Second
+	// cueDelay lets a broadcast start before its first cue arrives.
+	cueDelay = 300 * time.Millisecond
+)
+
+// source plays a clip in a loop. Like an encoder with backup servers, it moves to another node when
+// its own stops.
+type source struct {
+	stream catalog.Declared
+	// cues are captions or track titles, spread evenly over the clip.
+	cues    []string
+	sendCue func(n *app.Node, text string) error
+
+	clip     *encoder.Clip
+	due      chan string
+	keyframe time.Duration // the last one that was sent, as an offset into the clip
+}
+
+// startSource plays an FLV file until ctx ends.
+func (d *demo) startSource(ctx context.Context, flv string, s *source) error {
+	clip, err := encoder.LoadFLV(strings.NewReader(flv))
+	if err != nil {
+		return fmt.Errorf("load the clip of %q: %w", s.stream.Title, err)
+	}
+	s.clip = clip
+	s.due = make(chan string, 1)
+	d.workers.Go(func() {
+		defer close(s.due)
+		d.keepPublishing(ctx, s)
+	})
+	d.workers.Go(func() {
+		for text := range s.due {
+			// The visitor may stop a node or turn captions off, so a cue may be lost. The error
+			// can contain a key.
+			if n, err := d.anyNode(); err != nil || s.sendCue(n, text) != nil {
+				d.opts.Log.Debug("demo caption or title was not accepted", "stream", s.stream.Name)
+			}
+		}
+	})
+	return nil
+}
+
+func (d *demo) keepPublishing(ctx context.Context, s *source) {
+	delay := minReconnectDelay
+	for {
+		began := time.Now()
+		n, err := d.anyNode()
+		if err == nil {
+			publisher := encoder.Publisher{URL: rtmpURL(n, s.stream), Source: s.packets}
+			err = publisher.Run(ctx)
+		}
+		if time.Since(began) > time.Second {
+			delay = minReconnectDelay
+		}
+		if retry.Sleep(ctx, delay) != nil {
+			return
+		}
+		d.opts.Log.Info("demo encoder disconnected; reconnecting", "stream", s.stream.Name, "error", err)
+		delay = min(delay*3/2, maxReconnectDelay)
+	}
+}
+
+// packets yields the clip from the last keyframe that was sent, and queues each cue when it is due.
+func (s *source) packets(yield func(encoder.Packet) bool) {
+	from := s.keyframe
+	cueLength := s.clip.Duration / time.Duration(len(s.cues))
+	nextCue := int((from + cueLength/2) / cueLength)
+	for p := range s.clip.Loop() {
+		position := p.Due
+		if p.IsFrame() {
+			if position < from {
+				continue
+			}
+			p.Due -= from
+			p.Time -= from.Milliseconds()
+		}
+		if !yield(p) {
+			return
+		}
+		if p.Type == encoder.Video && p.IsKeyframe() {
+			s.keyframe = position % s.clip.Duration
+		}
+		if position >= time.Duration(nextCue)*cueLength+cueDelay {
+			select {
+			case s.due <- s.cues[nextCue%len(s.cues)]:
+			default: // media never waits for text
+			}
+			nextCue++
+		}
+	}
+}

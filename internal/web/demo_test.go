@@ -1,0 +1,265 @@
+package web_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/internal/testkit/browser"
+	process "shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+)
+
+// runningDemo is a "shoal demo" process.
+type runningDemo struct {
+	t       *testing.T
+	output  string
+	url     string
+	secret  string
+	browser *browser.Browser
+}
+
+// startDemo runs the demo without ffmpeg. When the test ends, it checks that Ctrl-C leaves no data.
+func startDemo(t *testing.T, flags ...string) *runningDemo {
+	d := &runningDemo{t: t}
+	d.browser = browser.StartLowCPU(t, browser.WithoutMDNS, "allow-loopback-in-peer-connection", "mute-audio",
+		"use-fake-ui-for-media-stream", "use-fake-device-for-media-stream=fps=5",
+		"host-resolver-rules=MAP shoal.example 127.0.0.1", "no-proxy-server")
+	stdout, err := os.Create(filepath.Join(t.TempDir(), "stdout"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stdout.Close()
+	data := t.TempDir()
+	args := []string{"demo", "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0", "--cluster.listen", "127.0.0.1:0"}
+	cmd := exec.CommandContext(t.Context(), process.Binary(t), append(args, flags...)...)
+	cmd.Env = []string{"PATH=" + data, "HOME=" + data, "TMPDIR=" + data}
+	cmd.Stdout, cmd.Stderr = stdout, t.Output()
+	cmd.SysProcAttr = testenv.KillWithParent()
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd.WaitDelay = waitTimeout
+	began := time.Now()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := cmd.Wait(); !errors.Is(err, context.Canceled) {
+			t.Errorf("the demo exited with %v", err)
+		}
+		if left, _ := os.ReadDir(data); len(left) > 0 {
+			t.Errorf("the demo left %v", left)
+		}
+	})
+
+	ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
+	defer cancel()
+	err = process.Await(ctx, "the demo prints its links", func() error {
+		text, _ := os.ReadFile(stdout.Name())
+		d.output = string(text)
+		if !strings.Contains(d.output, "Ctrl-C") {
+			return fmt.Errorf("output %q", text)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("the demo started in %v", time.Since(began))
+	d.url, d.secret, _ = strings.Cut(d.printed("Start here:"), "/demo/start#")
+	return d
+}
+
+// printed returns the value that the demo printed after a label.
+func (d *runningDemo) printed(label string) string {
+	d.t.Helper()
+	m := regexp.MustCompile(label + ` +(\S+)`).FindStringSubmatch(d.output)
+	if m == nil {
+		d.t.Fatalf("no %q in:\n%s", label, d.output)
+	}
+	return m[1]
+}
+
+// demoScreen is small unless screenshots are wanted, because drawing video takes most of the time.
+func demoScreen() browser.Emulation {
+	if *shots != "" {
+		return browser.Emulation{Width: 1366, Height: 768}
+	}
+	return browser.Emulation{Width: 390, Height: 768}
+}
+
+func (d *runningDemo) open(t *testing.T, url string) *browser.Page {
+	p := d.browser.Open(t, demoScreen())
+	p.Goto(url)
+	return p
+}
+
+func (d *runningDemo) expectStatus(path, secret string, want int) {
+	d.t.Helper()
+	client := http.Client{Timeout: waitTimeout}
+	res, err := client.Post(d.url+"/demo/api/"+path, "text/plain", strings.NewReader(secret))
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	defer res.Body.Close()
+	if res.StatusCode != want || len(res.Cookies()) > 0 {
+		d.t.Errorf("POST %s: status %d and %d cookies, want %d and none", path, res.StatusCode, len(res.Cookies()), want)
+	}
+}
+
+// auditDemoPage audits a page on a phone and a laptop, in both color schemes.
+func auditDemoPage(t *testing.T, p *browser.Page, name string) {
+	t.Helper()
+	for _, width := range []int{390, 1366} {
+		for _, dark := range []bool{true, false} {
+			p.Emulate(browser.Emulation{Width: width, Height: max(768, *height), Dark: dark})
+			auditPage(t, p, fmt.Sprintf("demo-%s-%d-dark-%t", name, width, dark))
+		}
+	}
+	p.Emulate(demoScreen())
+}
+
+// awaitDemoPlayback waits until the page has played for a number of seconds, and returns the
+// longest time for which it stood still.
+func awaitDemoPlayback(p *browser.Page, seconds float64) time.Duration {
+	p.Wait(waitTimeout, `document.querySelector('.player video').currentTime > 0`)
+	p.Do(`{
+		const video = document.querySelector('.player video');
+		let position = video.currentTime, movedAt = performance.now();
+		clearInterval(window.progress?.timer);
+		window.progress = { played: 0, pause: 0, timer: setInterval(() => {
+			const step = video.currentTime - position, elapsed = performance.now() - movedAt;
+			position = video.currentTime;
+			if (step <= 0) return;
+			progress.played += Math.min(step, elapsed / 1000, 0.5);
+			progress.pause = Math.max(progress.pause, elapsed);
+			movedAt += elapsed;
+		}, 50) };
+	}`)
+	p.Wait(waitTimeout, fmt.Sprintf(`progress.played > %g`, seconds))
+	return time.Duration(browser.Eval[float64](p, `progress.pause`)) * time.Millisecond
+}
+
+// TestDemo follows a first visitor, who has only what the demo prints.
+func TestDemo(t *testing.T) {
+	d := startDemo(t)
+
+	t.Run("guest", func(t *testing.T) {
+		origin := strings.Replace(d.url, "127.0.0.1", "shoal.example", 1)
+		p := d.open(t, origin+"/demo/studio#wrong")
+		p.Wait(waitTimeout, contains("#problem", "in your terminal"))
+		for _, secret := range []string{"", d.secret[1:], d.secret + "x"} {
+			d.expectStatus("session", secret, http.StatusForbidden)
+		}
+		p.Click("#to-event")
+		p.Wait(waitTimeout, contains("#tour-webcam", "in your terminal"))
+		p.Wait(waitTimeout, `document.querySelector('#tour .qr').getAttribute('aria-label').endsWith(`+quote(origin+"/w/demo")+`)`)
+		auditPage(t, p, "demo-guest")
+		p.Click("#tour-encoder summary")
+		p.Do(`document.addEventListener('copy', () => window.copied = String(document.activeElement.value ?? getSelection()))`)
+		p.Click("#tour-encoder .field:nth-of-type(2) button")
+		p.Wait(waitTimeout, `window.copied === `+quote(d.printed("Stream key")))
+	})
+
+	t.Run("event", func(t *testing.T) {
+		p := d.open(t, d.printed("Start here:"))
+		for _, text := range []string{"Use my webcam", "Live in about a second", "A conference on one small board", "Welcome to Shoal Days", "Shoal Radio"} {
+			p.Wait(waitTimeout, contains("main", text))
+		}
+		p.Wait(waitTimeout, `!/\broot\b/.test(document.body.innerText) && location.hash === ''`)
+		p.Wait(waitTimeout, contains("#tour-encoder", d.printed("Server")))
+		auditDemoPage(t, p, "home")
+
+		p.Click("#replays .card")
+		p.Wait(waitTimeout, `Math.abs(document.querySelector('video').duration - 16) < 0.5`)
+		p.Wait(waitTimeout, `[...document.querySelector('video').textTracks].some(t => t.cues?.length === 4)`)
+		awaitDemoPlayback(p, 0.5)
+		saveScreenshot(t, p, "demo-replay")
+
+		p.Goto(d.printed("Demo stream:"))
+		awaitDemoPlayback(p, 1)
+		p.Wait(waitTimeout, `document.querySelector('.live-captions').textContent.length > 20`)
+		p.Wait(waitTimeout, contains("main", "The video team"))
+		saveScreenshot(t, p, "demo-watch")
+		p.Do(`document.querySelector('[aria-controls=player-panel]').click()`)
+		p.Wait(waitTimeout, `/WebSocket|WebTransport/.test(document.querySelector('#player-panel').textContent)`)
+		latency := browser.Eval[float64](p, `parseFloat(document.querySelector('#player-panel dd').textContent)`)
+		testenv.Within(t, "latency", time.Duration(latency*float64(time.Second)), 1200*time.Millisecond)
+
+		p.Goto(d.url + "/w/radio")
+		p.Wait(waitTimeout, contains("main", " Tide"))
+		saveScreenshot(t, p, "demo-radio")
+	})
+
+	t.Run("sharing", func(t *testing.T) {
+		first := d.open(t, d.url)
+		first.Wait(waitTimeout, visible("#tour-sharing a"))
+		first.Click("#tour-sharing a")
+		// A player that is short of CPU stops sharing, so neither draws its video.
+		const hideVideo = `document.querySelector('.player video').hidden = true`
+		first.Wait(waitTimeout, hideVideo)
+		awaitDemoPlayback(first, 0.5)
+		second := d.open(t, browser.Eval[string](first, `document.querySelector('#second-tab').href`))
+		second.Wait(waitTimeout, hideVideo)
+		// On a busy machine the link may time out, and the node then keeps the pair apart for a minute.
+		second.Wait(2*waitTimeout+time.Minute, `['#from-peers', '#to-peers'].some(s => /[kM]B/.test(document.querySelector(s).textContent))`)
+		first.Wait(waitTimeout, `localStorage.getItem('shoal.sharing') === null`)
+		auditDemoPage(t, second, "sharing")
+	})
+
+	t.Run("studio and webcam", func(t *testing.T) {
+		p := d.open(t, d.printed("Studio:"))
+		p.Wait(waitTimeout, visible("#next-talk"))
+		awaitDemoPlayback(p, 0.5)
+		saveScreenshot(t, p, "demo-studio")
+		p.Click("#next-talk")
+		p.Wait(waitTimeout, contains("#talk-bar", "Questions and answers"))
+
+		p.Goto(d.url)
+		p.Wait(waitTimeout, visible("#tour-webcam a"))
+		p.Click("#tour-webcam a")
+		p.Wait(waitTimeout, visible("#browser-start"))
+		saveScreenshot(t, p, "demo-webcam")
+		p.Click("#browser-start")
+		guest := d.open(t, d.printed("Watch at"))
+		awaitDemoPlayback(guest, 1)
+		saveScreenshot(t, p, "demo-webcam-live")
+		guest.Goto(d.url)
+		guest.Wait(waitTimeout, contains("#replays", "Live in about a second"))
+	})
+}
+
+// TestDemoCluster stops the node that leads, receives the stream and served the page, and then the
+// one that the player uses.
+func TestDemoCluster(t *testing.T) {
+	d := startDemo(t, "--nodes", "3")
+	d.expectStatus("nodes/2/stop", "", http.StatusForbidden)
+	d.expectStatus("nodes/4/stop", d.secret, http.StatusNotFound)
+
+	p := d.open(t, d.printed("Start here:"))
+	p.Wait(waitTimeout, visible("#tour-cluster a"))
+	p.Click("#tour-cluster a")
+	awaitDemoPlayback(p, 2)
+	stop := func(node string) {
+		p.Click(node + " button")
+		t.Logf("longest pause after stopping %s: %v", node, awaitDemoPlayback(p, 5))
+		p.Wait(waitTimeout, contains(node, "Stopped")+` && `+visible(".serving")+` && `+contains(".trial-nodes", "Leader"))
+	}
+
+	stop("#node-1")
+	p.Click("#node-2 button")
+	p.Wait(waitTimeout, contains("#problem", "More than half"))
+	auditDemoPage(t, p, "cluster")
+	p.Click("#node-1 button")
+	p.Wait(waitTimeout/2, `!document.querySelector('.stopped')`) // sooner than it would start by itself
+	p.Wait(waitTimeout, `fetch('/readyz').then(r => r.ok)`)
+
+	stop("#" + browser.Eval[string](p, `document.querySelector('.serving').id`))
+}
