@@ -9,7 +9,6 @@ import { bytes, percent, say } from "../i18n.ts";
 import { startBulkActions } from "../myvideos/actions.ts";
 import { VideoFilter } from "../myvideos/filter.ts";
 import { pageOf, showPager } from "../pager.ts";
-import { startPublishing } from "../publishing/list.ts";
 import { row } from "../row.ts";
 import "../words/library.ts";
 import "../words/my.ts";
@@ -30,7 +29,7 @@ const bulk = startBulkActions(filter, async () => {
   showQuota();
   await look();
 });
-startPublishing(bulk);
+import("../publishing/list.ts").then((list) => list.startPublishing(bulk)).catch(() => undefined); // the rest of the page works without it
 
 /** The videos on this page that are in the making. */
 let making: string[] = [];

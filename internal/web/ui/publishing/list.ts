@@ -51,7 +51,6 @@ async function chooseDestination(videos: Video[]): Promise<void> {
 
 export function startPublishing(bulk: BulkActions): void {
   bulk.add("publish.selected", "bulk-publish", chooseDestination);
-  find("#quota").after(el("p", {}, text("a", "publish.link", { id: "publishing-link", href: "/my/publishing" })));
   new MutationObserver(drawStates).observe(find("#videos"), { childList: true });
   whileSeen(pollInterval, reload);
 }
