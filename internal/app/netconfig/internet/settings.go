@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"shoal/internal/network/dyndns"
@@ -52,7 +53,17 @@ func readSettings(dataDir string) (*settings, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return &settings{Access: accessClosed}, fmt.Errorf("read %s: %w", fileName, err)
 	}
+	if err != nil && wasLost(dataDir) {
+		s.Access = accessClosed
+	}
 	return &s, nil
+}
+
+// wasLost reports whether the node has started without the settings because they were damaged.
+func wasLost(dataDir string) bool {
+	return slices.ContainsFunc(damage.Repairs(dataDir), func(r damage.Repair) bool {
+		return r.File == fileName && r.Source == damage.Recreated
+	})
 }
 
 // update edits the settings, stores them if they have changed, and restarts the affected jobs.
