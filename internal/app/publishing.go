@@ -2,10 +2,12 @@ package app
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/live"
@@ -60,7 +62,11 @@ func (c retentionCatalog) DropRecording(ctx context.Context, video, reason strin
 	if err := c.publications.KeepCopies(ctx, video); err != nil {
 		return err
 	}
-	return c.Catalog.DropRecording(ctx, video, reason)
+	err := c.Catalog.DropRecording(ctx, video, reason)
+	if _, refused := errors.AsType[*state.Refusal](err); refused { // after other errors, it may still be deleted
+		return errors.Join(err, c.publications.ReleaseCopies(ctx, video))
+	}
+	return err
 }
 
 // publishedMedia implements publishing.Media.

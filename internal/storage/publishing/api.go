@@ -94,9 +94,12 @@ func (q *Queue) changeCopies(c *api.Call, _ *api.None, in *copiesRequest) (none 
 	}
 	var videos []catalog.Video
 	for _, ref := range in.Videos {
-		v, err := q.ownVideo(c, ref)
+		v, err := q.subject(c, d, ref)
 		if err != nil {
 			return none, err
+		}
+		if in.Action == "replace" && !q.isReadable(c, &v) { // the copy may be the only one left
+			return none, api.Errorf(http.StatusConflict, "The recording cannot be read at the moment, so its copy was not replaced.")
 		}
 		videos = append(videos, v)
 	}
@@ -109,6 +112,20 @@ func (q *Queue) changeCopies(c *api.Call, _ *api.None, in *copiesRequest) (none 
 		}
 	}
 	return none, q.Store.updateDestination(c.Context(), d.ID, func(d *destination) { d.Revision++ })
+}
+
+// subject returns the caller's video, or one without recordings if it was deleted before its upload.
+func (q *Queue) subject(c *api.Call, d *destination, ref string) (catalog.Video, error) {
+	it, err := q.Store.item(c.Context(), d.ID, ref)
+	if err == nil && it.uuid == ref && it.isMissed() {
+		return catalog.Video{UUID: it.uuid}, nil
+	}
+	return q.ownVideo(c, ref)
+}
+
+func (q *Queue) isReadable(c *api.Call, v *catalog.Video) bool {
+	_, err := openDownload(c.Context(), q.Media, v)
+	return err == nil
 }
 
 func (in *copiesRequest) check(videos []catalog.Video) error {

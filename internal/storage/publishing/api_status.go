@@ -38,7 +38,7 @@ type DestinationStatus struct {
 type CopyStatus struct {
 	UUID    string        `json:"uuid"`
 	Name    string        `json:"name"`
-	State   string        `json:"state" enum:"waiting,uploading,updating,published,outdated,refused,restricting,removing,removed"`
+	State   string        `json:"state" enum:"waiting,uploading,updating,published,outdated,missed,refused,restricting,removing,removed"`
 	Private bool          `json:"private" doc:"The copy on PeerTube is private."`
 	Percent int           `json:"percent"`
 	URL     string        `json:"url" doc:"Empty until the file has arrived."`
@@ -121,6 +121,8 @@ func (it *item) status(a activity) CopyStatus {
 	}
 	if it.nextStep() != stepNone {
 		s.Percent, s.Reason, s.Detail = a.Percent, a.Reason, a.Detail
+	} else if it.isMissed() {
+		s.Reason = reasonMissed
 	} else if it.Refusal != "" {
 		s.Reason, s.Detail = remote.Refused, it.Refusal
 	}
@@ -142,6 +144,8 @@ func (it *item) state(a activity) string {
 		return "updating"
 	case it.Excluded:
 		return "removed"
+	case it.isMissed():
+		return "missed"
 	case it.Ref.ID == "":
 		return "refused"
 	case it.isOutdated():

@@ -77,7 +77,7 @@ func (it *item) nextUploadStep() step {
 	switch {
 	case it.Discard, it.hasUpload() && (!isWanted || it.isOutdated()):
 		return stepRemove
-	case it.Excluded && it.source.privacy != 0:
+	case it.Excluded && it.source.privacy != 0, it.isMissed():
 		return stepNone
 	case !isWanted:
 		return stepForget
@@ -85,6 +85,13 @@ func (it *item) nextUploadStep() step {
 		return stepNone
 	}
 	return stepUpload
+}
+
+// isMissed reports whether a storage limit has deleted the video before its upload. The record stays
+// until the user removes it.
+func (it *item) isMissed() bool {
+	isFreed := it.source.privacy == 0 && it.Kept != 0
+	return isFreed && it.Ref.ID == "" && !it.Excluded
 }
 
 // privacy returns the video's last privacy, or 0 if a user has deleted it.

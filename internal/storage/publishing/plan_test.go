@@ -31,6 +31,8 @@ func TestNextStep(t *testing.T) {
 		"internal stays private":           {videoCopy{transfer: arrived(private, true)}, source{privacy: catalog.Internal}, stepNone},
 		"trimmed, then made public":        {videoCopy{transfer: arrived(private, true)}, source{privacy: public, media: "x"}, stepNone},
 		"trimmed, then restricted":         {videoCopy{transfer: arrived(public, true)}, source{privacy: private, media: "x"}, stepRestrict},
+		"freed before its upload":          {videoCopy{Kept: public}, source{}, stepNone},
+		"freed, then dismissed":            {videoCopy{Kept: public, Excluded: true}, source{}, stepForget},
 		"restricted, then freed for space": {videoCopy{Kept: private, transfer: arrived(public, true)}, source{}, stepRestrict},
 	} {
 		it := item{videoCopy: c.copy, source: c.source, to: &destination{Kind: kindPeerTube}}

@@ -14,6 +14,7 @@ import (
 const (
 	reasonBoard     remote.Reason = "board"
 	reasonMedia     remote.Reason = "media"
+	reasonMissed    remote.Reason = "missed"
 	reasonSpareLine remote.Reason = "spare_line"
 	reasonInternal  remote.Reason = "internal"
 )

@@ -157,6 +157,22 @@ func digest(values ...any) string {
 
 // KeepCopies lets a video's copies outlive it. It precedes a deletion that only frees space.
 func (s *Store) KeepCopies(ctx context.Context, video string) error {
+	return s.updateCopies(ctx, video, func(c *videoCopy, local source) {
+		c.Kept = cmp.Or(local.privacy, c.Kept)
+		c.Name = cmp.Or(local.name, c.Name)
+	})
+}
+
+// ReleaseCopies undoes KeepCopies, unless the video has been deleted.
+func (s *Store) ReleaseCopies(ctx context.Context, video string) error {
+	return s.updateCopies(ctx, video, func(c *videoCopy, local source) {
+		if local.privacy != 0 {
+			c.Kept = 0
+		}
+	})
+}
+
+func (s *Store) updateCopies(ctx context.Context, video string, change func(*videoCopy, source)) error {
 	all, err := s.destinations(ctx, 0)
 	if err != nil {
 		return err
@@ -164,7 +180,7 @@ func (s *Store) KeepCopies(ctx context.Context, video string) error {
 	for _, d := range all {
 		it, err := s.item(ctx, d.ID, video)
 		if err == nil {
-			err = s.updateCopy(ctx, d.ID, video, func(c *videoCopy) { c.Kept = cmp.Or(it.source.privacy, c.Kept) })
+			err = s.updateCopy(ctx, d.ID, video, func(c *videoCopy) { change(c, it.source) })
 		}
 		if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 			return err

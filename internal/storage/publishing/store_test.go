@@ -50,6 +50,8 @@ func script(t *testing.T, db *fsmtest.State) {
 		expect(s.updateCopy(ctx, "d", video, func(c *videoCopy) { c.Ref = remote.Ref{ID: video} }), nil)
 	}
 	expect(s.KeepCopies(ctx, "expired"), nil)
+	expect(s.KeepCopies(ctx, "deleted"), nil)
+	expect(s.ReleaseCopies(ctx, "deleted"), nil)
 	expect(propose(catalogtest.SQLCommand{SQL: "DELETE FROM video"}), nil)
 	for video, want := range map[string]step{"deleted": stepRemove, "expired": stepForget} {
 		it, err := s.item(ctx, "d", video)

@@ -13,7 +13,7 @@ import "../words/publishing.ts";
 export const pollInterval = 3000; // ms
 
 export function badge(copy: Copy): HTMLElement {
-  const isBad = copy.state === "refused" || copy.state === "outdated";
+  const isBad = ["refused", "outdated", "missed"].includes(copy.state);
   const kind = isBad ? "bad" : copy.state === "published" ? "good" : "";
   const state = copy.state === "published" && copy.private ? "private" : copy.state;
   return words("span", `publish.state.${state}`, { percent: percent(copy.percent) }, `badge ${kind}`);
