@@ -74,7 +74,7 @@ func TestRoutes(t *testing.T) {
 		kind   string
 		has    string
 	}{
-		{"/", 200, "text/html", "Low-latency live streaming"},
+		{"/", 200, "text/html", "Welcome"},
 		{"/about", 200, "text/html", "GNU Affero General Public License"},
 		{"/search?search=x", 200, "text/html", `id="search-form"`},
 		{"/w/" + liveUUID, 200, "text/html", `id="player"`},

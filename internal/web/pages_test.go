@@ -280,7 +280,7 @@ func TestHomePage(t *testing.T) {
 	})
 	t.Run("another language", func(t *testing.T) {
 		p.Do(`{ const s = document.querySelector('#language'); s.value = 'fr'; s.dispatchEvent(new Event('change')); }`)
-		p.Wait(waitTimeout, `document.documentElement.lang === 'fr' && document.querySelector('h1').textContent === 'Des directs à faible latence'`)
+		p.Wait(waitTimeout, `document.documentElement.lang === 'fr' && document.querySelector('h1').textContent === 'Bienvenue'`)
 		p.Wait(waitTimeout, `document.querySelector('#later .badge').textContent === 'Terminé'`)
 		p.Reload()
 		p.Wait(waitTimeout, `document.documentElement.lang === 'fr' && document.querySelector('#to-search').getAttribute('aria-label') !== 'Search'`)
