@@ -85,6 +85,8 @@ type span struct{ from, to time.Time }
 
 func (s span) contains(t time.Time) bool { return !t.Before(s.from) && !t.After(s.to) }
 
+func (s span) overlaps(other span) bool { return !s.to.Before(other.from) && !s.from.After(other.to) }
+
 // forever is later than every frame.
 var forever = time.Now().AddDate(1, 0, 0)
 
@@ -108,9 +110,10 @@ type ledger struct {
 
 	mu            sync.Mutex
 	streams       map[*stream]*history
-	audiences     map[string]audience  // the narrowest choice for each video
-	replayChoices map[frameID][]choice // for the replay that had the frame
-	stored        map[frameID]string   // a file that has had the frame
+	audiences     map[string]audience   // the narrowest choice for each video
+	replayChoices map[frameID][]choice  // for the replay that had the frame
+	writtenAt     map[frameID]time.Time // when the encoder's write returned
+	stored        map[frameID]string    // a file that has had the frame
 	served        map[frameID]delivery
 }
 
@@ -119,6 +122,7 @@ func newLedger() *ledger {
 		streams:       map[*stream]*history{},
 		audiences:     map[string]audience{},
 		replayChoices: map[frameID][]choice{},
+		writtenAt:     map[frameID]time.Time{},
 		stored:        map[frameID]string{},
 		served:        map[frameID]delivery{},
 	}
@@ -135,10 +139,13 @@ func (l *ledger) addStream(s *stream) {
 	}
 }
 
+// addFrame notes a frame that the encoder has just written to its socket.
 func (l *ledger) addFrame(s *stream, id frameID) {
+	now := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.streams[s].frames = append(l.streams[s].frames, id)
+	l.writtenAt[id] = now
 }
 
 func (l *ledger) addCut(s *stream, next talkKind, pressedAt time.Time) {
@@ -334,7 +341,9 @@ func (l *ledger) checkFrame(found findings, s *stream, id frameID, in []video) {
 		}
 	}
 	_, nearUnrecorded := h.isUnrecorded(sentAt)
-	excused := slices.ContainsFunc(h.excused, func(period span) bool { return period.contains(sentAt) })
+	// On a busy machine, the encoder can stall between stamping a frame and writing it.
+	sending := span{from: sentAt, to: l.writtenAt[id]}
+	excused := slices.ContainsFunc(h.excused, sending.overlaps)
 	mayBeMissing := widest == deleted || nearUnrecorded || excused
 	switch {
 	case len(in) > 1:
