@@ -30,8 +30,7 @@ func TestStation(t *testing.T) {
 	icecast := foreign.FreeAddress(t)
 	s := startSite(t, "--icecast", icecast)
 	s.showPort(icecast, "8000")
-	s.showPort(s.node.HTTP, "80")
-	s.shown = append(s.shown, [2]string{"127.0.0.1", "shoal.local"})
+	s.shown = append(s.shown, [2]string{s.node.HTTP, "shoal.local"}, [2]string{"127.0.0.1", "shoal.local"})
 	p := s.setUp("A radio station", "Harbor FM")
 
 	p.await("Put your station on the air")
@@ -69,7 +68,7 @@ func TestStation(t *testing.T) {
 
 	p.click("Presenters")
 	accounts := map[string]string{}
-	for _, name := range []string{"Ada", "Ben"} {
+	for _, name := range []string{"Morning", "Night"} {
 		p.fill("Presenter’s name", name)
 		p.click("Add presenter")
 		p.await("Password for " + name)
@@ -79,7 +78,7 @@ func TestStation(t *testing.T) {
 	p.click("Schedule")
 	// No show is on the air during the test.
 	day := func(ahead int) string { return time.Now().AddDate(0, 0, ahead).Format("Mon") }
-	for _, show := range [][]string{{"Jazz with Ada", "07:00", "09:00", "Ada", day(2), day(4)}, {"Night shift", "23:00", "03:00", "Ben", day(3)}} {
+	for _, show := range [][]string{{"Breakfast jazz", "07:00", "09:00", "Morning", day(2), day(4)}, {"Late show", "23:00", "03:00", "Night", day(3)}} {
 		p.click("Add an entry")
 		p.fill("Name for listeners", show[0])
 		p.fill("Start", show[1])
@@ -90,16 +89,16 @@ func TestStation(t *testing.T) {
 	p.checkLayout("schedule")
 	p.shoot("station-schedule", "")
 
-	account := accounts["Ada"]
+	account := accounts["Morning"]
 	connect := func(account string) *foreign.Program {
 		return s.ffmpeg("-re", "-stream_loop", "-1", "-i", demoClip, "-vn", "-ar", "44100", "-ac", "2", "-f", "mp3", "icecast://"+account+"/live")
 	}
 	p.click("On air")
 	source := connect(account)
-	p.await("On the air: Ada")
-	connect(accounts["Ben"])
+	p.await("On the air: Morning")
+	connect(accounts["Night"])
 	p.await("Someone else was on the air.")
-	for _, title := range []string{"Morning+news", "The+Lighthouse+Band+-+High+Tide"} {
+	for _, title := range []string{"Morning+news", "Sample+artist+-+High+Tide"} {
 		get(t, "http://"+account+"/admin/metadata?mode=updinfo&song="+title)
 		listener.await(strings.ReplaceAll(title, "+", " "))
 	}
@@ -135,7 +134,7 @@ func TestStation(t *testing.T) {
 	p.await("On the air: Music")
 	p.await("Harbor Sessions")
 	connect(account)
-	p.await("On the air: Ada")
+	p.await("On the air: Morning")
 	get(t, "http://"+icecast+"/harbor.mp3")
 }
 
@@ -173,7 +172,7 @@ func (p tab) chooseTracks(titles ...string) {
 		err := exec.Command(testenv.Program(p.t, "ffmpeg"), "-v", "error", "-f", "lavfi", "-i", fmt.Sprintf("sine=%d:d=150", 300+100*i),
 			"-f", "lavfi", "-i", fmt.Sprintf("mandelbrot=s=480x480:start_scale=%g,hue=h=%d,trim=end_frame=1", 0.3/float64(1+9*i*i), 110*i),
 			"-map", "0", "-map", "1", "-c:v", "mjpeg", "-ac", "2",
-			"-metadata", "artist="+[]string{"The Lighthouse Band", "Mara Quay", "Pier Nine"}[i%3], "-metadata", "album=Harbor Sessions",
+			"-metadata", fmt.Sprint("artist=Sample artist ", i+1), "-metadata", "album=Harbor Sessions",
 			"-b:a", "32k", "-metadata", "title="+title, path).Run()
 		if err != nil {
 			p.t.Fatal(err)
