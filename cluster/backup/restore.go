@@ -40,7 +40,9 @@ type Target struct {
 	// Adopt, if set, makes further changes to the state before it is used. Its last argument lists
 	// the nodes of the old cluster.
 	Adopt func(ctx context.Context, p state.Proposer, r state.Reader, removed []members.Node) error
-	Log   *slog.Logger
+	// Staged, if set, can add files to the cluster directory in dataDir before it is moved into place.
+	Staged func(dataDir string, s Summary) error
+	Log    *slog.Logger
 
 	mediaDir string // where Prepare unpacks the recordings; "" to stage them with the rest
 }
@@ -101,6 +103,11 @@ func Restore(ctx context.Context, in io.Reader, t Target) (result Restored, err 
 	}
 	if result.Gone, err = t.resetMembership(ctx, stage, result, u.secret.Bytes()); err != nil {
 		return result, err
+	}
+	if t.Staged != nil {
+		if err := t.Staged(stage, result.Summary); err != nil {
+			return result, fmt.Errorf("restore backup: %w", err)
+		}
 	}
 	if hasRecordings {
 		if err := t.addRecordings(t.mediaDir, recordings); err != nil {

@@ -64,6 +64,10 @@ func writeVerified(ctx context.Context, f *os.File, fill func() error) (summary 
 	return summary, err
 }
 
+const restoreWarning = `Changes made after the backup are lost, so old account passwords and stream keys work again.
+Connect the old recordings disk or bucket before you start the node. Otherwise, videos that
+were restricted, trimmed or deleted after the backup become visible again.`
+
 // restore fills an empty data directory from a backup. No node may be running in it.
 func restore(ctx context.Context, c *invocation) error {
 	if len(c.args) != 1 {
@@ -86,7 +90,7 @@ func restore(ctx context.Context, c *invocation) error {
 		fmt.Fprintln(c.errOut, "The backup has no recordings. Any replays, uploaded videos and music are marked as missing until their disk or bucket is connected.")
 	}
 	// Made is the backup's creation time.
-	_, err = fmt.Fprintf(c.out, "Restored the state at index %d (backed up %s) to %s as a new single-node cluster.\nStart the node, then join any other nodes to it.\n",
-		restored.Index, restored.Made.Local().Format("2006-01-02 15:04"), c.cfg.Data)
+	_, err = fmt.Fprintf(c.out, "Restored the state at index %d (backed up %s) to %s as a new single-node cluster.\n%s\nStart the node, then join any other nodes to it.\n",
+		restored.Index, restored.Made.Local().Format("2006-01-02 15:04"), c.cfg.Data, restoreWarning)
 	return err
 }

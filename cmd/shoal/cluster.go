@@ -202,6 +202,9 @@ func upgradeStatus(s control.Status) string {
 		s.Commands, newest, strings.Join(outdatedNodes, ", "))
 }
 
+const promotionWarning = `With --force, changes that this node has not received are lost. Unless the cluster has a bucket,
+videos that were restricted, trimmed or deleted since its last contact become visible again.`
+
 // clusterPromote makes the named node a voter. With --force, it makes the local node the only
 // voter.
 func clusterPromote(ctx context.Context, c *invocation) error {
@@ -209,6 +212,7 @@ func clusterPromote(ctx context.Context, c *invocation) error {
 		if len(c.args) > 0 {
 			return fmt.Errorf("%w: --force applies to the local node; omit NODE", errUsage)
 		}
+		fmt.Fprintln(c.errOut, promotionWarning)
 		if err := c.node.PromoteAlone(ctx); err != nil {
 			return err
 		}

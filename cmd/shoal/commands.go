@@ -33,7 +33,7 @@ var root = command{
 	}, {
 		name: "shoal restore", args: "FILE", run: restore,
 		summary: "Restore a backup as a new single-node cluster",
-		details: "Use - for standard input. The data directory must be empty, with no node running on it.",
+		details: "Use - for standard input. The data directory must be empty, with no node running on it.\n" + restoreWarning,
 		example: "shoal restore shoal.backup --data /var/lib/shoal",
 	}, {
 		name: "shoal version", run: printVersion, config: noConfig,
@@ -102,7 +102,7 @@ var clusterCommand = command{
 	}, {
 		name: "shoal cluster promote", args: "[NODE]", run: clusterPromote,
 		summary: "Make a node a voter",
-		details: nodeArgument,
+		details: nodeArgument + "\n" + promotionWarning,
 		example: "shoal cluster promote stage-left",
 		flags:   []option{{"force", "", "make this node the only voter after a permanent loss of quorum; omit NODE"}},
 	}, {

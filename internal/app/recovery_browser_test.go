@@ -3,7 +3,9 @@ package app_test
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -11,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/cluster/backup"
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
@@ -54,12 +57,34 @@ func (p phonePage) checkLayout(name string) {
 // restoreAndLogIn restores the selected backup.
 func (p phonePage) restoreAndLogIn() {
 	p.t.Helper()
-	p.waitForText("#restore-warning", "including privacy")
+	p.waitForText("#restore-warning", "visible again")
+	p.waitForText("#restore-date", "Date of this backup")
 	p.checkLayout("restore")
 	p.Click("#restore-send")
 	p.fill("#username", "root")
 	p.fill("#password", apptest.RootPassword+"\r")
 	p.Wait(time.Minute, `location.pathname !== "/login"`)
+}
+
+// checkDateOfUpload chooses a backup file, and waits for its date to appear.
+func (p phonePage) checkDateOfUpload() {
+	var file bytes.Buffer
+	_, err := backup.Write(p.t.Context(), &file, backup.Source{
+		Now:   time.Date(2021, time.June, 15, 12, 0, 0, 0, time.UTC),
+		State: func(io.Writer) (uint64, error) { return 1, nil },
+	})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.Do(fmt.Sprintf(`{
+		const transfer = new DataTransfer();
+		transfer.items.add(new File([Uint8Array.from(atob(%q), (c) => c.charCodeAt(0))], "shoal.backup"));
+		document.querySelector("#restore-source").value = "";
+		const input = document.querySelector("#restore-file");
+		input.files = transfer.files;
+		input.dispatchEvent(new Event("change"));
+	}`, base64.StdEncoding.EncodeToString(file.Bytes())))
+	p.waitForText("#restore-date", "2021")
 }
 
 // replays returns the UUIDs of the replays by privacy.
@@ -179,6 +204,7 @@ func TestRecoveryPageInBrowser(t *testing.T) {
 	p.waitForText("#restore-send", "")
 	p.Click("#restore-send")
 	p.waitForText("#restore-source + .outcome", "damaged or incomplete")
+	p.checkDateOfUpload()
 	p.Do(`document.querySelector("#restore-source").selectedIndex = 1`)
 	p.restoreAndLogIn()
 	wantOldMill(t, c.url)

@@ -177,8 +177,7 @@ func TestRestoreFromBucket(t *testing.T) {
 	t.Parallel()
 	server := s3.Start(t)
 	newCard := func() *config.Config {
-		return apptest.Config(t, "--s3.endpoint", server.URL(), "--s3.bucket", s3.Bucket, "--s3.region", s3.Region,
-			"--s3.access-key", s3.AccessKey, "--s3.secret-key", s3.SecretKey, "--s3.path-style")
+		return apptest.Config(t, bucketFlags(server.URL())...)
 	}
 	old, _ := startOldMill(t, newCard())
 	old.Stop()

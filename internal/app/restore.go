@@ -10,13 +10,16 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/cluster"
 	"shoal/cluster/agent"
 	"shoal/cluster/backup"
 	"shoal/cluster/members"
 	"shoal/cluster/state"
 	"shoal/federation/follows"
 	"shoal/internal/app/recovery"
+	"shoal/internal/app/recovery/restrictions"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/playlists"
 	"shoal/internal/config"
 	"shoal/internal/storage/objects"
 	"shoal/internal/storage/replica"
@@ -34,6 +37,9 @@ func restoreTarget(cfg *config.Config, version string) backup.Target {
 	return backup.Target{
 		Data: cfg.Data, Recordings: "recordings", Pictures: "posters", Registry: reg, Adopt: prepareRestored,
 		Self: agent.WithVersions(self, reg), Log: slog.New(slog.DiscardHandler),
+		Staged: func(dataDir string, s backup.Summary) error {
+			return recovery.MarkBehind(dataDir, recovery.Position{Generation: s.Generation, Index: s.Index})
+		},
 	}
 }
 
@@ -53,7 +59,7 @@ func (n *core) openBackups() (*recovery.Store, error) {
 
 // attachBackups adds the automatic backups, and the routes that download and restore a backup. A
 // restore is completed at the next start.
-func (n *services) attachBackups() error {
+func (n *services) attachBackups(ctx context.Context) error {
 	store, err := n.openBackups()
 	if err != nil {
 		return err
@@ -62,12 +68,24 @@ func (n *services) attachBackups() error {
 	n.backups = recovery.NewScheduler(store, recovery.Source{
 		Node: n.agent.ID(), Index: n.cluster.Index, IsNew: n.isNew, DiskErr: n.store.Err,
 		Write: func(ctx context.Context, w io.Writer) error { return files.Write(ctx, w, false) },
+
+		Generation: n.cluster.Generation(),
+		State: restrictions.Target{
+			Reader:    n.queue,
+			Catalog:   n.catalog,
+			Playlists: playlists.New(n.cluster, n.cluster),
+			Log:       n.log,
+		},
 	})
 	n.mount(files)
 	n.mount(recovery.Routes{Store: store, Files: files})
 	n.mount(n.backups)
 	n.serve(task("backups", n.backups.Run))
-	return nil
+	n.serve(task("restrictions", n.backups.KeepRestrictions))
+	return n.reportProgress(func() string { return "checking privacy settings" }, func() error {
+		n.backups.CatchUp(cluster.WithoutDiskTimeout(ctx))
+		return nil
+	})
 }
 
 // isNew reports whether the node is unused, so that a restore would destroy no data.

@@ -65,7 +65,7 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 		n.updates = n.newUpdates()
 		n.agent.Handle(rollout.PeerService, n.updates.Handle)
 	}
-	if err := n.attachBackups(); err != nil {
+	if err := n.attachBackups(ctx); err != nil {
 		return nil, err
 	}
 	if n.helper != nil {

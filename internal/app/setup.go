@@ -12,6 +12,7 @@ import (
 	"shoal/cluster"
 	"shoal/cluster/agent"
 	"shoal/federation/rest"
+	"shoal/internal/app/recovery"
 	"shoal/internal/catalog"
 	"shoal/internal/config"
 	"shoal/internal/live/broadcast"
@@ -22,6 +23,12 @@ import (
 // setUpState waits for the replicated state and calls prepareState.
 // Without quorum, it sets n.setupPending, and finishSetup completes the work later.
 func (n *database) setUpState(ctx context.Context) (err error) {
+	if n.agent.Promoted() {
+		last := recovery.Position{Generation: n.cluster.Generation() - 1, Index: n.cluster.Index()}
+		if err := recovery.MarkBehind(n.cfg.Data, last); err != nil {
+			return fmt.Errorf("record the promotion: %w", err)
+		}
+	}
 	stop, err := n.serveCarrierEarly(ctx)
 	if err != nil {
 		return err

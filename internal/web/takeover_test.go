@@ -37,6 +37,7 @@ func TestServerGoneForGood(t *testing.T) {
 	p.Wait(waitTimeout, contains("#voter-form .outcome.bad", "The server is gone for good"))
 
 	p.Click("#takeover-open")
+	p.Wait(waitTimeout, contains("#takeover-dialog", "may become visible again"))
 	submit(p, "#takeover-dialog form")
 	p.Wait(waitTimeout, contains("#takeover-dialog .outcome.bad", "Tick the box"))
 	auditPage(t, p, "takeover-confirm")

@@ -29,6 +29,7 @@ type location interface {
 	// stagingDir returns the directory in which a backup is written and verified before put.
 	stagingDir() string
 	put(ctx context.Context, e entry, staged *os.File) error
+	putBytes(ctx context.Context, e entry, content []byte) error
 	remove(ctx context.Context, e entry) error
 }
 
@@ -58,6 +59,13 @@ func (d diskLocation) open(_ context.Context, e entry) (io.ReadCloser, error) {
 
 func (d diskLocation) put(_ context.Context, e entry, staged *os.File) error {
 	return errors.Join(os.Rename(staged.Name(), d.path(e)), atomicfile.Sync(string(d)), atomicfile.Sync(filepath.Dir(string(d))))
+}
+
+func (d diskLocation) putBytes(_ context.Context, e entry, content []byte) error {
+	if err := os.Mkdir(string(d), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return atomicfile.Write(d.path(e), content, 0o600)
 }
 
 func (d diskLocation) remove(_ context.Context, e entry) error { return os.Remove(d.path(e)) }
@@ -91,6 +99,10 @@ func (b bucketLocation) put(ctx context.Context, e entry, staged *os.File) error
 	return err
 }
 
+func (b bucketLocation) putBytes(ctx context.Context, e entry, content []byte) error {
+	return b.bucket.PutBytes(ctx, bucketPrefix+e.name(), content)
+}
+
 // remove also retries the node's earlier backups whose versions the bucket refused to delete.
 func (b bucketLocation) remove(ctx context.Context, e entry) error {
 	if err := b.bucket.Remove(ctx, bucketPrefix+e.name()); err != nil && !errors.Is(err, objects.ErrVersionsKept) {
@@ -99,7 +111,7 @@ func (b bucketLocation) remove(ctx context.Context, e entry) error {
 	var kept []string
 	err := b.bucket.ListHidden(ctx, bucketPrefix, func(name string) {
 		old, ok := parseName(strings.TrimPrefix(name, bucketPrefix))
-		if ok && old.node == e.node && old.sequence <= e.sequence {
+		if ok && old.suffix == e.suffix && old.node == e.node && old.sequence <= e.sequence {
 			kept = append(kept, name)
 		}
 	})

@@ -29,7 +29,7 @@ const (
 // save ensures that a location has an intact backup of the current state, and returns its index.
 func (s *Store) save(ctx context.Context, l location, src Source) (index uint64, err error) {
 	all, _ := s.list(ctx) // a failing location must not stop the other, and is reported by put
-	e := entry{sequence: 1, node: src.Node, location: l}
+	e := entry{sequence: 1, node: src.Node, suffix: backupSuffix, location: l}
 	if len(all) > 0 {
 		e.sequence = all[0].sequence + 1
 	}

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"shoal/internal/app/recovery/restrictions"
 	"shoal/internal/sys/retry"
 )
 
@@ -30,6 +32,9 @@ type Source struct {
 	Write func(context.Context, io.Writer) error
 	// DiskErr returns an error while the recordings disk is missing or has failed.
 	DiskErr func() error
+
+	Generation uint64              // the cluster's generation
+	State      restrictions.Target // includes the changes that wait for quorum
 }
 
 // Scheduler backs up a node when its state has changed. It is safe for concurrent use.
@@ -38,6 +43,7 @@ type Scheduler struct {
 	src     Source
 	saving  chan struct{} // held during a backup; guards jobs
 	jobs    []*job
+	keepers []*keeper
 	lastErr atomic.Pointer[error]
 }
 
@@ -55,6 +61,7 @@ func NewScheduler(store *Store, src Source) *Scheduler {
 	s := &Scheduler{Store: store, src: src, saving: make(chan struct{}, 1)}
 	for _, l := range store.locations {
 		s.jobs = append(s.jobs, &job{location: l, interval: firstInterval})
+		s.keepers = append(s.keepers, &keeper{store: store, src: src, location: l})
 	}
 	return s
 }
@@ -68,10 +75,25 @@ func (s *Scheduler) Run(ctx context.Context) {
 	}
 }
 
-// Err returns why the latest backup to any location failed, or nil.
+// KeepRestrictions keeps the stored lists of restrictions current until ctx ends. A slow bucket does
+// not delay the disk.
+func (s *Scheduler) KeepRestrictions(ctx context.Context) {
+	var running sync.WaitGroup
+	for _, k := range s.keepers {
+		running.Go(func() { k.run(ctx) })
+	}
+	running.Wait()
+}
+
+// Err returns why the latest backup or list of restrictions failed in any location, or nil.
 func (s *Scheduler) Err() error {
-	if err := s.lastErr.Load(); err != nil {
+	if err := s.lastErr.Load(); err != nil && *err != nil {
 		return *err
+	}
+	for _, k := range s.keepers {
+		if err := k.lastErr.Load(); err != nil {
+			return *err
+		}
 	}
 	return nil
 }
@@ -89,6 +111,9 @@ func (s *Scheduler) backUp(ctx context.Context, force bool) (err error) {
 	// If the database cannot be read, the backup fails and reports it.
 	if isNew, _ := s.src.IsNew(ctx); isNew {
 		return errNew
+	}
+	for _, k := range s.keepers {
+		k.needed.Store(true)
 	}
 	var failures error
 	for _, j := range s.jobs {

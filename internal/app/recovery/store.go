@@ -24,25 +24,28 @@ import (
 )
 
 const (
-	nameTimeFormat = "20060102T150405Z"
-	nameSuffix     = ".backup"
-	listTimeout    = 15 * time.Second
+	nameTimeFormat     = "20060102T150405Z"
+	backupSuffix       = ".backup"
+	restrictionsSuffix = ".restrictions"
+	listTimeout        = 15 * time.Second
 )
 
-// entry describes a stored backup. Its file name holds the details, so listing reads no files.
+// entry describes a stored backup or list of restrictions. Its file name holds the details, so
+// listing reads no files.
 type entry struct {
 	// sequence is higher than that of every backup that was visible when this one was made. It
-	// orders backups without a clock.
+	// orders backups without a clock. For a list of restrictions, it is the cluster's generation.
 	sequence uint64
 	made     time.Time
 	node     string
 	index    uint64 // log index of the last command
+	suffix   string
 	size     int64
 	location location
 }
 
 func (e entry) name() string {
-	return fmt.Sprintf("%06d_%s_%s_%d%s", e.sequence, e.made.UTC().Format(nameTimeFormat), e.node, e.index, nameSuffix)
+	return fmt.Sprintf("%06d_%s_%s_%d%s", e.sequence, e.made.UTC().Format(nameTimeFormat), e.node, e.index, e.suffix)
 }
 
 // id identifies the backup in the API.
@@ -50,7 +53,8 @@ func (e entry) id() string { return e.location.String() + "_" + e.name() }
 
 // parseName is the inverse of entry.name.
 func parseName(name string) (e entry, ok bool) {
-	fields := strings.Split(strings.TrimSuffix(name, nameSuffix), "_")
+	e.suffix = filepath.Ext(name)
+	fields := strings.Split(strings.TrimSuffix(name, e.suffix), "_")
 	if len(fields) != 4 || strings.Contains(name, "/") {
 		return e, false
 	}
@@ -87,22 +91,29 @@ func NewStore(target backup.Target, bucket *objects.Bucket, log *slog.Logger) *S
 // together with the error.
 func (s *Store) list(ctx context.Context) (all []entry, err error) {
 	for _, l := range s.locations {
-		if _, onDisk := l.(diskLocation); onDisk && blob.IsDiskMissing(s.target.Data) {
-			// Any backups in the mount point predate the disk, and have outdated passwords.
-			err = errors.Join(err, blob.ErrDiskMissing)
-			continue
-		}
-		listCtx, cancel := context.WithTimeout(ctx, listTimeout)
-		err = errors.Join(err, l.list(listCtx, func(name string, size int64) {
-			if e, ok := parseName(name); ok {
-				e.size, e.location = size, l
-				all = append(all, e)
-			}
-		}))
-		cancel()
+		found, listErr := s.listIn(ctx, l, backupSuffix)
+		all = append(all, found...)
+		err = errors.Join(err, listErr)
 	}
 	slices.SortStableFunc(all, func(a, b entry) int {
 		return cmp.Or(cmp.Compare(b.sequence, a.sequence), cmp.Compare(b.index, a.index))
+	})
+	return all, err
+}
+
+// listIn returns a location's entries with the given suffix.
+func (s *Store) listIn(ctx context.Context, l location, suffix string) (all []entry, err error) {
+	if _, onDisk := l.(diskLocation); onDisk && blob.IsDiskMissing(s.target.Data) {
+		// Any backups in the mount point predate the disk, and have outdated passwords.
+		return nil, blob.ErrDiskMissing
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	err = l.list(ctx, func(name string, size int64) {
+		if e, ok := parseName(name); ok && e.suffix == suffix {
+			e.size, e.location = size, l
+			all = append(all, e)
+		}
 	})
 	return all, err
 }

@@ -6,7 +6,7 @@ import { outcome, words } from "../buttons.ts";
 import { openDialog } from "../dialog.ts";
 import { el, find } from "../dom.ts";
 import { field, Mistake, onSubmit } from "../form.ts";
-import { hush, say } from "../i18n.ts";
+import { dateLocale, hush, say } from "../i18n.ts";
 import { nameOf } from "./card.ts";
 
 /** Offers the takeover while there is an unreachable voter, whose ID is otherwise "". */
@@ -25,6 +25,11 @@ function consequences(cluster: Nodes, voter: string): HTMLElement[] {
     words("p", "takeover.restart"),
     words("p", "takeover.final", { name }),
   ];
+  const lastHeard = cluster.nodes.find((node) => node.id === voter)?.lastHeard;
+  if (lastHeard) {
+    const date = new Date(lastHeard).toLocaleString(dateLocale(), { dateStyle: "medium", timeStyle: "short" });
+    paragraphs.unshift(words("p", "takeover.contact", { date }));
+  }
   const others = cluster.nodes.filter((node) => node.id !== voter && node.id !== cluster.self);
   if (others.length > 0) {
     const names = others.map((node) => nameOf(cluster.nodes, node.id)).join(", ");

@@ -10,9 +10,15 @@ import { Mistake, onSubmit } from "../form.ts";
 import { hush, type Key, label, say } from "../i18n.ts";
 import "../words/backup.ts";
 import "../words/errors.ts";
-import { describeBackup } from "./stored.ts";
+import { describeBackup, formatBackupDate } from "./stored.ts";
 
 const magic = "SHOALBAK";
+
+/** Reads the creation time from the JSON header at the start of a backup file. */
+async function readDate(backup: File | undefined): Promise<string | undefined> {
+  const start = await backup?.slice(0, 1024).text();
+  return start?.match(/"made":"([\dTZ:-]+)"/)?.[1];
+}
 
 export default function setupForm(): Promise<HTMLElement> {
   return restoreForm("restore.hint", "/login?next=/admin/network");
@@ -34,8 +40,18 @@ export async function restoreForm(hint: Key, next: string, headers: Record<strin
   source.addEventListener("change", () => {
     fileRow.hidden = source.value !== "";
   });
+  const date = el("p", { id: "restore-date", role: "status" });
+  async function showDate(): Promise<void> {
+    const stored = backups.find((backup) => backup.id === source.value);
+    const created = stored?.createdAt ?? (await readDate(file.files?.[0]));
+    if (created) say(date, "stored.date", { date: formatBackupDate(created) });
+    else hush(date);
+  }
+  source.addEventListener("change", showDate);
+  file.addEventListener("change", showDate);
+  await showDate();
   const send = button("restore.send", "restore-send", "submit");
-  send.setAttribute("aria-describedby", "restore-warning restore-hint");
+  send.setAttribute("aria-describedby", "restore-date restore-warning restore-hint");
   const progress = el("progress", { class: "progress", hidden: true });
   label(progress, "restore.uploading");
   const status = el("p", { role: "status", class: "outcome" });
@@ -45,6 +61,7 @@ export async function restoreForm(hint: Key, next: string, headers: Record<strin
     worded("p", "error.backups_unreadable", { class: "notice", hidden: !incomplete }),
     row("stored.choose", source, backups.length === 0),
     fileRow,
+    date,
     worded("p", "stored.warning", { id: "restore-warning", class: "notice" }),
     worded("p", hint, { id: "restore-hint", class: "hint" }),
     el("div", { class: "form-actions" }, send),

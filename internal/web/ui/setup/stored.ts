@@ -8,9 +8,13 @@ import { bytes, dateLocale, say } from "../i18n.ts";
 import "../words/login.ts";
 import "../words/recovery.ts";
 
+export function formatBackupDate(date: string): string {
+  return new Date(date).toLocaleString(dateLocale(), { dateStyle: "medium", timeStyle: "short" });
+}
+
 /** Writes a backup's date, location and size into an element. */
 export function describeBackup<T extends Element>(node: T, backup: StoredBackups["backups"][number]): T {
-  const date = new Date(backup.createdAt).toLocaleString(dateLocale(), { dateStyle: "medium", timeStyle: "short" });
+  const date = formatBackupDate(backup.createdAt);
   say(node, backup.inBucket ? "stored.bucket" : "stored.disk", { date, size: bytes(backup.size) });
   return node;
 }

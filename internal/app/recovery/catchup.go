@@ -1,0 +1,133 @@
+package recovery
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"shoal/internal/app/recovery/restrictions"
+	"shoal/internal/sys/atomicfile"
+)
+
+// maxListSize limits a list of restrictions in bytes. It is enough for 500,000 videos.
+const maxListSize = 64 << 20
+
+// Position is a point in a site's history. A restore or a forced promotion starts a new generation.
+type Position struct {
+	Generation uint64 `json:"generation"`
+	Index      uint64 `json:"index"`
+}
+
+// isAfter reports whether p is later than a list of restrictions. A list with the same index can still
+// add the changes that its node accepted without quorum.
+func (p Position) isAfter(list entry) bool {
+	return cmp.Or(cmp.Compare(p.Generation, list.sequence), cmp.Compare(p.Index, list.index)) > 0
+}
+
+// markerPath returns the file that holds a Position until a location's later lists have been applied.
+func markerPath(dataDir string, l location) string {
+	return filepath.Join(dataDir, "cluster", "behind-"+l.String()+".json")
+}
+
+// MarkBehind records that the state in a data directory may lack the changes after p, so that
+// Scheduler.CatchUp looks for them. An earlier mark is kept.
+func MarkBehind(dataDir string, p Position) error {
+	content, err := json.Marshal(p)
+	if err != nil {
+		return err
+	}
+	for _, l := range []location{diskLocation(""), bucketLocation{}} {
+		path := markerPath(dataDir, l)
+		_, err := os.Stat(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			err = atomicfile.Write(path, content, 0o600)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CatchUp applies the stored restrictions that a restored or promoted state has missed. It must be
+// called before the node serves requests. KeepRestrictions retries and reports any failure.
+func (s *Scheduler) CatchUp(ctx context.Context) {
+	for _, k := range s.keepers {
+		_ = k.catchUp(ctx)
+	}
+}
+
+func (k *keeper) catchUp(ctx context.Context) error {
+	if k.caughtUp || k.isDiskAway() {
+		return nil
+	}
+	err := k.applyMissed(ctx)
+	k.caughtUp = err == nil
+	return err
+}
+
+func (k *keeper) applyMissed(ctx context.Context) error {
+	marker := markerPath(k.store.target.Data, k.location)
+	content, err := os.ReadFile(marker)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	var position Position
+	_ = json.Unmarshal(content, &position) // with a damaged marker, every list applies
+	lists, err := k.store.listIn(ctx, k.location, restrictionsSuffix)
+	if err != nil {
+		return err
+	}
+	lists = slices.DeleteFunc(lists, func(e entry) bool { return e.node == k.src.Node })
+	if _, onDisk := k.location.(diskLocation); onDisk && len(lists) == 0 {
+		return nil // the old disk may be mounted before a later start
+	}
+	for _, e := range slices.DeleteFunc(lists, position.isAfter) {
+		err = errors.Join(err, k.applyList(ctx, e))
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.Remove(marker), atomicfile.Sync(filepath.Dir(marker)))
+}
+
+func (k *keeper) applyList(ctx context.Context, e entry) error {
+	content, err := readAll(ctx, e)
+	if err != nil {
+		return err
+	}
+	list, err := decodeList(content)
+	if err != nil {
+		k.store.log.Error("ignoring damaged restrictions; check who can see your videos", "name", e.name(), "error", err)
+		return nil
+	}
+	return k.src.State.Apply(ctx, list)
+}
+
+func decodeList(content []byte) (list []restrictions.Restriction, err error) {
+	text, err := gzip.NewReader(bytes.NewReader(content))
+	if err != nil {
+		return nil, err
+	}
+	decoder := json.NewDecoder(io.LimitReader(text, maxListSize))
+	for {
+		var r restrictions.Restriction
+		err := decoder.Decode(&r)
+		if errors.Is(err, io.EOF) {
+			return list, nil
+		} else if err != nil {
+			return nil, err
+		}
+		list = append(list, r)
+	}
+}

@@ -1,0 +1,145 @@
+package recovery
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"shoal/internal/app/recovery/restrictions"
+	"shoal/internal/sys/retry"
+)
+
+const (
+	// keeperInterval is a multiple of retry.Grid, so that it adds no wake-ups.
+	keeperInterval = time.Second
+	// After a scan, a keeper rests this many times as long as the scan took, up to maxRest. That
+	// limits the load of a large catalog that changes constantly.
+	restFactor = 50
+	maxRest    = time.Minute
+)
+
+// keeper keeps a current list of the node's restrictions in one location. A backup is too large to be
+// made after every change. The list is gzipped, with one restriction per line as JSON.
+type keeper struct {
+	store    *Store
+	src      Source
+	location location
+	// needed is set once there may be a backup for the list to correct.
+	needed  atomic.Bool
+	lastErr atomic.Pointer[error]
+
+	caughtUp bool
+	scanned  uint64 // index of the state that the stored list describes
+	checksum []byte // of the stored list before compression; nil if unknown
+}
+
+func (k *keeper) run(ctx context.Context) {
+	if backups, _ := k.store.listIn(ctx, k.location, backupSuffix); len(backups) > 0 {
+		k.needed.Store(true)
+	}
+	backoff := retry.Backoff{Min: keeperInterval, Max: checkInterval}
+	for range retry.Every(ctx, keeperInterval) {
+		catchUpErr := k.catchUp(ctx)
+		rest, err := k.update(ctx)
+		err = errors.Join(catchUpErr, err)
+		if err != nil && ctx.Err() == nil {
+			err = fmt.Errorf("privacy settings on the %s: %w", k.location, err)
+			k.store.log.Warn("failed to synchronize restrictions", "error", err)
+			k.lastErr.Store(new(err))
+			rest = max(rest, backoff.Next())
+		} else {
+			k.lastErr.Store(nil)
+			backoff.Reset()
+		}
+		_ = retry.Sleep(ctx, rest)
+	}
+}
+
+// isDiskAway reports whether the location is a missing or failed disk, which has its own alert.
+func (k *keeper) isDiskAway() bool {
+	_, onDisk := k.location.(diskLocation)
+	return onDisk && k.src.DiskErr() != nil
+}
+
+// update stores the list if it has changed, and returns how long to rest.
+func (k *keeper) update(ctx context.Context) (rest time.Duration, err error) {
+	index := k.src.State.Reader.Index()
+	if !k.needed.Load() || index == k.scanned || k.isDiskAway() {
+		return 0, nil
+	}
+	start := time.Now()
+	hash := sha256.New()
+	err = k.encode(ctx, hash)
+	rest = min(restFactor*time.Since(start), maxRest)
+	if err == nil && !bytes.Equal(hash.Sum(nil), k.checksum) {
+		k.checksum, err = k.save(ctx)
+	}
+	if err == nil {
+		k.scanned = index
+	}
+	return rest, err
+}
+
+func (k *keeper) encode(ctx context.Context, w io.Writer) error {
+	encoder := json.NewEncoder(w)
+	return restrictions.Each(ctx, k.src.State.Reader, func(r restrictions.Restriction) error { return encoder.Encode(r) })
+}
+
+// save replaces the node's stored list unless it is current, and returns its checksum.
+func (k *keeper) save(ctx context.Context) (checksum []byte, err error) {
+	all, err := k.store.listIn(ctx, k.location, restrictionsSuffix)
+	if err != nil {
+		return nil, err
+	}
+	own := slices.DeleteFunc(all, func(e entry) bool { return e.node != k.src.Node })
+
+	var list bytes.Buffer
+	hash := sha256.New()
+	compressor := gzip.NewWriter(&list)
+	err = k.encode(ctx, io.MultiWriter(hash, compressor))
+	if err := errors.Join(err, compressor.Close()); err != nil {
+		return nil, err
+	}
+	if len(own) == 1 {
+		stored, err := readAll(ctx, own[0])
+		if err == nil && bytes.Equal(stored, list.Bytes()) {
+			return hash.Sum(nil), nil
+		}
+	}
+	e := entry{
+		sequence: k.src.Generation,
+		made:     time.Now(),
+		node:     k.src.Node,
+		index:    k.src.Index(), // read after the scan, so that the list never seems older than it is
+		suffix:   restrictionsSuffix,
+	}
+	if err := k.location.putBytes(ctx, e, list.Bytes()); err != nil {
+		return nil, err
+	}
+	for _, old := range own {
+		if old.name() == e.name() {
+			continue
+		}
+		if err := k.location.remove(ctx, old); err != nil {
+			k.store.log.Warn("failed to remove old restrictions", "name", old.name(), "error", err)
+		}
+	}
+	return hash.Sum(nil), nil
+}
+
+func readAll(ctx context.Context, e entry) ([]byte, error) {
+	r, err := e.location.open(ctx, e)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	return io.ReadAll(io.LimitReader(r, maxListSize))
+}

@@ -1,0 +1,114 @@
+// Package restrictions lists what a catalog withholds from the public, and applies such a list to an
+// older copy of that catalog. Everything is named by UUID, so another site's list has no effect.
+package restrictions
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+)
+
+// Kind is the type of a restriction's subject.
+type Kind string
+
+// Kinds of restrictions.
+const (
+	Video            Kind = "video"
+	Playlist         Kind = "playlist"
+	DeletedRecording Kind = "deletedRecording"
+)
+
+// Restriction describes the widest audience that its subject may have. Its JSON form is stored.
+type Restriction struct {
+	Kind    Kind   `json:"kind"`
+	UUID    string `json:"uuid,omitempty"`
+	Session string `json:"session,omitempty"` // the video's recording
+
+	Privacy       catalog.Privacy `json:"privacy"`
+	Passwords     []string        `json:"passwords,omitempty"` // hashes
+	NoDownload    bool            `json:"noDownload,omitempty"`
+	ReplayPrivacy catalog.Privacy `json:"replayPrivacy,omitempty"` // of a stream's next replay; 0 for no limit
+	TrimStart     time.Duration   `json:"trimStart,omitempty"`
+	TrimEnd       time.Duration   `json:"trimEnd,omitempty"` // 0 for the end of the recording
+}
+
+// In these queries, privacy 1 is catalog.Public, 3 is Private, 5 is PasswordProtected and 9 is
+// RemotePublic. The table news remembers deleted videos and playlists that were once public.
+const (
+	videosQuery = `SELECT v.uuid, coalesce(r.session, ''), v.privacy, NOT v.download,
+			CASE v.privacy WHEN 5 THEN
+				(SELECT json_group_array(hash ORDER BY position) FROM video_password WHERE video_id = v.id) ELSE 'null' END,
+			CASE WHEN l.video_id IS NULL THEN 0 WHEN l.save_replay THEN l.replay_privacy ELSE 3 END AS replay,
+			coalesce(t.start_at, 0), coalesce(t.end_at, 0)
+		FROM video v
+		LEFT JOIN live l ON l.video_id = v.id
+		LEFT JOIN recording r ON r.video_id = v.id
+		LEFT JOIN trim t ON t.session = r.session
+		WHERE v.privacy <> 9 AND (v.privacy <> 1 OR NOT v.download OR replay > 1 OR t.start_at + t.end_at > 0)
+		ORDER BY v.id`
+	deletedVideosQuery = `SELECT video, '', 3 FROM news
+		WHERE gone AND instr(video, '/') = 0 AND video NOT IN (SELECT uuid FROM video)`
+	deletedRecordingsQuery = `SELECT '', session, 3 FROM deleted_recording
+		WHERE session NOT IN (SELECT session FROM recording)`
+	playlistsQuery        = `SELECT uuid, '', privacy FROM playlist WHERE privacy NOT IN (1, 9) AND NOT later`
+	deletedPlaylistsQuery = `SELECT substr(video, instr(video, '/') + 1) AS list, '', 3 FROM news
+		WHERE gone AND instr(video, '/') > 0 AND list NOT IN (SELECT uuid FROM playlist)`
+)
+
+// Each calls visit for every restriction of a catalog. It omits what is entirely public. During an
+// upgrade from an early release, it also omits the tables that do not exist yet.
+func Each(ctx context.Context, r state.Reader, visit func(Restriction) error) error {
+	sources := []struct {
+		table, query string
+		scan         func(state.Row) (Restriction, error)
+	}{
+		{"trim", videosQuery, scanVideo},
+		{"news", deletedVideosQuery, privacyScanner(Video)},
+		{"deleted_recording", deletedRecordingsQuery, privacyScanner(DeletedRecording)},
+		{"playlist", playlistsQuery, privacyScanner(Playlist)},
+		{"playlist", deletedPlaylistsQuery, privacyScanner(Playlist)},
+	}
+	return r.Read(ctx, func(q state.Querier) error {
+		for _, source := range sources {
+			exists, err := state.HasTable(ctx, q, source.table)
+			if err != nil {
+				return err
+			}
+			if !exists {
+				continue
+			}
+			err = state.Each(ctx, q, "restrictions", func(row state.Row) error {
+				restriction, err := source.scan(row)
+				if err != nil {
+					return err
+				}
+				return visit(restriction)
+			}, source.query)
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func scanVideo(row state.Row) (Restriction, error) {
+	r := Restriction{Kind: Video}
+	var passwords []byte
+	err := row.Scan(&r.UUID, &r.Session, &r.Privacy, &r.NoDownload, &passwords, &r.ReplayPrivacy, &r.TrimStart, &r.TrimEnd)
+	if err == nil {
+		err = json.Unmarshal(passwords, &r.Passwords)
+	}
+	return r, err
+}
+
+func privacyScanner(kind Kind) func(state.Row) (Restriction, error) {
+	return func(row state.Row) (Restriction, error) {
+		r := Restriction{Kind: kind}
+		err := row.Scan(&r.UUID, &r.Session, &r.Privacy)
+		return r, err
+	}
+}

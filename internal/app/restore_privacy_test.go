@@ -1,0 +1,249 @@
+package app_test
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"shoal/internal/app"
+	"shoal/internal/app/apptest"
+	"shoal/internal/network/control"
+	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/s3"
+)
+
+// createStream creates a public one-time stream that saves a replay, and returns its UUID.
+func (c adminClient) createStream() string {
+	c.Helper()
+	var reply struct{ Video struct{ UUID string } }
+	c.must("POST", "/../videos/live", `{"name":"Concert","channelId":1,"privacy":1,"saveReplay":true}`, &reply)
+	return reply.Video.UUID
+}
+
+func (c adminClient) await(what string, check func() error) {
+	c.Helper()
+	ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
+	defer cancel()
+	if err := node.Await(ctx, what, check); err != nil {
+		c.Fatal(err)
+	}
+}
+
+// recordReplay broadcasts five seconds, and returns the UUID of the public replay.
+func (c adminClient) recordReplay(n *apptest.Node) string {
+	uuid := c.createStream()
+	var live struct{ StreamKey string }
+	c.must("GET", "/../videos/live/"+uuid, "", &live)
+	clip, err := encoder.Demo()
+	if err != nil {
+		c.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(c.Context())
+	defer stop()
+	packets := 0
+	publisher := encoder.Publisher{
+		URL:    "rtmp://" + n.Addr("rtmp").String() + "/live/" + live.StreamKey,
+		Source: clip.Loop(),
+		Sent: func(encoder.Packet, time.Time) {
+			packets++
+			if packets == 400 {
+				stop()
+			}
+		},
+	}
+	if err := publisher.Run(ctx); err != nil {
+		c.Fatal(err)
+	}
+	c.await("the replay", func() error { return c.call("GET", "/videos/"+uuid+"/trim", "", nil) })
+	return uuid
+}
+
+// hideAndAwaitList makes a video private, and waits until a list of restrictions in dir names it.
+func (c adminClient) hideAndAwaitList(uuid, dir string) {
+	c.Helper()
+	c.must("PUT", "/../videos/"+uuid, `{"privacy":3}`, nil)
+	c.await("the list of restrictions", func() error {
+		files, _ := filepath.Glob(filepath.Join(dir, "*.restrictions"))
+		for _, file := range files {
+			compressed, _ := os.ReadFile(file)
+			r, err := gzip.NewReader(bytes.NewReader(compressed))
+			if err != nil {
+				return err
+			}
+			if text, _ := io.ReadAll(r); bytes.Contains(text, []byte(uuid)) {
+				return nil
+			}
+		}
+		return errors.New("the video is not listed")
+	})
+}
+
+func (c adminClient) wantGuestStatus(name, path string, want int) {
+	c.Helper()
+	if got := status(c.T, c.url+"/api/v1"+path); got != want {
+		c.Errorf("%s: a guest got status %d, want %d", name, got, want)
+	}
+}
+
+func TestRestoreKeepsLaterRestrictions(t *testing.T) {
+	t.Parallel()
+	cfg := apptest.Config(t, "--broadcast.grace", "1s")
+	old, c := startOldMill(t, cfg)
+	const (
+		protect = `{"privacy":5,"videoPasswords":["first password"]}`
+		private = `"privacy":{"id":3`
+	)
+	cases := []struct {
+		name, uuid         string
+		before             string // a change before the backup
+		method, path, body string // a change after it
+		read, want         string // a route, and a part of its reply after the restore
+	}{
+		{name: "untouched", method: "GET", want: `"privacy":{"id":1`},
+		{name: "unlisted", body: `{"privacy":2}`, want: `"privacy":{"id":2`},
+		{name: "password", body: protect, want: `"privacy":{"id":5`},
+		{name: "same password", before: protect, method: "GET", want: `"privacy":{"id":5`},
+		{name: "new password", before: protect, body: `{"privacy":5,"videoPasswords":["second password"]}`, want: private},
+		{name: "widened", before: `{"privacy":3}`, body: `{"privacy":2}`, want: private},
+		{name: "no download", body: `{"downloadEnabled":false}`, want: `"downloadEnabled":false`},
+		{name: "deleted", method: "DELETE", want: private},
+		{name: "trimmed", uuid: c.recordReplay(old), path: "/videos/%s/trim", body: `{"start":1000,"end":0}`, want: private},
+		{
+			name: "next replay", path: "/../videos/live/%s", body: `{"saveReplay":true,"replaySettings":{"privacy":3}}`,
+			read: "/../videos/live/", want: `"replaySettings":{"privacy":3`,
+		},
+	}
+	for i := range cases {
+		tt := &cases[i]
+		if tt.uuid == "" {
+			tt.uuid = c.createStream()
+		}
+		if tt.before != "" {
+			c.must("PUT", "/../videos/"+tt.uuid, tt.before, nil)
+		}
+	}
+	hidden := c.createStream()
+	var created struct{ VideoPlaylist struct{ UUID string } }
+	c.must("POST", "/../video-playlists", `{"displayName":"Talks","privacy":1,"videoChannelId":1}`, &created)
+	playlist := "/video-playlists/" + created.VideoPlaylist.UUID
+	c.must("POST", "/backups", "", nil)
+
+	for _, tt := range cases {
+		c.must(cmp.Or(tt.method, "PUT"), fmt.Sprintf(cmp.Or(tt.path, "/../videos/%s"), tt.uuid), tt.body, nil)
+	}
+	c.wantGuestStatus("public playlist", playlist, http.StatusOK)
+	c.must("PUT", "/.."+playlist, `{"privacy":3}`, nil)
+	c.hideAndAwaitList(hidden, filepath.Join(cfg.Data, "recordings", ".backups"))
+	old.Stop()
+
+	moveDiskToNewCard := func() {
+		disk := filepath.Join(cfg.Data, "recordings")
+		cfg = apptest.Config(t)
+		if err := os.Rename(disk, filepath.Join(cfg.Data, "recordings")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	moveDiskToNewCard()
+	n := apptest.Start(t, cfg)
+	c = logInAsRoot(t, n)
+	c.restart("POST", c.restorePath(), "")
+	c.wantGuestStatus("private video", "/videos/"+hidden, http.StatusUnauthorized)
+	c.wantGuestStatus("private playlist", playlist, http.StatusNotFound)
+	c = logInAsRoot(t, n)
+	for _, tt := range cases {
+		var reply []byte
+		c.must("GET", cmp.Or(tt.read, "/../videos/")+tt.uuid, "", &reply)
+		if !bytes.Contains(reply, []byte(tt.want)) {
+			t.Errorf("%s: the reply lacks %s", tt.name, tt.want)
+		}
+	}
+
+	// The first card's list stays on the disk, and must not overrule a later choice.
+	c.must("PUT", "/../videos/"+hidden, `{"privacy":1}`, nil)
+	n.Stop()
+	n = apptest.Start(t, cfg)
+	var download []byte
+	logInAsRoot(t, n).must("GET", "/backup", "", &download)
+	n.Stop()
+	moveDiskToNewCard()
+	if _, err := app.Restore(t.Context(), cfg, "test", bytes.NewReader(download)); err != nil {
+		t.Fatal(err)
+	}
+	c.url = apptest.Start(t, cfg).URL
+	c.wantGuestStatus("published again", "/videos/"+hidden, http.StatusOK)
+}
+
+func bucketFlags(endpoint string) []string {
+	return []string{
+		"--s3.endpoint", endpoint, "--s3.bucket", s3.Bucket, "--s3.region", s3.Region,
+		"--s3.access-key", s3.AccessKey, "--s3.secret-key", s3.SecretKey, "--s3.path-style",
+	}
+}
+
+//shoal:test ci
+func TestRestrictionsFromLateBucket(t *testing.T) {
+	t.Parallel()
+	server := s3.Start(t)
+	var refusing atomic.Bool
+	flags := bucketFlags(server.Proxy(func(w http.ResponseWriter, r *http.Request, bucket http.Handler) {
+		if refusing.Load() {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		bucket.ServeHTTP(w, r)
+	}))
+	old, c := startOldMill(t, apptest.Config(t, flags...))
+	hidden := c.createStream()
+	var download []byte
+	c.must("GET", "/backup", "", &download)
+	c.hideAndAwaitList(hidden, filepath.Join(server.Folder(), "backups"))
+	old.Stop()
+
+	refusing.Store(true)
+	c = logInAsRoot(t, apptest.Start(t, apptest.Config(t, flags...)))
+	c.restart("PUT", "/backup", string(download))
+	refusing.Store(false)
+	c.await("the restriction", func() error {
+		if got := status(t, c.url+"/api/v1/videos/"+hidden); got != http.StatusUnauthorized {
+			return fmt.Errorf("status %d", got)
+		}
+		return nil
+	})
+}
+
+//shoal:test ci
+func TestPromotionKeepsMissedRestrictions(t *testing.T) {
+	t.Parallel()
+	server := s3.Start(t)
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	voter := startRolloutNode(t, client, "voter", nil, bucketFlags(server.URL())...)
+	standby := startRolloutNode(t, client, "standby", nil, bucketFlags(server.URL())...)
+	standby.join(voter)
+	c := logInAsRoot(t, &apptest.Node{URL: voter.url("")})
+	public, hidden := c.createStream(), c.createStream()
+	c.must("POST", "/backups", "", nil)
+	guest := adminClient{t, standby.url(""), client}
+	c.await("replication", func() error { return guest.call("GET", "/../videos/"+hidden, "", nil) })
+	standby.stop()
+	c.hideAndAwaitList(hidden, filepath.Join(server.Folder(), "backups"))
+	voter.stop()
+
+	standby.start()
+	c.await("the promotion", func() error { return control.Dial(standby.cfg.Data).PromoteAlone(t.Context()) })
+	standby.stop()
+	standby.start()
+	guest.url = standby.url("")
+	guest.wantGuestStatus("private video", "/videos/"+hidden, http.StatusUnauthorized)
+	guest.wantGuestStatus("public video", "/videos/"+public, http.StatusOK)
+}
