@@ -46,11 +46,15 @@ func (s *Store) SetSilence(ctx context.Context, video string, silence Silence) e
 	return err
 }
 
+// isMeasured joins a video v to its silence s unless it is trimmed, which makes it shorter than its
+// recording. The silence of the old ends would cut sound off the new ones.
+const isMeasured = `s.video_id = v.id AND v.duration >= (SELECT sum(duration) FROM recording WHERE video_id = s.video_id)`
+
 // Silence returns the silence at the ends of a video.
 func (s *Store) Silence(ctx context.Context, video int64) (silence Silence, err error) {
 	scan := func(r state.Row) error { return r.Scan(&silence.Leading, &silence.Trailing) }
 	err = state.TableReader(s.reader, "silence").Read(ctx, func(q state.Querier) error {
-		return state.Each(ctx, q, "silence", scan, `SELECT leading, trailing FROM silence WHERE video_id = ?`, video)
+		return state.Each(ctx, q, "silence", scan, `SELECT leading, trailing FROM video v JOIN silence s ON `+isMeasured+` WHERE v.id = ?`, video)
 	})
 	return silence, err
 }
@@ -61,5 +65,5 @@ func silenceJoin(ctx context.Context, q state.Querier) (string, error) {
 	if !exists {
 		return ` LEFT JOIN (SELECT 0 AS leading, 0 AS trailing) s`, err
 	}
-	return ` LEFT JOIN silence s ON s.video_id = v.id`, err
+	return ` LEFT JOIN silence s ON ` + isMeasured, err
 }

@@ -45,3 +45,11 @@ func expectSilence(t *testing.T, s *Store, want map[int64]Silence) {
 		}
 	}
 }
+
+// A trim shortens the video but not its recording. Its new ends have not been measured.
+func TestSilenceOfTrimmedTrack(t *testing.T) {
+	db := fsmtest.New(t, registerSilence)
+	silenceScript(t, db)
+	exec(t, db, `UPDATE video SET duration = 5000000000 WHERE id = 1`)
+	expectSilence(t, New(db, db), nil)
+}
