@@ -131,13 +131,29 @@ type view struct {
 // current returns the period for which the stream is on the air.
 func (v *view) current() (recurrence.Period, bool) {
 	// A board boots with the time at which it was switched off, which may be within an old period.
-	if v.Manual.Contains(v.now) && (v.confirmed || !v.manualIsOld) {
-		return v.Manual, true
+	trustsManual := v.confirmed || !v.manualIsOld
+	manual := v.manualPeriod()
+	if trustsManual && manual.Contains(v.now) {
+		return manual, true
 	}
 	if v.confirmed && len(v.coming) > 0 && v.coming[0].Contains(v.now) {
 		return v.coming[0], true
 	}
 	return recurrence.Period{}, false
+}
+
+// manualPeriod returns v.Manual, lengthened to the end of the first scheduled period that it overlaps.
+// A broadcast that began early would otherwise be ended in the middle of that period.
+func (v *view) manualPeriod() recurrence.Period {
+	manual := v.Manual
+	if !v.confirmed || !slices.ContainsFunc(v.coming, overlaps(manual)) {
+		return manual
+	}
+	first := v.periods(manual.Start, manual.End, 1, false)
+	if len(first) > 0 && first[0].End.After(manual.End) {
+		manual.End = first[0].End
+	}
+	return manual
 }
 
 // next returns the first period that has yet to start.
