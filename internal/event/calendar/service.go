@@ -14,6 +14,7 @@ import (
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/sys/keyed"
 	"shoal/internal/sys/recurrence"
 )
 
@@ -40,6 +41,7 @@ type Options struct {
 type Service struct {
 	opts          Options
 	manualAtStart map[media.LiveID]recurrence.Period
+	changing      keyed.Semaphore[media.LiveID] // see exclusive
 
 	mu          sync.Mutex
 	streams     []media.LiveID // those with a calendar
@@ -79,6 +81,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{
 		opts:          o,
 		manualAtStart: map[media.LiveID]recurrence.Period{},
+		changing:      keyed.Semaphore[media.LiveID]{Slots: 1},
 		cache:         map[media.LiveID]decoded{},
 		unsaved:       map[media.LiveID]change{},
 		breakStarts:   map[media.LiveID]sessionStart{},
@@ -202,6 +205,8 @@ func (s *Service) Apply(ctx context.Context, uuid string, event *catalog.Event) 
 // SetReleased implements offline.Calendar.
 func (s *Service) SetReleased(ctx context.Context, uuid string, released bool) (bool, error) {
 	id := media.LiveID(uuid)
+	release := s.awaitTurn(ctx, id)
+	defer release()
 	v, err := s.load(ctx, id)
 	if v == nil {
 		return false, err
