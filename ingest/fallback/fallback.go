@@ -131,7 +131,8 @@ func (p *Player) play(ctx context.Context, item *item, out *sender, interrupted 
 	audible := &audioRange{start: item.Choice.Start, stop: item.Choice.Stop}
 	segments := p.readFragments(ctx, item, media.Main, &audible.position)
 	if out.audioOnly {
-		if segments = p.readFragments(ctx, item, media.AudioOnly, &audible.position); ffmpeg.Check() == nil {
+		segments = p.readFragments(ctx, item, media.AudioOnly, &audible.position)
+		if ffmpeg.Check() == nil {
 			segments = convertAudio(ctx, p.Sandbox, segments, out.format, out.gain)
 		}
 	}

@@ -96,7 +96,8 @@ func (d *dubber) release(now time.Time, timeout time.Duration) error {
 				return err
 			}
 		}
-		if d.nextAudio == nil && now.Sub(p.Arrival) < timeout && len(d.video) < maxQueued {
+		canWait := now.Sub(p.Arrival) < timeout && len(d.video) < maxQueued
+		if d.nextAudio == nil && canWait {
 			return nil
 		}
 		d.video[0] = ingest.Packet{} // frees the frame

@@ -12,7 +12,8 @@ import (
 // announce shows listeners the track that a stream's player has just started.
 func (s *Service) announce(id media.LiveID, title string) {
 	var track titles.Track
-	switch _, p := s.state(id).deck.State(); {
+	_, p := s.state(id).deck.State()
+	switch {
 	case p == nil:
 	case p.Choice.Kind == rotation.Jingle:
 		track.Jingle = true
@@ -36,10 +37,13 @@ func (s Shows) Program(ctx context.Context, id media.LiveID) (program titles.Pro
 		program.Presenter = status.SourceName
 	}
 	airing := stream.Schedule.At(s.Now())
-	if source == "" || status.Filler || airing == nil || !airing.Show {
+	isShowTime := airing != nil && airing.Show
+	hasContent := source != "" && !status.Filler
+	if !isShowTime || !hasContent {
 		return program
 	}
-	if !isLive(source) || len(airing.Presenters) == 0 || presents(airing, status.SourceName) {
+	mayPresent := len(airing.Presenters) == 0 || presents(airing, status.SourceName)
+	if !isLive(source) || mayPresent {
 		program.Show = airing.Name
 	}
 	return program

@@ -97,7 +97,8 @@ func (s Shows) AwaitsSource(ctx context.Context, id media.LiveID, session string
 // recordedShow returns the name of a session's episode. A session that is too short for Recording to
 // have seen belongs to the show in which it started, if there is one.
 func (s Shows) recordedShow(ctx context.Context, schedule *stations.Schedule, session string) (name string, known bool) {
-	if name, known, _ = s.Store.Episode(ctx, session); known {
+	name, known, _ = s.Store.Episode(ctx, session)
+	if known {
 		return name, true
 	}
 	if entry, err := s.Catalog.Session(ctx, session); err == nil {

@@ -58,7 +58,8 @@ func isIntended(p *playout.Playing, schedule *stations.Schedule, now time.Time) 
 	}
 	isFirstChoice := p.Program != "" && p.Choice.Program == 0
 	airing := schedule.At(now)
-	return isFirstChoice || p.AfterShow || airing == nil || airing.Playlist+airing.URL == ""
+	isFreeTime := airing == nil || airing.Playlist+airing.URL == ""
+	return isFirstChoice || p.AfterShow || isFreeTime
 }
 
 // activeStreams lists the streams that have a state, and forgets those that have long been idle.

@@ -44,7 +44,8 @@ func (s *Sender) Operations() []api.Operation {
 
 func validate(_ context.Context, in Setting, _ *Setting) (Setting, error) {
 	u, err := url.Parse(in.URL)
-	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Hostname() == "" {
 		return in, api.Invalid("url", "must be an http:// or https:// URL")
 	}
 	return in, nil

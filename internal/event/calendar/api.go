@@ -135,7 +135,8 @@ func (s *Service) put(c *api.Call, _ *api.None, in *StreamCalendar) (calendarRep
 	}
 	v.StreamCalendar = *in
 	v.coming = v.upcoming(v.now)
-	if _, onAir := v.current(); !onAir && s.isOpen(c.Video.LiveID()) {
+	_, onAir := v.current()
+	if !onAir && s.isOpen(c.Video.LiveID()) {
 		return calendarReply{}, api.CodeErrorf(http.StatusConflict, "already_live", "The stream is live, and these times would end it. End the stream first.")
 	}
 	return s.saveAndReply(c, v)

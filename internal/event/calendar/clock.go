@@ -34,7 +34,8 @@ func (c *Clock) check() {
 func (c *Clock) read() (now time.Time, confirmed bool) {
 	reading := clock.Read(c.Now)
 	last := c.confirmed.Load()
-	return reading.Wall, last != nil && reading.StepSince(*last) == 0 && clock.Plausible(reading.Wall)
+	isSteady := last != nil && reading.StepSince(*last) == 0
+	return reading.Wall, isSteady && clock.Plausible(reading.Wall)
 }
 
 // HardwareClockAgrees reports whether a Linux machine has a real-time clock that shows the time now.

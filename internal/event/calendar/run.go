@@ -66,7 +66,8 @@ func (s *Service) all(ctx context.Context) iter.Seq2[media.LiveID, *view] {
 	streams := s.streams
 	return func(yield func(media.LiveID, *view) bool) {
 		for _, id := range streams {
-			if v, _ := s.load(ctx, id); v != nil && !yield(id, v) {
+			v, _ := s.load(ctx, id)
+			if v != nil && !yield(id, v) {
 				return
 			}
 		}
@@ -150,7 +151,8 @@ func (s *Service) storeChanges(ctx context.Context) {
 	for range retry.Every(ctx, storeInterval) {
 		for id, v := range s.all(ctx) {
 			err := errors.Join(s.storeUnsaved(ctx, id, v), s.announce(ctx, id, v))
-			if err != nil && !state.IsTemporary(err) && !state.IsRefusal(err) && ctx.Err() == nil {
+			isExpected := state.IsTemporary(err) || state.IsRefusal(err) || ctx.Err() != nil
+			if err != nil && !isExpected {
 				s.opts.Log.Warn("failed to update a calendar; retrying", "stream", id, "error", err)
 			}
 		}

@@ -133,7 +133,8 @@ func (s *Service) read(ctx context.Context, id media.LiveID) (*view, error) {
 		text = c.text
 	}
 	d := s.cache[id]
-	if minute := v.now.Truncate(time.Minute); d.text != text || !d.minute.Equal(minute) {
+	minute := v.now.Truncate(time.Minute)
+	if d.text != text || !d.minute.Equal(minute) {
 		d = decoded{text: text, minute: minute}
 		if err := json.Unmarshal([]byte(text), &d.calendar); err != nil {
 			return nil, fmt.Errorf("decode calendar: %w", err)

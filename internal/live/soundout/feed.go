@@ -67,7 +67,8 @@ func (f *feed) follow(ctx context.Context, stream *live.Stream, justStarted bool
 		select {
 		case <-viewer.Ready():
 		case <-lookup.C:
-			if current, _ := f.Find(ctx, f.id); current != stream {
+			current, _ := f.Find(ctx, f.id)
+			if current != stream {
 				return nil
 			}
 		case <-ctx.Done():

@@ -68,7 +68,8 @@ func parseLoudness(r io.Reader) (measurement, error) {
 	lines := bufio.NewScanner(r)
 	for lines.Scan() {
 		key, text, _ := strings.Cut(lines.Text(), "=")
-		switch value, err := strconv.ParseFloat(text, 64); {
+		value, err := strconv.ParseFloat(text, 64)
+		switch {
 		case key == "lavfi.r128.M": // each block counts, whatever its value
 			m.momentary = append(m.momentary, float32(value))
 		case err != nil || math.IsNaN(value) || math.IsInf(value, 0):
