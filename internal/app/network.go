@@ -35,6 +35,7 @@ func (n *site) attachNetworkSettings(store *netconfig.Store) {
 	routes := machine.Forward(n.api, n.proxy, n.agent.ID(), n.agent.MayBeMember)
 	n.mux.Handle(netconfig.Path, routes)
 	n.mux.Handle(netconfig.Path+"/", routes)
+	n.mux.Handle(netconfig.Path+"/internet", n.requireNodeVersion(9, routes))
 }
 
 // networkLockedBy names what locks all network settings, or returns "".
