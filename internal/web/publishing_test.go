@@ -70,6 +70,8 @@ func TestPublishingPages(t *testing.T) {
 	owner.put("/shoal/videos/"+keynote+"/trim", object{"start": 2500})
 	p.Goto(s.URL + "/my/videos/" + keynote)
 	p.Wait(waitTimeout, shows("#publishing", "has been trimmed"))
+	click("#trim-editor summary")
+	p.Wait(waitTimeout, shows("#trim-form", "keeps the removed part"))
 	inspect("publishing-video", "#publishing")
 	tube.Do(func(s *peertube.State) { s.Access, s.Refresh = "", "" })
 	click("#publishing .replace")

@@ -141,6 +141,7 @@ export function showTrim(place: HTMLElement, uuid: string, saved: () => Promise<
     el("div", { class: "trim-times" }, start.root, end.root),
     el("div", { class: "form-actions" }, playStart, playEnd, all),
     thumbnail.row,
+    worded("p", "trim.copies", { class: "hint" }),
     el("div", { class: "form-actions" }, button("form.save", "trim-save", "submit"), summary),
   );
   onSubmit(form, {

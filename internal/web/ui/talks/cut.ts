@@ -9,6 +9,7 @@ import { Mistake, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
 import { row, text } from "../studio/panel.ts";
 import "../words/talkedit.ts";
+import "../words/trim.ts";
 
 const pollInterval = 1000; // ms
 
@@ -26,6 +27,7 @@ export async function editCut(replay: Pick<TalkReplay, "uuid" | "name">, moved?:
     el("strong", {}, replay.name),
     video,
     row("talkedit.cut.start", slider, "talkedit.cut.hint"),
+    text("p", "trim.copies", { class: "hint" }),
     status,
     el("div", { class: "form-actions" }, earlier, later, submit),
   );
