@@ -37,7 +37,7 @@ type API struct {
 	listeners    Listeners
 	certified    certifiedNames
 	liveCaptions captionLanguages // nil without UseLiveCaptions
-	replaceLinks linkReplacer     // nil without UseLinkReplacer
+	revoker      crewRevoker      // nil without UseCrewRevoker
 
 	passwordHashSlots *api.Slots // limits concurrent hashing of video passwords
 	signupLimiter     addressLimiter

@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"context"
 	"net/http"
 	"strconv"
 	"time"
@@ -163,15 +162,12 @@ func (a *API) deleteCollaborator(c *call, q *removalQuery, _ *None) (None, error
 	}
 	ctx, cancel := c.detachedContext()
 	defer cancel()
-	// If this fails, the member stays in the list and the removal can be repeated.
-	if err := a.revokeLinks(ctx, &m); err != nil {
+	user, err := a.catalog.User(ctx, m.Account.UserID)
+	if err != nil {
 		return None{}, err
 	}
-	if err := a.catalog.RemoveCrew(ctx, m.ID); err != nil {
-		return None{}, err
-	}
-	// The member could still read the links that were just created, but cannot read these.
-	err = a.revokeLinks(ctx, &m)
+	revoke := func() error { return a.revokeMemberships(ctx, user, m) }
+	err = revokeAround(revoke, func() error { return a.catalog.RemoveCrew(ctx, m.ID) })
 	if err != nil || !q.ResetKeys {
 		return None{}, err
 	}
@@ -180,20 +176,6 @@ func (a *API) deleteCollaborator(c *call, q *removalQuery, _ *None) (None, error
 		a.Lives.Expel(id)
 	}
 	return None{}, err
-}
-
-type linkReplacer = func(ctx context.Context, channel int64) error
-
-// UseLinkReplacer sets the function that replaces the caption and interpreter links of a channel's
-// streams when its crew loses a member. It must be called before the first request.
-func (a *API) UseLinkReplacer(replace linkReplacer) { a.replaceLinks = replace }
-
-// revokeLinks revokes the secret links that a member has been able to see.
-func (a *API) revokeLinks(ctx context.Context, m *catalog.CrewMember) error {
-	if !m.Accepted || a.replaceLinks == nil {
-		return nil
-	}
-	return a.replaceLinks(ctx, m.ChannelID)
 }
 
 // eachMembership calls f for the caller's places in crews and invitations to them.

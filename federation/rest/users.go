@@ -143,15 +143,16 @@ func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
 	if err != nil {
 		return None{}, err
 	}
-	removed, err := a.catalog.DeleteUser(ctx, c.TargetUser.ID)
+	revoke := func() error { return a.revokeMemberships(ctx, c.TargetUser, memberships...) }
+	err = revokeAround(revoke, func() error {
+		removed, err := a.catalog.DeleteUser(ctx, c.TargetUser.ID)
+		if err == nil {
+			a.removeFiles(removed)
+		}
+		return err
+	})
 	if err != nil {
 		return None{}, err
-	}
-	a.removeFiles(removed)
-	for i := range memberships {
-		if err := a.revokeLinks(ctx, &memberships[i]); err != nil {
-			return None{}, err
-		}
 	}
 	// Forget deletes the user's mutes.
 	return None{}, a.Moderator.Moderation.Forget(ctx, c.TargetUser.ID)
@@ -162,10 +163,17 @@ func (a *API) blockUser(c *call, _ *None, b *shape.Block) (None, error) {
 		return None{}, api.CodeErrorf(http.StatusBadRequest, codeBlockSelf, "You cannot block yourself.")
 	}
 	c.Audit("", b.Reason)
+	ctx, cancel := c.detachedContext()
+	defer cancel()
 	blocked := true
-	if _, err := a.catalog.UpdateUser(c.Context(), c.TargetUser.ID, catalog.UserChange{Blocked: &blocked, Reason: &b.Reason}); err != nil {
+	if _, err := a.catalog.UpdateUser(ctx, c.TargetUser.ID, catalog.UserChange{Blocked: &blocked, Reason: &b.Reason}); err != nil {
 		return None{}, err
 	}
+	memberships, err := a.catalog.Memberships(ctx, c.TargetUser.ID)
+	if err == nil {
+		err = a.revokeMemberships(ctx, c.TargetUser, memberships...)
+	}
+	// The user's own streams end even if that has failed.
 	for _, s := range a.Lives.Running() {
 		if s.Owner == c.TargetUser.ID {
 			if err := a.endLive(c.Context(), s.ID); err != nil {
@@ -173,7 +181,7 @@ func (a *API) blockUser(c *call, _ *None, b *shape.Block) (None, error) {
 			}
 		}
 	}
-	return None{}, nil
+	return None{}, err
 }
 
 func (a *API) unblockUser(c *call, _ *None, _ *None) (None, error) {

@@ -99,6 +99,9 @@ func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 	if err := c.endInterruptedIfMorePublic(change.Privacy); err != nil {
 		return None{}, err
 	}
+	if change.ChannelID != nil {
+		return None{}, c.moveVideo(change)
+	}
 	_, err = a.catalog.UpdateVideo(c.Context(), c.Video.UUID, change)
 	return None{}, err
 }

@@ -8,6 +8,7 @@ import (
 	"shoal/ingest/limit"
 	"shoal/internal/api"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
 	"shoal/internal/network/fetch"
@@ -21,7 +22,7 @@ func Register(s *jobs.Supervisor, limiter *limit.Limiter, converter *convert.Con
 // RegisterOn is like Register. Unless n is nil, the setting also accepts other servers' streams.
 func RegisterOn(n *Node, s *jobs.Supervisor, limiter *limit.Limiter, converter *convert.Converter) api.Routes {
 	p := &Puller{node: n, Limiter: limiter, Converter: converter, Enabled: func(id media.LiveID) bool { return !s.Removed(id, Name) }}
-	jobs.Register(s, jobs.Spec[Setting]{Name: Name, Host: Setting.Host, Node: Setting.pinnedNode, Run: p.Run})
+	jobs.Register(s, jobs.Spec[Setting]{Name: Name, Host: Setting.Host, Node: Setting.pinnedNode, Split: Setting.activeParts, Run: p.Run})
 	return api.Setting[Request, Setting, View]{
 		Name: Name, Summary: "camera or source URL", Show: Setting.View, Save: p.save, KeepsTarget: Request.KeepsCamera,
 	}
@@ -29,6 +30,11 @@ func RegisterOn(n *Node, s *jobs.Supervisor, limiter *limit.Limiter, converter *
 
 func (p *Puller) save(ctx context.Context, r api.SettingRequest, in Request, old *Setting) (Setting, error) {
 	s, err := in.Apply(old)
+	if old == nil || old.Suspended || old.URL != s.URL {
+		s.Authorship = streamconfig.Authorship{AddedBy: r.User.ID}
+	} else {
+		s.Authorship = old.Authorship
+	}
 	if err == nil && !r.Admin {
 		err = fetch.CheckHost(s.Host())
 	}

@@ -12,6 +12,7 @@ import (
 	"shoal/ingest"
 	"shoal/internal/api"
 	"shoal/internal/api/payload"
+	"shoal/internal/catalog/streamconfig"
 )
 
 // Request is an API request to set or change a stream's camera or source URL.
@@ -51,6 +52,8 @@ type Setting struct {
 	Credit payload.Credit `json:"credit,omitzero"`
 
 	Sound Sound `json:"sound,omitzero"`
+
+	streamconfig.Authorship
 }
 
 // View is a Setting without secrets.
@@ -64,6 +67,7 @@ type View struct {
 	CreditURL      string `json:"creditUrl"`
 	KeepSettings   bool   `json:"keepSettings"`
 	Sound          *Sound `json:"sound,omitempty"`
+	Suspended      bool   `json:"suspended,omitempty" doc:"Nothing is pulled, because a crew member who may have entered the URL lost access. Saving resumes it."`
 }
 
 // FieldError reports an invalid field of a Request. It never quotes the value.
@@ -80,6 +84,7 @@ func (s Setting) View() View {
 	view := View{
 		Address: u.Scheme + "://" + u.Host, HasCredentials: s.Username != "" || s.Password != "", Mute: s.Mute, Fingerprint: s.Fingerprint,
 		MaxHeight: s.MaxHeight, CreditName: s.CreditName, CreditURL: s.CreditURL, KeepSettings: s.KeepSettings,
+		Suspended: s.Suspended,
 	}
 	if s.Sound.Device != "" {
 		view.Sound = &s.Sound

@@ -63,6 +63,7 @@ func (s *Service) Operations() []api.Operation {
 					Slots:          api.EmptyIfNil(v.Slots),
 					IncludePrivate: v.Consent != nil,
 					Jingles:        v.Jingles,
+					SuspendedURLs:  suspendedURLs(&v),
 				}
 			},
 		}.Operations()),

@@ -15,6 +15,7 @@ import (
 	"shoal/ingest/pull"
 	"shoal/internal/api"
 	"shoal/internal/catalog/stations"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/network/fetch"
 )
 
@@ -24,6 +25,9 @@ type scheduleForm struct {
 	Slots          []stations.Slot  `json:"slots" rule:"max=100" doc:"A show may overlap slots that are not shows. No others may overlap."`
 	IncludePrivate bool             `json:"includePrivate" doc:"Also broadcast the playlists' videos that are not public, including those added later. Only their owner can set this."`
 	Jingles        stations.Jingles `json:"jingles,omitzero"`
+
+	SuspendedURLs []string `json:"suspendedUrls,omitempty" rule:"max=100" item:"line,max=2000" doc:"URLs that are not relayed, because a crew member who may have entered them lost access. Ignored in requests."`
+	ResumeURL     string   `json:"resumeUrl,omitempty" rule:"line,max=2000" doc:"In a request, one of suspendedUrls to relay again."`
 }
 
 // saveSchedule validates a schedule and converts it to its stored form. It replaces each playlist
@@ -42,10 +46,11 @@ func (s *Service) saveSchedule(ctx context.Context, r api.SettingRequest, in sch
 		if err := checkSlot(&in.Slots[i], i, &stream); err != nil {
 			return schedule, err
 		}
-		if err := addOrigin(&schedule, i, &stream, r.Admin); err != nil {
+		if err := addOrigin(&schedule, i, &stream, r); err != nil {
 			return schedule, err
 		}
 	}
+	resumeURL(&schedule, in.ResumeURL, r.User.ID)
 	if e, ok := errors.AsType[*stations.SlotError](schedule.CheckSlots()); ok {
 		return schedule, api.Invalid(slotField(e.Index, e.Field), e.Text)
 	}
@@ -93,7 +98,7 @@ const hiddenPassword = "xxxxx"
 
 // addOrigin validates a slot's URL, and moves its password to the schedule's origins. An unchanged
 // URL keeps its password and the privileges of the user who entered it.
-func addOrigin(schedule *stations.Schedule, index int, old *stations.Stream, admin bool) error {
+func addOrigin(schedule *stations.Schedule, index int, old *stations.Stream, r api.SettingRequest) error {
 	slot, field := &schedule.Slots[index], slotField(index, "url")
 	slot.URL = strings.TrimSpace(slot.URL)
 	if slot.URL == "" {
@@ -115,7 +120,7 @@ func addOrigin(schedule *stations.Schedule, index int, old *stations.Stream, adm
 		return api.Invalid(field, "must be an http:// or https:// URL with a host, or an srt:// URL with a host and port")
 	case source.Password == hiddenPassword:
 		return api.Invalid(field, "has changed, so its password must be entered again")
-	case !admin:
+	case !r.Admin:
 		if err := fetch.CheckHost(source.Host()); err != nil {
 			return err
 		}
@@ -124,7 +129,13 @@ func addOrigin(schedule *stations.Schedule, index int, old *stations.Stream, adm
 		shown.User = url.UserPassword(source.Username, hiddenPassword)
 	}
 	slot.URL = shown.String()
-	schedule.Origins[slot.URL] = stations.Origin{URL: source.URL, Username: source.Username, Password: source.Password, Admin: admin}
+	schedule.Origins[slot.URL] = stations.Origin{
+		URL:        source.URL,
+		Username:   source.Username,
+		Password:   source.Password,
+		Admin:      r.Admin,
+		Authorship: streamconfig.Authorship{AddedBy: r.User.ID},
+	}
 	return nil
 }
 

@@ -73,7 +73,7 @@ func (s *Service) lineup(id media.LiveID) func(context.Context) ([]fallback.Prog
 		}
 		if now := s.opts.Now().Truncate(time.Minute); stream.Schedule != schedule || !now.Equal(minute) {
 			schedule, minute, programs = stream.Schedule, now, programsAt(stream.Schedule, fallbackOf(&stream), now)
-			if a := schedule.At(now); a != nil && a.URL != "" {
+			if a := schedule.At(now); a != nil && isRelayed(schedule, a.Slot) {
 				programs[0].Relay = s.origin(id, schedule.Origins[a.URL])
 			}
 		}
@@ -97,7 +97,7 @@ func programsAt(schedule *stations.Schedule, filler fallback.Setting, now time.T
 	setting := func(playlist string, shuffle bool) fallback.Setting {
 		return fallback.Setting{Playlist: playlist, Shuffle: shuffle, Consent: (*fallback.Consent)(schedule.Consent)}
 	}
-	if a := schedule.At(now); a != nil && a.Playlist+a.URL != "" {
+	if a := schedule.At(now); a != nil && (a.Playlist != "" || isRelayed(schedule, a.Slot)) {
 		programs = append(programs, fallback.Program{Setting: setting(a.Playlist, a.Shuffle), Name: a.Name, Show: a.EpisodeName()})
 	}
 	addMusic := func(slot *stations.Slot) {

@@ -1,10 +1,14 @@
 package station
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	"shoal/ingest/fallback"
+	"shoal/internal/api"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/network/fetch"
 )
@@ -20,18 +24,34 @@ func TestSlotURL(t *testing.T) {
 		admin bool
 		want  string
 	}{
-		{" https://radio.test/live ", false, "https://radio.test/live {https://radio.test/live   false}"},
-		{"http://u:new@127.0.0.1/a", true, shown + " {http://127.0.0.1/a u new true}"},
-		{shown, false, shown + " {http://127.0.0.1/a u old true}"},
+		{" https://radio.test/live ", false, "https://radio.test/live {https://radio.test/live   false "},
+		{"http://u:new@127.0.0.1/a", true, shown + " {http://127.0.0.1/a u new true "},
+		{shown, false, shown + " {http://127.0.0.1/a u old true "},
 		{"http://127.0.0.1/b", false, fetch.ErrForbidden.Error()},
 		{"http://u:xxxxx@radio.test/a", true, "must be entered again"},
 		{"rtsp://radio.test/a", true, "must be an http"},
 		{"music.mp3", true, "must be an http"},
 	} {
 		s := &stations.Schedule{Slots: []stations.Slot{{URL: tt.url}}, Origins: map[string]stations.Origin{}}
-		err := addOrigin(s, 0, saved, tt.admin)
+		err := addOrigin(s, 0, saved, api.SettingRequest{Admin: tt.admin})
 		if got := fmt.Sprintln(s.Slots[0].URL, s.Origins[s.Slots[0].URL], err); !strings.Contains(got, tt.want) {
 			t.Errorf("%s: got %s, want %s", tt.url, got, tt.want)
+		}
+	}
+}
+
+func TestSuspendedURLIsNotPlayed(t *testing.T) {
+	for _, suspended := range []bool{false, true} {
+		var schedule stations.Schedule
+		text := fmt.Sprintf(`{"timeZone":"UTC","origins":{"u":{"url":"u","suspended":%v}},
+			"slots":[{"name":"News","url":"u","days":[1,2,3,4,5],"start":"00:00","end":"00:00"}]}`, suspended)
+		if err := json.Unmarshal([]byte(text), &schedule); err != nil {
+			t.Fatal(err)
+		}
+		wednesday := time.Date(2027, 1, 6, 12, 0, 0, 0, time.UTC)
+		first := programsAt(&schedule, fallback.Setting{}, wednesday)[0]
+		if isPlayed := first.Name == "News"; isPlayed == suspended {
+			t.Errorf("suspended %v: the first program is %+v", suspended, first)
 		}
 	}
 }

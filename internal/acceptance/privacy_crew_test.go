@@ -62,6 +62,7 @@ func (c *probeClient) checkCrew(nodeIndex int) {
 	c.checkOwnerRoutes(nodeIndex)
 	c.checkAPIToken(nodeIndex)
 	c.checkControlLink(nodeIndex)
+	c.checkPresenterLink(nodeIndex)
 	if v.privacy.reaches("login") || v.running == nil && v.recorded == nil {
 		return
 	}

@@ -52,7 +52,7 @@ type modelVideo struct {
 	draining *modelBroadcast // ended, but its viewers may still play the last seconds
 	recorded *modelBroadcast // set if the video is a replay
 
-	controlKey string // the last one that the crew member saw
+	controlKey, presenterKey string // the last ones that the crew member saw
 }
 
 // modelBroadcast is one broadcast. Every frame of it is watermarked with id.

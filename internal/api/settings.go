@@ -85,7 +85,9 @@ func (s Setting[In, Stored, Out]) Operations() []Operation {
 // CheckConfigure rejects a caller who may not configure c.Video. That includes moderators, because
 // settings can redirect a stream's media.
 func (c *Call) CheckConfigure() error {
-	if !c.CanHoldKey(&c.Video) {
+	// The caller was identified before the body arrived, and may have left the crew since.
+	hasBody := c.Request.ContentLength != 0
+	if !c.CanHoldKey(&c.Video) || hasBody && c.userLostAccess() {
 		return Errorf(http.StatusForbidden, "Only the stream's owner, its crew or an administrator can access this setting.")
 	}
 	return nil

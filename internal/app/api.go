@@ -7,7 +7,6 @@ import (
 	"shoal/cluster"
 	"shoal/cluster/admin"
 	"shoal/federation"
-	"shoal/federation/notices"
 	"shoal/federation/rest"
 	"shoal/federation/rest/shape"
 	"shoal/firmware/machine"
@@ -15,9 +14,6 @@ import (
 	"shoal/internal/api/appliance"
 	clusterapi "shoal/internal/api/cluster"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/stations"
-	"shoal/internal/catalog/streamconfig"
-	"shoal/internal/event/rooms"
 	"shoal/internal/media"
 	"shoal/internal/network/listen"
 	"shoal/internal/network/nodes"
@@ -81,14 +77,8 @@ func (n *features) mountAPI() (*rest.API, error) {
 		return nil, err
 	}
 	api.UseLiveCaptions(n.captions.Languages)
-	links := rooms.Links{
-		Catalog:    n.catalog,
-		Settings:   streamconfig.New(n.cluster, n.cluster),
-		Stations:   stations.New(n.cluster, n.cluster),
-		OnReplaced: n.ownerNotifier(notices.LinksReplaced),
-	}
 	api.UseTalks(n.newGuestTalks())
-	api.UseLinkReplacer(links.Replace)
+	api.UseCrewRevoker(n.crewRevoker())
 	api.UseListeners(rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: n.cfg.TLS.LocalCA})
 	for _, prefix := range rest.Prefixes {
 		n.mux.Handle(prefix, api)

@@ -2,10 +2,12 @@ package app_test
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/cookiejar"
 	"slices"
 	"testing"
+	"time"
 
 	"shoal/internal/app/apptest"
 )
@@ -82,7 +84,7 @@ func TestRemovedCrewLoseLinks(t *testing.T) {
 	owner.expect("200", "POST", "/api/v1/video-channels", `{"name":"other","displayName":"Other"}`, &other)
 	otherLinks := readLinks(createRoom(other.VideoChannel.ID))
 
-	for _, how := range []string{"removed", "left", "deleted", "uninvited"} {
+	for _, how := range []string{"removed", "left", "deleted", "blocked", "moved", "uninvited"} {
 		room := createRoom(1)
 		before := readLinks(room)
 		var created struct{ User struct{ ID int } }
@@ -101,7 +103,14 @@ func TestRemovedCrewLoseLinks(t *testing.T) {
 		case "removed":
 			owner.expect("204", "DELETE", place, "", nil)
 		case "left":
-			member.expect("204", "DELETE", place, "", nil)
+			leave := func() { member.expect("204", "DELETE", place, "", nil) }
+			if got := member.putSlowly("/api/v1/shoal/lives/"+room+"/control", leave); got != http.StatusForbidden {
+				t.Errorf("a request for the control link that outlasts the membership: got status %d", got)
+			}
+		case "blocked":
+			owner.expect("204", "POST", fmt.Sprint("/api/v1/users/", created.User.ID, "/block"), `{}`, nil)
+		case "moved":
+			owner.expect("204", "PUT", "/api/v1/videos/"+room, fmt.Sprintf(`{"channelId":%d}`, other.VideoChannel.ID), nil)
 		case "deleted":
 			owner.expect("204", "DELETE", fmt.Sprint("/api/v1/users/", created.User.ID), "", nil)
 		}
@@ -112,4 +121,31 @@ func TestRemovedCrewLoseLinks(t *testing.T) {
 		}
 	}
 	check("another channel's links", otherLinks, "200 200 200 200")
+}
+
+// putSlowly sends an empty object, and calls meanwhile when the node has begun to wait for it.
+func (n *rolloutNode) putSlowly(path string, meanwhile func()) (status int) {
+	body, sender := io.Pipe()
+	defer sender.Close()
+	req, err := http.NewRequestWithContext(n.t.Context(), "PUT", n.url(path), body)
+	n.must(err)
+	req.Header = http.Header{"Origin": {n.url("")}, "Content-Type": {"application/json"}, "Expect": {"100-continue"}}
+	client := &http.Client{Jar: n.client.Jar, Transport: &http.Transport{DisableKeepAlives: true, ExpectContinueTimeout: time.Minute}}
+	done := make(chan error, 1)
+	go func() {
+		resp, err := client.Do(req)
+		if err == nil {
+			status = resp.StatusCode
+			err = resp.Body.Close()
+		}
+		done <- err
+	}()
+	_, err = io.WriteString(sender, "{")
+	n.must(err)
+	meanwhile()
+	_, err = io.WriteString(sender, "}")
+	n.must(err)
+	n.must(sender.Close())
+	n.must(<-done)
+	return status
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/cluster/state"
@@ -174,7 +175,8 @@ func (c *Catalog) forgetEndedStreams(ctx context.Context, channel int64) error {
 }
 
 // ForgetEndedStreamsWith keeps a channel's ended one-time streams from continuing, if any of them
-// would get back a per-stream setting with one of the given names.
+// would get back a per-stream setting with one of the given names. A name that ends in a slash
+// matches all that start with it.
 func (c *Catalog) ForgetEndedStreamsWith(ctx context.Context, channel int64, settings ...string) error {
 	saved, err := state.Get(ctx, state.TableReader(c.reader, "ended_stream"), func(q state.Querier) ([]string, error) {
 		return savedSettingNames(ctx, q, channel)
@@ -182,8 +184,9 @@ func (c *Catalog) ForgetEndedStreamsWith(ctx context.Context, channel int64, set
 	if err != nil {
 		return err
 	}
-	for _, name := range settings {
-		if slices.Contains(saved, name) {
+	for _, name := range saved {
+		group := strings.SplitAfter(name, "/")[0]
+		if slices.Contains(settings, group) {
 			return c.forgetEndedStreams(ctx, channel)
 		}
 	}

@@ -59,7 +59,9 @@ func (f *Forwarder) Register(s *jobs.Supervisor, o Options) api.Routes {
 	return routes{jobs: s, setting: api.Setting[Request, Setting, View]{
 		Name: SettingName, Summary: "restream targets", Show: Setting.View,
 		Save: func(_ context.Context, r api.SettingRequest, in Request, old *Setting) (Setting, error) {
-			setting, err := in.Apply(*cmp.Or(old, &Setting{}), r.Video.Live.Key, r.Admin)
+			old = cmp.Or(old, &Setting{})
+			setting, err := in.Apply(*old, r.Video.Live.Key, r.Admin)
+			setting.attribute(old, r.User.ID)
 			if slices.ContainsFunc(setting.Targets, Target.isIcecast) && o.Upgraded != nil && !o.Upgraded() {
 				return Setting{}, state.ErrNotYet
 			}

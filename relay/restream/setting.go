@@ -14,6 +14,7 @@ import (
 
 	"shoal/internal/api"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/network/fetch"
 )
 
@@ -33,6 +34,8 @@ type Target struct {
 	KeepFrame bool `json:"keepFrame,omitempty"`
 	// Privacy, if set, ends the restream as soon as the stream is restricted beyond it.
 	Privacy catalog.Privacy `json:"privacy,omitempty"`
+
+	streamconfig.Authorship
 }
 
 func (t Target) isIcecast() bool { return strings.HasPrefix(t.URL, "icecast") }
@@ -82,12 +85,19 @@ type TargetView struct {
 	Paused bool   `json:"paused"`
 
 	KeepFrame bool `json:"keepFrame,omitempty"`
+	Suspended bool `json:"suspended,omitempty" doc:"It was paused because a crew member who may have added it lost access."`
 }
 
 // View returns the setting without its keys.
 func (s Setting) View() (v View) {
 	for _, t := range s.Targets {
-		v.Targets = append(v.Targets, TargetView{ID: t.ID, URL: t.URL, Paused: t.Paused, KeepFrame: t.KeepFrame})
+		v.Targets = append(v.Targets, TargetView{
+			ID:        t.ID,
+			URL:       t.URL,
+			Paused:    t.Paused,
+			KeepFrame: t.KeepFrame,
+			Suspended: t.Suspended,
+		})
 	}
 	return v
 }

@@ -76,12 +76,12 @@ func (s *Store) AddPresenter(ctx context.Context, id media.LiveID, name string) 
 
 func (s *Store) createPresenter(ctx context.Context, id media.LiveID, name string) (Presenter, error) {
 	p := Presenter{Name: name, Password: strings.ToLower(rand.Text())}
-	return p, s.settings.Set(ctx, id, presenterPrefix+p.ID(), p, false)
+	return p, s.settings.Set(ctx, id, PresenterPrefix+p.ID(), p, false)
 }
 
 // RemovePresenter revokes a presenter's password.
 func (s *Store) RemovePresenter(ctx context.Context, id media.LiveID, p Presenter) error {
-	return s.settings.Delete(ctx, id, presenterPrefix+p.ID())
+	return s.settings.Delete(ctx, id, PresenterPrefix+p.ID())
 }
 
 // ReplacePasswords gives each of a stream's presenters a new password, and reports whether the

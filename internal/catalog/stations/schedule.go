@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/sys/clock"
 	"shoal/internal/sys/recurrence"
 )
@@ -34,6 +35,8 @@ type Origin struct {
 	Username string `json:"username,omitempty"`
 	Password string `json:"password,omitempty"`
 	Admin    bool   `json:"admin,omitempty"` // an administrator entered it, so its address may be private
+
+	streamconfig.Authorship
 }
 
 // Consent records the privacy settings under which the owner agreed to broadcast non-public videos.

@@ -25,7 +25,7 @@ const (
 	fallbackSetting = "fallback"
 	// Each presenter is stored as a separate setting, so that no concurrent change can undo a
 	// revocation.
-	presenterPrefix = "presenter/"
+	PresenterPrefix = "presenter/"
 )
 
 // Settings holds a station's name and codec. A stream is a station if it has these settings.
@@ -127,7 +127,7 @@ func (snap *snapshot) add(e streamconfig.Entry) (err error) {
 		err = e.Decode(stream.Schedule)
 	case e.Name == fallbackSetting:
 		stream.Fallback = e.JSON
-	case strings.HasPrefix(e.Name, presenterPrefix):
+	case strings.HasPrefix(e.Name, PresenterPrefix):
 		var p Presenter
 		err = e.Decode(&p)
 		stream.Presenters = append(stream.Presenters, p)

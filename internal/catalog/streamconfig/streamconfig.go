@@ -76,6 +76,19 @@ func (s *Store) Set(ctx context.Context, stream media.LiveID, name string, value
 	return err
 }
 
+// Update passes the results of Lookup to change, if the setting exists. If change returns true, Update
+// stores the value and returns true.
+func Update[T any](ctx context.Context, s *Store, stream media.LiveID, name string, change func(value *T, admin bool) bool) (bool, error) {
+	value, admin, err := Lookup[T](ctx, s, stream, name)
+	if err != nil || value == nil {
+		return false, err
+	}
+	if !change(value, admin) {
+		return false, nil
+	}
+	return true, s.Set(ctx, stream, name, value, admin)
+}
+
 // Delete removes a setting if it exists.
 func (s *Store) Delete(ctx context.Context, stream media.LiveID, name string) error {
 	_, err := s.proposer.Propose(ctx, set{Stream: string(stream), Name: name})

@@ -33,10 +33,8 @@ func Find[T Link](ctx context.Context, settings *streamconfig.Store, name, key s
 
 // Replace gives a stream's link a new key, and reports whether the stream has such a link.
 func Replace(ctx context.Context, settings *streamconfig.Store, name string, stream media.LiveID) (bool, error) {
-	link, admin, err := streamconfig.Lookup[map[string]any](ctx, settings, stream, name)
-	if err != nil || link == nil {
-		return false, err
-	}
-	(*link)["key"] = NewKey(stream)
-	return true, settings.Set(ctx, stream, name, link, admin)
+	return streamconfig.Update(ctx, settings, stream, name, func(link *map[string]any, _ bool) bool {
+		(*link)["key"] = NewKey(stream)
+		return true
+	})
 }

@@ -66,6 +66,7 @@ import type search from "./locales/en/search.json";
 import type share from "./locales/en/share.json";
 import type talkedit from "./locales/en/talkedit.json";
 import type talks from "./locales/en/talks.json";
+import type suspended from "./locales/en/suspended.json";
 import type trim from "./locales/en/trim.json";
 import type brand from "./locales/en/brand.json";
 import type searchindex from "./locales/en/searchindex.json";
@@ -149,6 +150,7 @@ export type Key =
   | keyof typeof share
   | keyof typeof talkedit
   | keyof typeof talks
+  | keyof typeof suspended
   | keyof typeof trim
   | keyof typeof brand
   | keyof typeof searchindex

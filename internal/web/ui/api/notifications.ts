@@ -26,6 +26,7 @@ export const happened = {
   rungDropped: 103,
   linksReplaced: 104,
   pullUnlisted: 105,
+  suspended: 106,
 } as const;
 
 export interface Noticed {

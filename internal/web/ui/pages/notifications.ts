@@ -45,6 +45,8 @@ function tell({ type, video, videoImport, videoBlacklist, comment, abuse, actorF
       return video && { key: "notice.rung", args: { name: video.name }, href: `/studio/${encodeURIComponent(video.uuid)}` };
     case happened.linksReplaced:
       return video && { key: "notice.links", args: { name: video.name }, href: `/studio/${encodeURIComponent(video.uuid)}` };
+    case happened.suspended:
+      return video && { key: "notice.suspended", args: { name: video.name }, href: `/studio/${encodeURIComponent(video.uuid)}` };
     case happened.pullUnlisted:
       return video && { key: "notice.pull", args: { name: video.name }, href: `/studio/${encodeURIComponent(video.uuid)}` };
     case happened.noSource:

@@ -2,6 +2,7 @@
 import { call, Failure } from "../api/call.ts";
 import { getPlaylistsOf, type Playlist } from "../api/playlists.ts";
 import type { Reply } from "../api/types.ts";
+import { button, outcome } from "../buttons.ts";
 import { defaultZone } from "../calendar/zone.ts";
 import { el, find, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
@@ -9,6 +10,7 @@ import { dateLocale, hush, say } from "../i18n.ts";
 import { whileSeen } from "../pages/common.ts";
 import { describeJob, type Setting, text } from "../studio/panel.ts";
 import "../words/room.ts";
+import "../words/suspended.ts";
 import "../words/unattended.ts";
 import { card, type Station } from "./parts.ts";
 import { scheduleSettings } from "./schedule-settings.ts";
@@ -102,8 +104,21 @@ class SchedulePage {
     this.settings.show(this.schedule);
     this.grid.show(this.schedule.slots);
     const failed = status.filter((job) => job.error);
-    this.problem.hidden = failed.length === 0;
-    refill(this.problem, failed, () => failed.flatMap((job) => describeJob("schedule", job)));
+    const suspended = this.schedule.suspendedUrls ?? [];
+    this.problem.hidden = failed.length === 0 && suspended.length === 0;
+    refill(this.problem, [failed, suspended], () => [
+      ...failed.flatMap((job) => describeJob("schedule", job)),
+      ...suspended.flatMap((url) => this.offerToResume(url)),
+    ]);
+  }
+
+  private offerToResume(url: string): Node[] {
+    const result = outcome();
+    const resume = button("suspended.resume", "", result, async () => {
+      const isSaved = await this.save({ ...this.schedule, resumeUrl: url });
+      if (isSaved) this.add.focus(); // the button is gone
+    });
+    return [text("p", "suspended.url", {}, { url }), resume, result];
   }
 
   /** Shows the time by the server's clock, which on a board without a time server can be wrong. */

@@ -6,6 +6,7 @@ import { say } from "../i18n.ts";
 import "../words/pull.ts";
 import { cameraSound } from "./camera-sound.ts";
 import { describeJob, type MakePanel, row, settingPanel, text } from "./panel.ts";
+import { markSuspended } from "./suspended.ts";
 
 type Source = SettingOf<"getPullSetting">;
 
@@ -40,6 +41,7 @@ const makePanel: MakePanel = (context) => {
     showRows();
   });
   const status = el("div", { role: "status", class: "feature-status" });
+  const suspension = text("p", "suspended.source", { class: "notice", hidden: true });
   let saved: Source | null = null;
   let relayed = false;
 
@@ -55,13 +57,14 @@ const makePanel: MakePanel = (context) => {
   };
   url.addEventListener("input", showRows);
 
-  return settingPanel<Source>(context, {
+  const panel = settingPanel<Source>(context, {
     name: "pull",
     source: true,
     title: "panel.pull.title",
     hint: context.admin ? "panel.pull.hint" : "panel.pull.hint.public",
     fields: [
       status,
+      suspension,
       summary,
       row("panel.pull.url", url, "panel.pull.url.hint"),
       usernameRow,
@@ -73,6 +76,8 @@ const makePanel: MakePanel = (context) => {
       ...relayRows,
     ],
     status: (setting) => {
+      suspension.hidden = !setting.value?.suspended;
+      if (setting.value?.suspended) markSuspended(panel);
       const before = status.textContent;
       refill(status, setting.status, () =>
         setting.status.flatMap((job) => [
@@ -119,6 +124,7 @@ const makePanel: MakePanel = (context) => {
       };
     },
   });
+  return panel;
 };
 
 export default makePanel;

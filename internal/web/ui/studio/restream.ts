@@ -8,6 +8,7 @@ import { say } from "../i18n.ts";
 import "../words/restream.ts";
 import { type Context, describeJob, type JobStatus, type Panel, row, settingPanel, showState, text } from "./panel.ts";
 import { icecastUrl, peerTubeUrl, presets, type Service, serviceOf } from "./restream-presets.ts";
+import { markSuspended } from "./suspended.ts";
 
 const maxTargets = 5;
 
@@ -17,6 +18,7 @@ class TargetFields {
   private readonly title = el("span");
   private readonly badge = el("span", { hidden: true });
   private readonly status = el("div", { role: "status" });
+  private readonly suspension = text("p", "suspended.target", { class: "notice", hidden: true });
   private readonly service = el(
     "select",
     {},
@@ -59,6 +61,7 @@ class TargetFields {
       { class: "choices target" },
       el("legend", {}, this.title, " ", this.badge),
       this.status,
+      this.suspension,
       row("panel.restream.service", this.service),
       this.hint,
       this.urlRow,
@@ -99,6 +102,13 @@ class TargetFields {
       paused: !this.enabled.checked,
       keepFrame: this.keepFrame.checked,
     };
+  }
+
+  showSuspension(suspended: Target[]): void {
+    const isSuspended = suspended.some(({ id }) => id === this.saved?.id);
+    // Otherwise, saving a form that was already open would enable the target again.
+    if (isSuspended && this.suspension.hidden) this.enabled.checked = false;
+    this.suspension.hidden = !isSuspended;
   }
 
   showStatus(jobs: JobStatus[]): void {
@@ -143,7 +153,7 @@ export default function restream(context: Context): Panel {
     draw([...targets, target]);
     target.focus();
   });
-  return settingPanel<{ targets: Target[] }>(context, {
+  const panel = settingPanel<{ targets: Target[] }>(context, {
     name: "restream",
     title: "panel.restream.title",
     hint: "panel.restream.hint",
@@ -151,9 +161,15 @@ export default function restream(context: Context): Panel {
     off: "panel.restream.clear",
     fill: (value) => draw(value ? value.targets.map(create) : [create()]),
     read: () => (targets.length === 0 ? null : { targets: targets.map((target) => target.read()) }),
-    status: ({ status }) => {
+    status: ({ status, value }) => {
       takeover.hidden = !status.some((job) => job.reason === "gateway");
-      for (const target of targets) target.showStatus(status);
+      const suspended = value?.targets.filter((target) => target.suspended) ?? [];
+      if (suspended.length > 0) markSuspended(panel);
+      for (const target of targets) {
+        target.showStatus(status);
+        target.showSuspension(suspended);
+      }
     },
   });
+  return panel;
 }

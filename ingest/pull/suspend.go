@@ -1,0 +1,29 @@
+package pull
+
+import (
+	"context"
+
+	"shoal/internal/api/payload"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/media"
+)
+
+// Suspend stops pulling from a URL that one of the users may have entered, and reports whether it did.
+func Suspend(ctx context.Context, settings *streamconfig.Store, stream media.LiveID, users []catalog.User) (bool, error) {
+	return streamconfig.Update(ctx, settings, stream, Name, func(s *Setting, admin bool) bool {
+		if !s.Suspend(users, admin) {
+			return false
+		}
+		s.Credit = payload.Credit{} // another source may feed the stream now
+		return true
+	})
+}
+
+// activeParts implements jobs.Spec.Split.
+func (s Setting) activeParts() map[string]Setting {
+	if s.Suspended {
+		return nil
+	}
+	return map[string]Setting{"": s}
+}

@@ -1,0 +1,107 @@
+package rooms
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/stations"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/event/controllink"
+	"shoal/internal/event/languages"
+	"shoal/internal/event/livecaptions"
+	"shoal/internal/event/secretlink"
+	"shoal/internal/media"
+)
+
+// A Suspender turns off the addresses that the users may have entered in one of a stream's settings,
+// and reports whether there were any.
+type Suspender func(context.Context, *streamconfig.Store, media.LiveID, []catalog.User) (bool, error)
+
+// Revoker ends the access that former crew members have without a login. It replaces the secret links
+// that feed or control a stream, and suspends the addresses that the members entered.
+type Revoker struct {
+	Catalog *catalog.Catalog
+	Now     func() time.Time
+	// Settings and Stations must not queue changes without quorum, because the old links would still
+	// work on the other nodes.
+	Settings   *streamconfig.Store
+	Stations   *stations.Store
+	Suspenders map[string]Suspender // by the setting's name
+	// OnReplaced is called for each stream that has got new links, and OnSuspended for each setting in
+	// which an address was suspended.
+	OnReplaced, OnSuspended func(context.Context, media.LiveID)
+}
+
+// RevokeChannel revokes the members' access to all of a channel's streams.
+func (r Revoker) RevokeChannel(ctx context.Context, channel int64, members []catalog.User) error {
+	streams, err := r.Catalog.ChannelStreams(ctx, channel)
+	if err != nil {
+		return err
+	}
+	for _, stream := range streams {
+		err := r.revokeStream(ctx, stream, members)
+		if catalog.IgnoreNotFound(err) != nil { // a stream may have been deleted meanwhile
+			return fmt.Errorf("revoke access to stream %s: %w", stream, err)
+		}
+	}
+	return r.forgetEndedStreams(ctx, channel)
+}
+
+// RevokeVideo revokes the members' access to one stream, which may have become its replay.
+func (r Revoker) RevokeVideo(ctx context.Context, v *catalog.Video, members []catalog.User) error {
+	if v.IsLive {
+		return r.revokeStream(ctx, v.LiveID(), members)
+	}
+	canReopen, err := r.Catalog.CanReopen(ctx, v.UUID, r.Now())
+	if err != nil || !canReopen {
+		return err
+	}
+	return r.forgetEndedStreams(ctx, v.Channel.ID)
+}
+
+// forgetEndedStreams keeps one-time streams from continuing with their old links and addresses.
+func (r Revoker) forgetEndedStreams(ctx context.Context, channel int64) error {
+	names := []string{livecaptions.SettingName, languages.SettingName, controllink.SettingName, stations.PresenterPrefix}
+	for name := range r.Suspenders {
+		names = append(names, name)
+	}
+	return r.Catalog.ForgetEndedStreamsWith(ctx, channel, names...)
+}
+
+func (r Revoker) revokeStream(ctx context.Context, stream media.LiveID, members []catalog.User) error {
+	for _, suspend := range r.Suspenders {
+		changed, err := suspend(ctx, r.Settings, stream, members)
+		if err != nil {
+			return err
+		}
+		if changed {
+			r.OnSuspended(ctx, stream)
+		}
+	}
+	return r.replaceLinks(ctx, stream)
+}
+
+func (r Revoker) replaceLinks(ctx context.Context, stream media.LiveID) error {
+	hasControl, err := secretlink.Replace(ctx, r.Settings, controllink.SettingName, stream)
+	if err != nil {
+		return err
+	}
+	hasCaptions, err := secretlink.Replace(ctx, r.Settings, livecaptions.SettingName, stream)
+	if err != nil {
+		return err
+	}
+	hasLanguages, err := languages.ReplaceKeys(ctx, r.Settings, stream)
+	if err != nil {
+		return err
+	}
+	hasPresenters, err := r.Stations.ReplacePasswords(ctx, stream)
+	if err != nil {
+		return err
+	}
+	if hasControl || hasCaptions || hasLanguages || hasPresenters {
+		r.OnReplaced(ctx, stream)
+	}
+	return nil
+}

@@ -1,0 +1,38 @@
+package restream
+
+import (
+	"context"
+	"slices"
+
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/media"
+)
+
+// Suspend turns off the targets that the users may have added, and reports whether there were any.
+func Suspend(ctx context.Context, settings *streamconfig.Store, stream media.LiveID, users []catalog.User) (bool, error) {
+	return streamconfig.Update(ctx, settings, stream, SettingName, func(s *Setting, _ bool) (changed bool) {
+		for i := range s.Targets {
+			t := &s.Targets[i]
+			if t.Suspend(users, t.Admin) {
+				t.Paused = true // which older nodes obey too
+				changed = true
+			}
+		}
+		return changed
+	})
+}
+
+// attribute makes a user the author of the targets that are new, lead somewhere else than before, or
+// were enabled after a suspension.
+func (s *Setting) attribute(old *Setting, user int64) {
+	for i, t := range s.Targets {
+		isUnchanged := slices.ContainsFunc(old.Targets, func(o Target) bool {
+			return o.ID == t.ID && o.URL == t.URL && o.Key == t.Key
+		})
+		isResumed := t.Suspended && !t.Paused
+		if !isUnchanged || isResumed {
+			s.Targets[i].Authorship = streamconfig.Authorship{AddedBy: user}
+		}
+	}
+}
