@@ -91,10 +91,14 @@ func (s *Store) ReplacePasswords(ctx context.Context, id media.LiveID) (bool, er
 	if err != nil {
 		return false, err
 	}
+	replaced := map[string]bool{}
 	for _, old := range stream.Presenters {
-		// In this order, a failure loses no presenter.
-		if _, err := s.createPresenter(ctx, id, old.Name); err != nil {
-			return false, err
+		// In this order, a failure loses no presenter. It can leave a name twice, until the next call.
+		if !replaced[old.Name] {
+			if _, err := s.createPresenter(ctx, id, old.Name); err != nil {
+				return false, err
+			}
+			replaced[old.Name] = true
 		}
 		if err := s.RemovePresenter(ctx, id, old); err != nil {
 			return false, err
