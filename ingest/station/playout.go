@@ -17,6 +17,7 @@ import (
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
 	"shoal/internal/media/mpegaudio"
+	"shoal/internal/sys/recurrence"
 )
 
 // HasFallback implements broadcast.Options.HasFallback. A scheduled playlist counts as a fallback.
@@ -110,8 +111,17 @@ func programsAt(schedule *stations.Schedule, filler fallback.Setting, now time.T
 		addMusic(a.Slot)
 	}
 	programs = append(programs, fallback.Program{Setting: filler})
+	var oneTime []*stations.Slot // may hold music that suits only its date
 	for i := range schedule.Slots {
-		addMusic(&schedule.Slots[i])
+		slot := &schedule.Slots[i]
+		if slot.Repeat == recurrence.Once {
+			oneTime = append(oneTime, slot)
+		} else {
+			addMusic(slot)
+		}
+	}
+	for _, slot := range oneTime {
+		addMusic(slot)
 	}
 	if j := schedule.Jingles; j.Playlist != "" {
 		zone, _ := schedule.Location()

@@ -3,6 +3,7 @@ package station
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/network/fetch"
+	"shoal/internal/sys/recurrence"
 )
 
 // These URLs are only parsed.
@@ -53,5 +55,23 @@ func TestSuspendedURLIsNotPlayed(t *testing.T) {
 		if isPlayed := first.Name == "News"; isPlayed == suspended {
 			t.Errorf("suspended %v: the first program is %+v", suspended, first)
 		}
+	}
+}
+
+func TestGapPrefersRegularMusic(t *testing.T) {
+	schedule := stations.Schedule{TimeZone: "UTC", Slots: []stations.Slot{
+		{Playlist: "carols", Rule: recurrence.Rule{Repeat: recurrence.Once, Date: "2027-12-24", Start: "18:00", End: "22:00"}},
+		{Playlist: "regular", Rule: recurrence.Rule{Days: []int{1}, Start: "08:00", End: "12:00"}},
+	}}
+	if err := schedule.CheckSlots(); err != nil {
+		t.Fatal(err)
+	}
+	summerNight := time.Date(2027, time.July, 1, 3, 0, 0, 0, time.UTC)
+	var got []string
+	for _, p := range programsAt(&schedule, fallback.Setting{Playlist: "fallback"}, summerNight) {
+		got = append(got, p.Setting.Playlist)
+	}
+	if want := []string{"fallback", "regular", "carols"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
