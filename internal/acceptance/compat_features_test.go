@@ -11,7 +11,9 @@ import (
 	"image/jpeg"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -31,6 +33,7 @@ type newFeatures struct {
 	tracks  []string // UUIDs of the station's private tracks
 	monitor string   // URL for heartbeats
 	folder  string   // WebDAV URL
+	davRoot string   // the WebDAV server's directory
 
 	presenterKey string
 }
@@ -48,7 +51,8 @@ func prepareNewFeatures(u *rollingUpgrade) *newFeatures {
 	monitor := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	h.Cleanup(monitor.Close)
 	webdav := foreign.FreeAddress(u.t)
-	foreign.NginxWebDAV(u.t, webdav, h.TempDir(), "user", "password")
+	davRoot := h.TempDir()
+	foreign.NginxWebDAV(u.t, webdav, davRoot, "user", "password")
 	f := &newFeatures{
 		rollingUpgrade: u,
 		owner:          h,
@@ -56,6 +60,7 @@ func prepareNewFeatures(u *rollingUpgrade) *newFeatures {
 		room:           "/api/v1/shoal/lives/" + room.UUID,
 		monitor:        monitor.URL,
 		folder:         "http://" + webdav + "/talks",
+		davRoot:        davRoot,
 	}
 
 	var presenter struct{ Password string }
@@ -83,11 +88,13 @@ func (f *newFeatures) gatedRequests() []featureRequest {
 	once := fmt.Sprintf(`"repeat": "once", "date": %q, "start": "10:00", "end": "11:00"`, date)
 	talk := fmt.Sprintf(`"title": "Opening", "start": "%sT10:00:00Z", "end": "%[1]sT11:00:00Z"`, date)
 	camera := strings.Replace(f.monitor, "http:", "rtsp:", 1) // only the setting matters
+	target := strings.Replace(f.monitor, "http:", "rtmp:", 1)
 	return []featureRequest{
 		{"PUT", f.room + "/calendar", `{"timeZone": "UTC", "times": [{` + once + `}]}`},
 		{"PUT", f.room + "/control", `{}`},
 		{"PUT", f.room + "/soundout", `{"device": "unplugged"}`},
 		{"PUT", f.room + "/pull", `{"url": "` + camera + `", "sound": {"device": "unplugged"}}`},
+		{"PUT", f.room + "/restream", `{"targets": [{"url": "` + target + `/live", "key": "key", "keepFrame": true}]}`},
 		{"PUT", f.room + "/talks", `{"talks": [{` + talk + `, "abstract": "Welcome."}]}`},
 		{"PUT", f.station + "/schedule", `{"timeZone": "UTC", "slots": [{"name": "Special", "show": true, ` + once + `}]}`},
 		{"PUT", "/api/v1/shoal/storage/bucket", `{}`},
@@ -101,6 +108,9 @@ func (f *newFeatures) checkMixed(upgraded, old int) {
 	h := f.siteAt(upgraded)
 	for _, r := range f.gatedRequests() {
 		h.expectNotYet(r.method, r.path, json.RawMessage(r.body))
+	}
+	if _, err := os.Stat(filepath.Join(f.davRoot, "talks")); err == nil {
+		h.Error("the refused request has created the WebDAV folder")
 	}
 	for _, route := range newMachineRoutes {
 		h.expectNotYet(http.MethodGet, route+"?node="+f.status(old).Node, nil)

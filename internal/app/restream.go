@@ -23,6 +23,7 @@ func (n *outputs) attachRestream() {
 	n.mount(f.Register(n.jobs, restream.Options{
 		Radio: n.radioFeeds, Upgraded: upgraded, Break: n.breakMessage, Sandbox: n.sandbox, Log: n.log,
 		Privacy: n.privacyOf, Uplink: n.uplink,
+		SupportsKeepFrame: func() bool { return n.cluster.Versions().Commands >= 9 },
 	}))
 }
 

@@ -29,6 +29,8 @@ type Options struct {
 	Radio *icecast.Server
 	// Upgraded reports whether every node supports Icecast targets.
 	Upgraded func() bool
+	// SupportsKeepFrame reports whether every node supports Target.KeepFrame.
+	SupportsKeepFrame func() bool
 	// Break reports whether a stream's owner has paused it, and with which message. If it is set,
 	// Sandbox and Log are required.
 	Break   func(context.Context, media.LiveID) (message string, paused bool)
@@ -38,6 +40,14 @@ type Options struct {
 	Privacy func(media.LiveID) catalog.Privacy
 	// Uplink makes uploads yield to the RTMP targets.
 	Uplink *uplink.Scheduler
+}
+
+// needsUpgrade reports whether some node is too old for a target.
+func (o Options) needsUpgrade(t Target) bool {
+	if t.isIcecast() {
+		return o.Upgraded != nil && !o.Upgraded()
+	}
+	return t.KeepFrame && o.SupportsKeepFrame != nil && !o.SupportsKeepFrame()
 }
 
 // Register calls Forwarder.Register on a new Forwarder, without options.
@@ -62,7 +72,7 @@ func (f *Forwarder) Register(s *jobs.Supervisor, o Options) api.Routes {
 			old = cmp.Or(old, &Setting{})
 			setting, err := in.Apply(*old, r.Video.Live.Key, r.Admin)
 			setting.attribute(old, r.User.ID)
-			if slices.ContainsFunc(setting.Targets, Target.isIcecast) && o.Upgraded != nil && !o.Upgraded() {
+			if slices.ContainsFunc(setting.Targets, o.needsUpgrade) {
 				return Setting{}, state.ErrNotYet
 			}
 			return setting, err

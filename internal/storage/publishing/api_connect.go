@@ -41,6 +41,10 @@ func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply con
 	if err != nil {
 		return reply, err
 	}
+	// Check before logging in, which leaves a token or a folder on the other server.
+	if err := q.Store.checkUpgraded(c.Context()); err != nil {
+		return reply, err
+	}
 	existing, err := q.Store.destinations(c.Context(), d.User)
 	if err != nil {
 		return reply, err

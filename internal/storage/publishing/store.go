@@ -28,6 +28,12 @@ func NewStore(p state.Proposer, r state.Reader) *Store {
 	return &Store{proposer: p, reader: state.TableReader(r, "publishing_copy")}
 }
 
+// checkUpgraded returns state.ErrNotYet until all nodes support publishing.
+func (s *Store) checkUpgraded(ctx context.Context) error {
+	_, err := state.Find(ctx, s.reader, state.ErrNotYet, func(state.Querier) (any, error) { return nil, nil })
+	return err
+}
+
 // update changes the record that c names. The zero value of T stands for no record.
 func update[T any](ctx context.Context, s *Store, c set, change func(*T) error) (err error) {
 	for range updateAttempts {
