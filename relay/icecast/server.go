@@ -108,7 +108,7 @@ func (s *Server) Close() {
 // join returns the feed of a stream in the format of c, and starts it if necessary. If join
 // succeeds, the caller must call release.
 func (s *Server) join(id media.LiveID, c media.Codec) (*feed, error) {
-	key := feedKey{id, audiopipe.FormatOf(c)}
+	key := feedKey{stream: id, format: audiopipe.FormatOf(c)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() != nil {

@@ -61,7 +61,8 @@ func (a *archive) do(ctx context.Context, op operation, f func(context.Context) 
 // confirmRecovery clears write and delete failures by writing and deleting a small object. Call it
 // only after trying all pending work, since a nearly full bucket still accepts small objects.
 func (a *archive) confirmRecovery(ctx context.Context) error {
-	if !a.hasFailed(opWrite) && !a.hasFailed(opDelete) || a.backingOff(opWrite, opDelete) {
+	hasFailed := a.hasFailed(opWrite) || a.hasFailed(opDelete)
+	if !hasFailed || a.backingOff(opWrite, opDelete) {
 		return nil
 	}
 	if err := a.put(ctx, probeName, []byte("ok")); err != nil {
