@@ -28,7 +28,15 @@ func TestCorpus(t *testing.T) {
 		fsmtest.Script{Name: "first-channel-7", Run: firstChannelScript},
 		fsmtest.Script{Name: "recovery-8", Run: recoveryScript},
 		fsmtest.Script{Name: "retired-keys-8", Run: retiredKeysScript},
+		fsmtest.Script{Name: "remote-limits-9", Run: remoteLimitsScript},
 	)
+}
+
+func remoteLimitsScript(t *testing.T, s *fsmtest.State) {
+	c := New(LowRemoteLimits{s}, s)
+	for n, host := range []string{"first.example", "second.example", "third.example"} {
+		put(t, c, newRemoteVideo("tube.example", n), newRemoteVideo(host, n, func(v *Video) { v.Remote.Found = true }))
+	}
 }
 
 func firstChannelScript(t *testing.T, s *fsmtest.State) {

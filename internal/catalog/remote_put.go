@@ -2,7 +2,7 @@ package catalog
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"hash/fnv"
 	"reflect"
 	"slices"
@@ -141,13 +141,22 @@ type putRemote struct {
 
 func (putRemote) Kind() string { return "catalog.elsewhere.put/1" }
 
+// putRemoteV2 is like putRemote, but never evicts a video on which a local user has commented.
+type putRemoteV2 struct {
+	Videos      []remoteVideoData `json:"videos"`
+	MaxPerHost  int               `json:"maxPerHost"`
+	MaxSearched int               `json:"maxSearched"`
+}
+
+func (putRemoteV2) Kind() string { return "catalog.elsewhere.put/2" }
+
 // PutElsewhere inserts or updates remote videos, with their accounts and channels. Each video must
 // have Remote set, and its actors must have URLs and names of the form name@host. A video that is
 // unchanged, or older than the stored version, causes no write.
 //
 // It returns the ActivityPub IDs of the videos that it skipped. A video is skipped if it is
-// invalid, if its UUID belongs to another video, or if its host has reached the video limit and all
-// of the host's stored videos are newer.
+// invalid, if its UUID belongs to another video, or if a limit has been reached and every stored
+// video is newer or has a local user's comment.
 func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []string, err error) {
 	pending := make([]remoteVideoData, 0, len(videos))
 	for i := range videos {
@@ -186,7 +195,11 @@ func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []s
 		return nil, err
 	}
 	for batch := range slices.Chunk(pending, putBatchSize) {
-		batchSkipped, err := state.Do[[]string](ctx, c.proposer, putRemote{batch})
+		cmd := putRemoteV2{Videos: batch, MaxPerHost: maxRemoteVideos, MaxSearched: maxSearchedVideos}
+		batchSkipped, err := state.Do[[]string](ctx, c.proposer, cmd)
+		if errors.Is(err, state.ErrNotYet) {
+			batchSkipped, err = state.Do[[]string](ctx, c.proposer, putRemote{batch})
+		}
 		if err != nil {
 			return skipped, err
 		}
@@ -210,12 +223,25 @@ func (d remoteVideoData) unchanged(v *Video) bool {
 }
 
 func (p putRemote) Apply(tx *state.Tx) (any, error) {
+	return putRemoteVideos(tx, p.Videos, remoteLimits{perHost: maxRemoteVideos, searched: maxSearchedVideos})
+}
+
+func (p putRemoteV2) Apply(tx *state.Tx) (any, error) {
+	hasComments, err := state.HasTable(context.Background(), tx, "remark")
+	if err != nil {
+		return nil, err
+	}
+	return putRemoteVideos(tx, p.Videos, remoteLimits{perHost: p.MaxPerHost, searched: p.MaxSearched, keepCommented: hasComments})
+}
+
+// putRemoteVideos returns the URLs of the videos that it has skipped.
+func putRemoteVideos(tx *state.Tx, videos []remoteVideoData, limits remoteLimits) (any, error) {
 	if err := requireStep(tx, remoteStep); err != nil {
 		return nil, err
 	}
 	skipped := []string{}
-	for _, e := range p.Videos {
-		ok, err := e.put(tx)
+	for _, e := range videos {
+		ok, err := e.put(tx, limits)
 		if err != nil {
 			return nil, err
 		}
@@ -227,7 +253,7 @@ func (p putRemote) Apply(tx *state.Tx) (any, error) {
 }
 
 // put inserts or updates one video. It returns false if the video was skipped (see PutElsewhere).
-func (d remoteVideoData) put(tx *state.Tx) (ok bool, err error) {
+func (d remoteVideoData) put(tx *state.Tx, limits remoteLimits) (ok bool, err error) {
 	ctx := context.Background()
 	stored, err := remoteVideoByURL(ctx, tx, d.URL)
 	if err != nil && !isNotFound(err) {
@@ -249,7 +275,7 @@ func (d remoteVideoData) put(tx *state.Tx) (ok bool, err error) {
 		}
 	}
 	if stored.ID == 0 {
-		if hasRoom, err := d.makeRoom(tx); err != nil || !hasRoom {
+		if hasRoom, err := d.makeRoom(tx, limits); err != nil || !hasRoom {
 			return false, err
 		}
 	}
@@ -283,31 +309,15 @@ func (d remoteVideoData) put(tx *state.Tx) (ok bool, err error) {
 	if err := d.markSearchOrigin(tx, v.ID, stored.ID == 0); err != nil {
 		return false, err
 	}
+	if stored.ID == 0 && d.Found {
+		evicted, err := limits.evictSearched(tx)
+		return !slices.Contains(evicted, v.ID), err
+	}
 	if stored.ID == 0 || stored.Channel.ID == v.Channel.ID && stored.Channel.Account.ID == v.Channel.Account.ID {
 		return true, nil
 	}
 	// The video has moved, so its previous channel and account may have no videos left.
 	return true, deleteUnusedActors(tx, stored.Channel.ID, stored.Channel.Account.ID)
-}
-
-// makeRoom reports whether a new video can be stored. If its host is at the limit, makeRoom deletes
-// the host's oldest video, provided that the new video was published later.
-func (d remoteVideoData) makeRoom(tx *state.Tx) (bool, error) {
-	var videoCount, oldestID, oldestPublished int64
-	if err := tx.QueryRow(`SELECT count(*) FROM elsewhere_video WHERE host = ?`, d.Host).Scan(&videoCount); err != nil {
-		return false, fmt.Errorf("count the videos of a host: %w", err)
-	}
-	if videoCount < maxRemoteVideos {
-		return true, nil
-	}
-	if err := tx.QueryRow(`SELECT video_id, published FROM elsewhere_video WHERE host = ? ORDER BY published, video_id LIMIT 1`, d.Host).
-		Scan(&oldestID, &oldestPublished); err != nil {
-		return false, fmt.Errorf("find oldest video of host: %w", err)
-	}
-	if oldestPublished >= d.Published {
-		return false, nil
-	}
-	return true, removeRemote(tx, oldestID)
 }
 
 // put inserts or updates an actor and returns its ID. If accountID is 0, the actor is an account.

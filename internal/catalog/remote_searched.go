@@ -32,7 +32,7 @@ func isFromSearch(ctx context.Context, q state.Querier, id int64) (bool, error) 
 }
 
 // markSearchOrigin records why a video is stored. A video that also arrives through a follow loses
-// its search mark. If too many videos have the mark, the oldest are deleted.
+// its search mark.
 func (d *remoteVideoData) markSearchOrigin(tx *state.Tx, id int64, isNew bool) error {
 	if tx.Versions().Schemas["catalog"] < searchedStep {
 		return nil
@@ -44,13 +44,6 @@ func (d *remoteVideoData) markSearchOrigin(tx *state.Tx, id int64, isNew bool) e
 	if !isNew {
 		return nil
 	}
-	if _, err := tx.Exec(`INSERT INTO elsewhere_found (video_id) VALUES (?)`, id); err != nil {
-		return err
-	}
-	excessIDs, err := list(context.Background(), tx, "expired search results", state.ScanColumn[int64],
-		`SELECT video_id FROM elsewhere_found ORDER BY video_id DESC LIMIT -1 OFFSET ?`, maxSearchedVideos)
-	if err != nil {
-		return err
-	}
-	return removeRemote(tx, excessIDs...)
+	_, err := tx.Exec(`INSERT INTO elsewhere_found (video_id) VALUES (?)`, id)
+	return err
 }

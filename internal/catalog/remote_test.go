@@ -322,7 +322,7 @@ func (fillRemoteVideos) Kind() string { return "catalogtest.elsewhere.fill/1" }
 func (f fillRemoteVideos) Apply(tx *state.Tx) (any, error) {
 	for i := range f.Hosts {
 		v := newRemoteVideo(fmt.Sprintf("host%d.example", i), i)
-		if ok, err := encodeRemote(&v).put(tx); err != nil || !ok {
+		if ok, err := encodeRemote(&v).put(tx, remoteLimits{perHost: maxRemoteVideos}); err != nil || !ok {
 			return nil, fmt.Errorf("%v, %w", ok, err)
 		}
 	}

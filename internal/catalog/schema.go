@@ -24,6 +24,7 @@ func Register(reg *state.Registry) {
 	reg.AddSince(7, createUserV2{}, createLiveV2{}, updateLiveV2{}, createUploadV2{}, resetSecrets{})
 	reg.AddSince(8, recoverRecording{}, recoverRollover{})
 	reg.AddSince(8, resetSecretsV2{}, deleteRetiredKey{})
+	reg.AddSince(9, putRemoteV2{})
 }
 
 // tables is schema version 1. Times are Unix milliseconds and durations are nanoseconds, with 0 for
