@@ -38,6 +38,9 @@ type Service struct {
 	// Restart restarts the node, which completes a join or a forced promotion.
 	Restart func()
 	Revoker *Revoker
+	// ReplaceLinks replaces all streams' secret links and presenters' passwords, and RevokeRelays
+	// withdraws all relays' invitations. ReplaceSecrets calls those that are not nil.
+	ReplaceLinks, RevokeRelays func(context.Context) error
 }
 
 // Status implements control.Node.

@@ -6,8 +6,9 @@ import (
 	"shoal/internal/catalog/subscriptions"
 )
 
-// ReplaceSecrets ends all login sessions and replaces the signing secrets, the feed tokens and,
-// unless keepStreamKeys is set, the stream keys. It implements Revoker.ReplaceSecrets.
+// ReplaceSecrets ends all login sessions, revokes the relays, and replaces the signing secrets, the
+// feed tokens and, unless keepStreamKeys is set, the streams' keys and secret links. It implements
+// Revoker.ReplaceSecrets.
 func (s *Service) ReplaceSecrets(ctx context.Context, keepStreamKeys bool) error {
 	// ResetSecrets ends all login sessions and resets every secret except those listed. The
 	// namespace must stay because configured streams derive their UUIDs from it, and the OAuth
@@ -17,12 +18,28 @@ func (s *Service) ReplaceSecrets(ctx context.Context, keepStreamKeys bool) error
 		return err
 	}
 	if !keepStreamKeys {
-		if err := s.Catalog.RotateAllKeys(ctx); err != nil {
+		if err := s.replaceStreamSecrets(ctx); err != nil {
 			return err
 		}
 	}
 	if err := subscriptions.New(s.Node(), s.Node()).RenewFeeds(ctx); err != nil {
 		return err
 	}
+	if s.RevokeRelays != nil {
+		if err := s.RevokeRelays(ctx); err != nil {
+			return err
+		}
+	}
 	return s.Auth.CreateSecrets(ctx)
+}
+
+func (s *Service) replaceStreamSecrets(ctx context.Context) error {
+	if s.ReplaceLinks != nil {
+		if err := s.ReplaceLinks(ctx); err != nil {
+			return err
+		}
+	}
+	// This comes last, because it also keeps the streams that have ended with their old links from
+	// continuing.
+	return s.Catalog.RotateAllKeys(ctx)
 }

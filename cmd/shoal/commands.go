@@ -123,11 +123,11 @@ var clusterCommand = command{
 	}, {
 		name: "shoal cluster revoke", args: "[NODE...]", run: clusterRevoke,
 		summary: "Remove a stolen node and replace the secrets that it held",
-		details: "Replaces the cluster CA, join tokens, signing secrets and stream keys, and logs everyone out.\nWithout NODE, it only replaces them. " + nodeArgument,
+		details: "Replaces the cluster CA, join tokens, signing secrets, stream keys and secret links.\nRevokes all relays and logs everyone out.\nWithout NODE, it removes no node. " + nodeArgument,
 		example: "shoal cluster revoke stage-left",
 		flags: []option{
 			{"force", "", "also remove the nodes that cannot get new credentials now"},
-			{"keep-stream-keys", "", "do not reset the stream keys, which would disconnect the encoders"},
+			{"keep-stream-keys", "", "keep the stream keys and secret links, so encoders stay connected"},
 		},
 	}, addressHelperCommand},
 }

@@ -38,55 +38,59 @@ func (n *rolloutNode) notifiedAbout(kind int) (videos []string) {
 	return videos
 }
 
+type secretLinks struct{ captions, interpreter, control, presenter string }
+
+func (n *rolloutNode) readLinks(uuid string) secretLinks {
+	var captions, control struct{ Value struct{ Key string } }
+	var setting struct {
+		Value struct{ Languages []struct{ Key string } }
+	}
+	n.expect("200", "GET", "/api/v1/shoal/lives/"+uuid+"/captions", "", &captions)
+	n.expect("200", "GET", "/api/v1/shoal/lives/"+uuid+"/languages", "", &setting)
+	n.expect("200", "GET", "/api/v1/shoal/lives/"+uuid+"/control", "", &control)
+	var list struct{ Presenters []struct{ Password string } }
+	n.expect("200", "GET", "/api/v1/shoal/lives/"+uuid+"/presenters", "", &list)
+	return secretLinks{
+		control:     control.Value.Key,
+		captions:    captions.Value.Key,
+		interpreter: setting.Value.Languages[0].Key,
+		presenter:   list.Presenters[0].Password,
+	}
+}
+
+func (n *rolloutNode) createRoomWithLinks(channel int) string {
+	var created struct{ Video struct{ UUID string } }
+	n.expect("200", "POST", "/api/v1/videos/live", fmt.Sprintf(`{"name":"Room","channelId":%d,"privacy":1}`, channel), &created)
+	path := "/api/v1/shoal/lives/" + created.Video.UUID
+	n.retry("200", "PUT", path+"/captions", `{"language":"en"}`, nil)
+	n.retry("200", "PUT", path+"/languages", `{"languages":[{"code":"fr"}]}`, nil)
+	n.retry("200", "PUT", path+"/control", `{}`, nil)
+	n.retry("200", "POST", path+"/presenters", `{"name":"Morning show"}`, nil)
+	return created.Video.UUID
+}
+
+func (n *rolloutNode) checkLinks(what string, l secretLinks, want string) {
+	n.t.Helper()
+	got := n.call("GET", "/closedcaption?cid="+l.captions, "", nil)[:3] + " " +
+		n.call("GET", "/api/v1/shoal/control/"+l.control, "", nil)[:3] + " " +
+		n.call("POST", "/api/v1/shoal/interpreter", fmt.Sprintf(`{"key":%q}`, l.interpreter), nil)[:3] + " " +
+		n.call("POST", "/api/v1/shoal/presenter", fmt.Sprintf(`{"key":%q}`, l.presenter), nil)[:3]
+	if got != want {
+		n.t.Errorf("%s: got statuses %s, want %s", what, got, want)
+	}
+}
+
 func TestRemovedCrewLoseLinks(t *testing.T) {
 	t.Parallel()
 	const crew, linksReplaced = "/api/v1/video-channels/root_channel/collaborators", 104
 	owner := startRolloutNode(t, http.DefaultClient, "hall", nil).loggedInAs("root", apptest.RootPassword)
-	type links struct{ captions, interpreter, control, presenter string }
-	readLinks := func(uuid string) links {
-		var captions, control struct{ Value struct{ Key string } }
-		var setting struct {
-			Value struct{ Languages []struct{ Key string } }
-		}
-		owner.expect("200", "GET", "/api/v1/shoal/lives/"+uuid+"/captions", "", &captions)
-		owner.expect("200", "GET", "/api/v1/shoal/lives/"+uuid+"/languages", "", &setting)
-		owner.expect("200", "GET", "/api/v1/shoal/lives/"+uuid+"/control", "", &control)
-		var list struct{ Presenters []struct{ Password string } }
-		owner.expect("200", "GET", "/api/v1/shoal/lives/"+uuid+"/presenters", "", &list)
-		return links{
-			control:     control.Value.Key,
-			captions:    captions.Value.Key,
-			interpreter: setting.Value.Languages[0].Key,
-			presenter:   list.Presenters[0].Password,
-		}
-	}
-	createRoom := func(channel int) string {
-		var created struct{ Video struct{ UUID string } }
-		owner.expect("200", "POST", "/api/v1/videos/live", fmt.Sprintf(`{"name":"Room","channelId":%d,"privacy":1}`, channel), &created)
-		path := "/api/v1/shoal/lives/" + created.Video.UUID
-		owner.retry("200", "PUT", path+"/captions", `{"language":"en"}`, nil)
-		owner.retry("200", "PUT", path+"/languages", `{"languages":[{"code":"fr"}]}`, nil)
-		owner.retry("200", "PUT", path+"/control", `{}`, nil)
-		owner.retry("200", "POST", path+"/presenters", `{"name":"Morning show"}`, nil)
-		return created.Video.UUID
-	}
-	check := func(what string, l links, want string) {
-		t.Helper()
-		got := owner.call("GET", "/closedcaption?cid="+l.captions, "", nil)[:3] + " " +
-			owner.call("GET", "/api/v1/shoal/control/"+l.control, "", nil)[:3] + " " +
-			owner.call("POST", "/api/v1/shoal/interpreter", fmt.Sprintf(`{"key":%q}`, l.interpreter), nil)[:3] + " " +
-			owner.call("POST", "/api/v1/shoal/presenter", fmt.Sprintf(`{"key":%q}`, l.presenter), nil)[:3]
-		if got != want {
-			t.Errorf("%s: got statuses %s, want %s", what, got, want)
-		}
-	}
 	var other struct{ VideoChannel struct{ ID int } }
 	owner.expect("200", "POST", "/api/v1/video-channels", `{"name":"other","displayName":"Other"}`, &other)
-	otherLinks := readLinks(createRoom(other.VideoChannel.ID))
+	otherLinks := owner.readLinks(owner.createRoomWithLinks(other.VideoChannel.ID))
 
 	for _, how := range []string{"removed", "left", "deleted", "blocked", "moved", "uninvited"} {
-		room := createRoom(1)
-		before := readLinks(room)
+		room := owner.createRoomWithLinks(1)
+		before := owner.readLinks(room)
 		var created struct{ User struct{ ID int } }
 		owner.expect("200", "POST", "/api/v1/users", fmt.Sprintf(`{"username":%q,"password":"crew password"}`, how), &created)
 		var invited struct{ Collaborator struct{ ID int } }
@@ -94,7 +98,7 @@ func TestRemovedCrewLoseLinks(t *testing.T) {
 		place := fmt.Sprint(crew, "/", invited.Collaborator.ID)
 		if how == "uninvited" {
 			owner.expect("204", "DELETE", place, "", nil)
-			check("links after a withdrawn invitation", before, "200 200 200 200")
+			owner.checkLinks("links after a withdrawn invitation", before, "200 200 200 200")
 			continue
 		}
 		member := owner.loggedInAs(how, "crew password")
@@ -114,13 +118,13 @@ func TestRemovedCrewLoseLinks(t *testing.T) {
 		case "deleted":
 			owner.expect("204", "DELETE", fmt.Sprint("/api/v1/users/", created.User.ID), "", nil)
 		}
-		check(how+": old links", before, "403 403 404 404")
-		check(how+": new links", readLinks(room), "200 200 200 200")
+		owner.checkLinks(how+": old links", before, "403 403 404 404")
+		owner.checkLinks(how+": new links", owner.readLinks(room), "200 200 200 200")
 		if !slices.Contains(owner.notifiedAbout(linksReplaced), room) {
 			t.Errorf("%s: the owner was not notified", how)
 		}
 	}
-	check("another channel's links", otherLinks, "200 200 200 200")
+	owner.checkLinks("another channel's links", otherLinks, "200 200 200 200")
 }
 
 // putSlowly sends an empty object, and calls meanwhile when the node has begun to wait for it.

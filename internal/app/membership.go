@@ -12,6 +12,7 @@ import (
 	"shoal/internal/app/alerts"
 	"shoal/internal/app/heartbeat"
 	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/catalog/stations"
 	"shoal/internal/event/controllink"
 	"shoal/internal/event/languages"
 	"shoal/internal/event/livecaptions"
@@ -23,7 +24,10 @@ import (
 // node's access.
 func (n *services) attachMembership() error {
 	n.revoker = &admin.Revoker{Agent: n.agent, Data: n.cfg.Data, Uses: n.usesSecret, Restart: n.requestRestart, Log: n.log}
-	n.revoker.Forget, n.revoker.ReplaceSecrets = n.admin().Forget, n.admin().ReplaceSecrets
+	service := n.admin()
+	service.ReplaceLinks = n.crewRevoker().ReplaceAllLinks
+	service.RevokeRelays = func(ctx context.Context) error { return pool.RevokeAll(ctx, n.siteConfig) }
+	n.revoker.Forget, n.revoker.ReplaceSecrets = service.Forget, service.ReplaceSecrets
 	n.mount(n.revoker)
 	n.serve(untilCanceled("revocation", n.revoker.Run))
 	n.mount(admin.JoinRoutes{Service: n.admin()})
@@ -68,7 +72,7 @@ func (n *database) usesSecret(ctx context.Context, item string) bool {
 		s, err := siteconfig.Get[heartbeat.Setting](ctx, n.siteConfig, heartbeat.SettingName)
 		return err != nil || s != nil
 	case admin.ItemCameras:
-		return hasSetting(pull.Name)
+		return hasSetting(pull.Name) || hasSetting(stations.ScheduleSetting)
 	case admin.ItemLocalCA:
 		return hasSecret("tls.ca")
 	case admin.ItemFederation:

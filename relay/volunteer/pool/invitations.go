@@ -100,3 +100,13 @@ func (p *Pool) Revoke(ctx context.Context, id string) error {
 	})
 	return err
 }
+
+// RevokeAll withdraws every invitation, so that the next one replaces the cluster's key. Until then,
+// nodes use the old key only to tell relays that they are revoked.
+func RevokeAll(ctx context.Context, settings *siteconfig.Store) error {
+	s, err := siteconfig.Get[setting](ctx, settings, settingName)
+	if err != nil || s == nil {
+		return err
+	}
+	return settings.Set(ctx, settingName, setting{Secret: s.Secret})
+}
