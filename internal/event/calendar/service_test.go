@@ -70,14 +70,19 @@ func skipSecondService(s *Service) error {
 	i := slices.IndexFunc(all, func(op api.Operation) bool { return op.ID == "skipBroadcast" })
 	request := httptest.NewRequest("POST", "/", strings.NewReader(`{"start": "2027-01-01T11:00:00Z"}`))
 	request.Header.Set("Content-Type", api.TypeJSON)
+	owner, err := s.opts.Catalog.User(request.Context(), 1)
+	if err != nil {
+		return err
+	}
 	call := &api.Call{
 		Server:  &api.Server{},
 		Op:      &all[i],
 		Writer:  httptest.NewRecorder(),
 		Request: request,
-		User:    &catalog.User{ID: 1},
+		User:    &owner,
 		Video:   catalog.Video{UUID: testStream},
 	}
+	call.Server.Catalog = s.opts.Catalog.Catalog
 	call.Video.Channel.Account.UserID = call.User.ID
 	return call.Op.Run(call)
 }
