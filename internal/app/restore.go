@@ -71,10 +71,12 @@ func (n *services) attachBackups(ctx context.Context) error {
 
 		Generation: n.cluster.Generation(),
 		State: restrictions.Target{
-			Reader:    n.queue,
-			Catalog:   n.catalog,
-			Playlists: playlists.New(n.cluster, n.cluster),
-			Log:       n.log,
+			Reader:     n.queue,
+			Catalog:    n.catalog,
+			Playlists:  playlists.New(n.cluster, n.cluster),
+			SiteConfig: n.siteConfig,
+			Revoker:    n.crewRevoker(),
+			Log:        n.log,
 		},
 	})
 	n.mount(files)

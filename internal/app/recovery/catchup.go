@@ -1,13 +1,9 @@
 package recovery
 
 import (
-	"bytes"
-	"cmp"
-	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,19 +13,10 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// maxListSize limits a list of restrictions in bytes. It is enough for 500,000 videos.
-const maxListSize = 64 << 20
-
 // Position is a point in a site's history. A restore or a forced promotion starts a new generation.
 type Position struct {
 	Generation uint64 `json:"generation"`
 	Index      uint64 `json:"index"`
-}
-
-// isAfter reports whether p is later than a list of restrictions. A list with the same index can still
-// add the changes that its node accepted without quorum.
-func (p Position) isAfter(list entry) bool {
-	return cmp.Or(cmp.Compare(p.Generation, list.sequence), cmp.Compare(p.Index, list.index)) > 0
 }
 
 // markerPath returns the file that holds a Position until a location's later lists have been applied.
@@ -66,24 +53,31 @@ func (s *Scheduler) CatchUp(ctx context.Context) {
 }
 
 func (k *keeper) catchUp(ctx context.Context) error {
-	if k.caughtUp || k.isDiskAway() {
+	if k.caughtUp {
 		return nil
 	}
-	err := k.applyMissed(ctx)
-	k.caughtUp = err == nil
-	return err
-}
-
-func (k *keeper) applyMissed(ctx context.Context) error {
-	marker := markerPath(k.store.target.Data, k.location)
-	content, err := os.ReadFile(marker)
+	content, err := os.ReadFile(markerPath(k.store.target.Data, k.location))
 	if errors.Is(err, fs.ErrNotExist) {
+		k.caughtUp = true
 		return nil
 	} else if err != nil {
 		return err
 	}
+	known, err := k.src.readLineage(ctx)
+	if err == nil && known.Branches[k.src.Generation] == 0 {
+		err = k.src.extendLineage(ctx)
+	}
+	if err != nil || k.isDiskAway() {
+		return err
+	}
 	var position Position
 	_ = json.Unmarshal(content, &position) // with a damaged marker, every list applies
+	err = k.applyMissed(ctx, known, position)
+	k.caughtUp = err == nil
+	return err
+}
+
+func (k *keeper) applyMissed(ctx context.Context, known lineage, position Position) error {
 	lists, err := k.store.listIn(ctx, k.location, restrictionsSuffix)
 	if err != nil {
 		return err
@@ -92,12 +86,18 @@ func (k *keeper) applyMissed(ctx context.Context) error {
 	if _, onDisk := k.location.(diskLocation); onDisk && len(lists) == 0 {
 		return nil // the old disk may be mounted before a later start
 	}
-	for _, e := range slices.DeleteFunc(lists, position.isAfter) {
-		err = errors.Join(err, k.applyList(ctx, e))
+	for _, e := range lists {
+		if !known.includes(e, position) {
+			err = errors.Join(err, k.applyList(ctx, e))
+		}
 	}
 	if err != nil {
 		return err
 	}
+	if err := k.src.extendLineage(ctx, lists...); err != nil {
+		return err
+	}
+	marker := markerPath(k.store.target.Data, k.location)
 	return errors.Join(os.Remove(marker), atomicfile.Sync(filepath.Dir(marker)))
 }
 
@@ -106,28 +106,11 @@ func (k *keeper) applyList(ctx context.Context, e entry) error {
 	if err != nil {
 		return err
 	}
-	list, err := decodeList(content)
+	var list []restrictions.Restriction
+	err = restrictions.Read(content, func(r restrictions.Restriction) { list = append(list, r) })
 	if err != nil {
 		k.store.log.Error("ignoring damaged restrictions; check who can see your videos", "name", e.name(), "error", err)
 		return nil
 	}
 	return k.src.State.Apply(ctx, list)
-}
-
-func decodeList(content []byte) (list []restrictions.Restriction, err error) {
-	text, err := gzip.NewReader(bytes.NewReader(content))
-	if err != nil {
-		return nil, err
-	}
-	decoder := json.NewDecoder(io.LimitReader(text, maxListSize))
-	for {
-		var r restrictions.Restriction
-		err := decoder.Decode(&r)
-		if errors.Is(err, io.EOF) {
-			return list, nil
-		} else if err != nil {
-			return nil, err
-		}
-		list = append(list, r)
-	}
 }

@@ -2,10 +2,7 @@ package recovery
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
-	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -27,7 +24,7 @@ const (
 )
 
 // keeper keeps a current list of the node's restrictions in one location. A backup is too large to be
-// made after every change. The list is gzipped, with one restriction per line as JSON.
+// made after every change.
 type keeper struct {
 	store    *Store
 	src      Source
@@ -38,7 +35,7 @@ type keeper struct {
 
 	caughtUp bool
 	scanned  uint64 // index of the state that the stored list describes
-	checksum []byte // of the stored list before compression; nil if unknown
+	checksum uint64 // of that state's restrictions; 0 if unknown
 }
 
 func (k *keeper) run(ctx context.Context) {
@@ -76,10 +73,9 @@ func (k *keeper) update(ctx context.Context) (rest time.Duration, err error) {
 		return 0, nil
 	}
 	start := time.Now()
-	hash := sha256.New()
-	err = k.encode(ctx, hash)
+	checksum, err := restrictions.Checksum(ctx, k.src.State.Reader)
 	rest = min(restFactor*time.Since(start), maxRest)
-	if err == nil && !bytes.Equal(hash.Sum(nil), k.checksum) {
+	if err == nil && checksum != k.checksum {
 		k.checksum, err = k.save(ctx)
 	}
 	if err == nil {
@@ -88,41 +84,43 @@ func (k *keeper) update(ctx context.Context) (rest time.Duration, err error) {
 	return rest, err
 }
 
-func (k *keeper) encode(ctx context.Context, w io.Writer) error {
-	encoder := json.NewEncoder(w)
-	return restrictions.Each(ctx, k.src.State.Reader, func(r restrictions.Restriction) error { return encoder.Encode(r) })
-}
-
 // save replaces the node's stored list unless it is current, and returns its checksum.
-func (k *keeper) save(ctx context.Context) (checksum []byte, err error) {
+func (k *keeper) save(ctx context.Context) (checksum uint64, err error) {
 	all, err := k.store.listIn(ctx, k.location, restrictionsSuffix)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
 	own := slices.DeleteFunc(all, func(e entry) bool { return e.node != k.src.Node })
 
-	var list bytes.Buffer
-	hash := sha256.New()
-	compressor := gzip.NewWriter(&list)
-	err = k.encode(ctx, io.MultiWriter(hash, compressor))
-	if err := errors.Join(err, compressor.Close()); err != nil {
-		return nil, err
-	}
-	if len(own) == 1 {
-		stored, err := readAll(ctx, own[0])
-		if err == nil && bytes.Equal(stored, list.Bytes()) {
-			return hash.Sum(nil), nil
+	var previous [][]byte
+	for _, e := range own {
+		content, err := readAll(ctx, e)
+		if err != nil {
+			return 0, err
 		}
+		previous = append(previous, content)
+	}
+	var list bytes.Buffer
+	checksum, err = restrictions.Write(ctx, &list, k.src.State.Reader, previous...)
+	if err != nil {
+		return 0, err
+	}
+	if len(previous) == 1 && bytes.Equal(previous[0], list.Bytes()) {
+		return checksum, nil
+	}
+	known, err := k.src.readLineage(ctx)
+	if err != nil {
+		return 0, err
 	}
 	e := entry{
-		sequence: k.src.Generation,
+		sequence: known.branch(k.src.Generation),
 		made:     time.Now(),
 		node:     k.src.Node,
 		index:    k.src.Index(), // read after the scan, so that the list never seems older than it is
 		suffix:   restrictionsSuffix,
 	}
 	if err := k.location.putBytes(ctx, e, list.Bytes()); err != nil {
-		return nil, err
+		return 0, err
 	}
 	for _, old := range own {
 		if old.name() == e.name() {
@@ -132,7 +130,7 @@ func (k *keeper) save(ctx context.Context) (checksum []byte, err error) {
 			k.store.log.Warn("failed to remove old restrictions", "name", old.name(), "error", err)
 		}
 	}
-	return hash.Sum(nil), nil
+	return checksum, nil
 }
 
 func readAll(ctx context.Context, e entry) ([]byte, error) {
@@ -141,5 +139,5 @@ func readAll(ctx context.Context, e entry) ([]byte, error) {
 		return nil, err
 	}
 	defer r.Close()
-	return io.ReadAll(io.LimitReader(r, maxListSize))
+	return io.ReadAll(io.LimitReader(r, restrictions.MaxListSize))
 }

@@ -34,7 +34,7 @@ const (
 // listing reads no files.
 type entry struct {
 	// sequence is higher than that of every backup that was visible when this one was made. It
-	// orders backups without a clock. For a list of restrictions, it is the cluster's generation.
+	// orders backups without a clock. For a list of restrictions, it is its lineage.branch.
 	sequence uint64
 	made     time.Time
 	node     string

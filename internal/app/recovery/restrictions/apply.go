@@ -10,27 +10,40 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/event/rooms"
 )
 
 // Target is the state to which restrictions are applied.
 type Target struct {
-	Reader    state.Reader
-	Catalog   *catalog.Catalog
-	Playlists *playlists.Playlists
-	Log       *slog.Logger
+	Reader     state.Reader
+	Catalog    *catalog.Catalog
+	Playlists  *playlists.Playlists
+	SiteConfig *siteconfig.Store
+	Revoker    rooms.Revoker
+	Log        *slog.Logger
 }
 
-// Apply narrows every audience that exceeds its limit. It never widens one and deletes nothing. It
-// continues after an error, returns the first, and can be repeated.
+// Apply narrows every audience that exceeds its limit, and revokes the revoked grants. It never widens
+// an audience and deletes no media. It continues after an error, returns the first, and can be repeated.
 func (t Target) Apply(ctx context.Context, limits []Restriction) error {
+	key, err := state.Get(ctx, t.Reader, func(q state.Querier) (siteKey, error) { return readSiteKey(ctx, q) })
+	if err != nil {
+		return err
+	}
+	if len(limits) == 0 || limits[0].Fingerprint != key.fingerprint() {
+		// Another site that has used the disk lists the same recordings, as private recovered videos.
+		return nil
+	}
 	existing := map[string]Restriction{}
-	err := Each(ctx, t.Reader, func(r Restriction) error {
+	err = Each(ctx, t.Reader, func(r Restriction) error {
 		existing[r.subject()] = r
 		return nil
 	})
 	if err != nil {
 		return err
 	}
+	revoked := map[string]bool{}
 	for _, limit := range limits {
 		own := existing[limit.subject()]
 		if reflect.DeepEqual(own, limit) {
@@ -45,9 +58,11 @@ func (t Target) Apply(ctx context.Context, limits []Restriction) error {
 			err = cmp.Or(err, t.restrictVideo(ctx, limit))
 		case Playlist:
 			err = cmp.Or(err, t.restrictPlaylist(ctx, limit))
+		case Revoked:
+			revoked[limit.Fingerprint] = true
 		}
 	}
-	return err
+	return cmp.Or(err, t.revokeGrants(ctx, key, revoked))
 }
 
 func (r Restriction) subject() string { return cmp.Or(r.Session, r.UUID) }

@@ -1,0 +1,122 @@
+package restrictions
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
+
+	"shoal/cluster/state"
+)
+
+// grant is something that gives access to media, such as a stream key or a place in a crew.
+type grant struct {
+	kind *grantKind
+	// The subject has the grant, and the item tells it from the subject's others. The version
+	// changes when the grant is replaced. Item and version may be secret.
+	subject, item, version string
+}
+
+type grantKind struct {
+	name   string // part of the stored fingerprints
+	table  string // the newest table that the query needs
+	query  string // selects subject, item and version
+	revoke func(Target, context.Context, grant) error
+}
+
+const fromSettings = ` FROM stream_config c CROSS JOIN video v ON v.id = c.video_id`
+
+// grantKinds is in the order of revocation. People come last, because that replaces links too.
+var grantKinds = []*grantKind{
+	{
+		name:   "stream key",
+		table:  "live",
+		query:  `SELECT v.uuid, '', l.key FROM live l CROSS JOIN video v ON v.id = l.video_id WHERE l.key <> ''`,
+		revoke: Target.replaceStreamKey,
+	},
+	{
+		name:   "link",
+		table:  "stream_config",
+		query:  `SELECT v.uuid, c.name, c.value ->> 'key'` + fromSettings + ` WHERE c.name IN ('control', 'captions')`,
+		revoke: Target.replaceLink,
+	},
+	{
+		name:   "interpreter",
+		table:  "stream_config",
+		query:  `SELECT v.uuid, '', l.value ->> 'key'` + fromSettings + `, json_each(c.value, '$.languages') l WHERE c.name = 'languages'`,
+		revoke: Target.replaceInterpreterLinks,
+	},
+	{
+		name:   "presenter",
+		table:  "stream_config",
+		query:  `SELECT v.uuid, c.value ->> 'name', c.value ->> 'password'` + fromSettings + ` WHERE c.name GLOB 'presenter/*'`,
+		revoke: Target.replacePresenterPassword,
+	},
+	{
+		name:  "restream",
+		table: "stream_config",
+		query: `SELECT v.uuid, t.value ->> 'id', json_extract(t.value, '$.url', '$.key')` + fromSettings + `, json_each(c.value, '$.targets') t
+			WHERE c.name IN ('restream', 'restream-accounts') AND NOT t.value ->> 'paused'`,
+		revoke: Target.stopRestream,
+	},
+	{
+		name:   "API token",
+		table:  "api_token",
+		query:  `SELECT user_id, access, '' FROM api_token CROSS JOIN token USING (id)`,
+		revoke: Target.revokeToken,
+	},
+	{
+		name:   "invitation",
+		table:  "site_config",
+		query:  `SELECT c.name, l.value ->> 'id', '' FROM site_config c, json_each(c.value) l WHERE c.name GLOB 'crew-links/*'`,
+		revoke: Target.withdrawInvitation,
+	},
+	{
+		name:   "crew",
+		table:  "crew",
+		query:  `SELECT u.name, m.channel_id, m.id FROM crew m JOIN user u ON u.id = m.user_id`,
+		revoke: Target.removeFromCrew,
+	},
+	{
+		name:   "user",
+		table:  "user",
+		query:  `SELECT name, '', id FROM user WHERE NOT blocked`,
+		revoke: Target.blockUser,
+	},
+}
+
+func eachGrant(ctx context.Context, q state.Querier, visit func(grant) error) error {
+	for _, kind := range grantKinds {
+		// An empty list may be stored as null, for which json_each returns a row.
+		query := `WITH g (subject, item, version) AS (` + kind.query + `) SELECT * FROM g WHERE item || version NOT NULL`
+		err := eachRow(ctx, q, kind.table, query, func(row state.Row) error {
+			g := grant{kind: kind}
+			if err := row.Scan(&g.subject, &g.item, &g.version); err != nil {
+				return err
+			}
+			return visit(g)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// siteKey is a secret that a site has had since its first start. A list does not contain it, so its
+// fingerprints cannot be used to guess a password.
+type siteKey []byte
+
+func readSiteKey(ctx context.Context, q state.Querier) (siteKey, error) {
+	return state.Value[[]byte](ctx, q, "the site's namespace", `SELECT (SELECT value FROM secret WHERE name = 'lives.namespace')`)
+}
+
+func (k siteKey) fingerprint(fields ...string) string {
+	mac := hmac.New(sha256.New, k)
+	fmt.Fprintf(mac, "%q", fields)
+	return fmt.Sprintf("%.12x", mac.Sum(nil))
+}
+
+func (g grant) fingerprint(k siteKey) string {
+	return k.fingerprint(g.kind.name, g.subject, g.item, g.version)
+}
