@@ -2,6 +2,7 @@ package offline
 
 import (
 	"context"
+	"errors"
 	"reflect"
 	"testing"
 	"time"
@@ -24,7 +25,15 @@ func TestCalendarConflict(t *testing.T) {
 	cluster := Overrides{Skipped: []recurrence.Period{on(3)}, Manual: on(1)}
 	v := newEvent(t, true)
 	v.set(v.remote(), CalendarSetting, calendar{TimeZone: "UTC"})
-	v.set(v.local(), CalendarSetting, calendar{Overrides: board, TimeZone: "UTC"})
+	entries, err := v.local().List(t.Context(), CalendarSetting)
+	v.must(err)
+	replace := func(c calendar) error {
+		return v.local().Replace(v.asUser(), v.stream.LiveID(), CalendarSetting, entries[0].JSON, c)
+	}
+	v.must(replace(calendar{Overrides: board, TimeZone: "UTC"}))
+	if err := replace(calendar{}); !errors.Is(err, streamconfig.ErrConflict) {
+		t.Errorf("a change that overlooks a queued one: got %v, want a conflict", err)
+	}
 	v.set(v.remote(), CalendarSetting, calendar{Overrides: cluster, TimeZone: "Europe/London"})
 	v.reconnect()
 

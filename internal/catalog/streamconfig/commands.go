@@ -11,6 +11,7 @@ import (
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "streamconfig", Steps: []string{table}})
 	reg.AddSince(5, set{}, assign{})
+	reg.AddSince(9, replace{})
 }
 
 const table = `
@@ -47,6 +48,31 @@ func (c set) Apply(tx *state.Tx) (any, error) {
 	return nil, tx.Change(catalog.ErrNotFound, `INSERT INTO stream_config (video_id, name, value, admin, node)
 		SELECT video_id, ?2, ?3, ?4, '' FROM live WHERE video_id = `+liveID+`
 		ON CONFLICT DO UPDATE SET value = excluded.value, admin = excluded.admin`, c.Stream, c.Name, c.Value, c.Admin)
+}
+
+// replace is like set, provided that the setting is still Old. It is safe to repeat.
+type replace struct {
+	Stream string `json:"stream"`
+	Name   string `json:"name"`
+	Old    string `json:"old,omitempty"`
+	Value  string `json:"value"`
+}
+
+func (replace) Kind() string { return "streamconfig.set/2" }
+
+func (c replace) Apply(tx *state.Tx) (any, error) {
+	if err := tx.RequireTable("stream_config"); err != nil {
+		return nil, err
+	}
+	current, err := state.One(context.Background(), tx, "stream setting", nil, state.ScanColumn[string],
+		`SELECT value FROM stream_config WHERE video_id = `+liveID+` AND name = ?2`, c.Stream, c.Name)
+	if err != nil {
+		return nil, err
+	}
+	if current != c.Old && current != c.Value {
+		return nil, ErrConflict
+	}
+	return set{Stream: c.Stream, Name: c.Name, Value: c.Value}.Apply(tx)
 }
 
 // assign moves a setting's job from one node (From) to another (To). It does nothing if the job is

@@ -15,6 +15,9 @@ import (
 	"shoal/internal/media"
 )
 
+// ErrConflict is returned by Replace if the setting has changed since it was read.
+var ErrConflict error = &state.Refusal{Code: "constraint", Text: "The setting was changed by someone else. Try again."}
+
 // Store reads and changes settings. It is safe for concurrent use.
 type Store struct {
 	proposer state.Proposer
@@ -73,6 +76,17 @@ func (s *Store) Set(ctx context.Context, stream media.LiveID, name string, value
 		return fmt.Errorf("encode %s setting: %w", name, err)
 	}
 	_, err = s.proposer.Propose(ctx, set{string(stream), name, string(data), admin})
+	return err
+}
+
+// Replace is like Set without an administrator's privileges. It returns ErrConflict unless the setting
+// still has oldJSON, which is "" if it must not exist. It needs command set 9.
+func (s *Store) Replace(ctx context.Context, stream media.LiveID, name, oldJSON string, value any) error {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return fmt.Errorf("encode %s setting: %w", name, err)
+	}
+	_, err = s.proposer.Propose(ctx, replace{Stream: string(stream), Name: name, Old: oldJSON, Value: string(data)})
 	return err
 }
 

@@ -15,7 +15,7 @@ import (
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
 
 func TestCorpus(t *testing.T) {
-	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "streamconfig-1", Run: script})
+	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "streamconfig-1", Run: script}, fsmtest.Script{Name: "streamconfig-2", Run: replaceScript})
 }
 
 func TestStore(t *testing.T) { script(t, fsmtest.New(t, register)) }
@@ -75,5 +75,35 @@ func script(t *testing.T, db *fsmtest.State) {
 	}))
 	if rows != 0 {
 		t.Errorf("%d settings outlived their stream", rows)
+	}
+}
+
+func TestReplace(t *testing.T) { replaceScript(t, fsmtest.New(t, register)) }
+
+func replaceScript(t *testing.T, db *fsmtest.State) {
+	ctx, s := t.Context(), New(db, db)
+	for _, c := range []catalogtest.SQLCommand{catalogtest.User(1, "alice"), catalogtest.Video(1, "stream", 1), {SQL: `
+		INSERT INTO live (video_id, key, permanent, save_replay, replay_privacy, latency, takeover, declared)
+		VALUES (1, 'key', 1, 1, 0, 1, 0, '')`}} {
+		if _, err := db.Propose(ctx, c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, step := range []struct {
+		old   string
+		value int
+		want  error
+	}{
+		{old: "1", value: 2, want: ErrConflict},
+		{old: "", value: 1},
+		{old: "", value: 2, want: ErrConflict},
+		{old: "1", value: 2},
+		{old: "1", value: 2}, // repeated after a lost reply
+		{old: "1", value: 3, want: ErrConflict},
+		{old: "2", value: 4},
+	} {
+		if err := s.Replace(ctx, "stream", "calendar", step.old, step.value); !errors.Is(err, step.want) {
+			t.Errorf("%+v: got %v", step, err)
+		}
 	}
 }

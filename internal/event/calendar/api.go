@@ -49,10 +49,10 @@ func (s *Service) Operations() []api.Operation {
 	}
 	return []api.Operation{
 		api.Handle(op("getStreamCalendar", "GET", "", "Get the times at which a stream goes live and ends by itself."), s.get),
-		api.Handle(op("putStreamCalendar", "PUT", "", "Make a stream go live and end by itself. It rehearses at all other times."), exclusive(s, s.put)),
-		api.Handle(op("deleteStreamCalendar", "DELETE", "", "Remove a stream's calendar. The stream must not be live, and then waits for Go live."), exclusive(s, s.remove)),
-		api.Handle(op("extendBroadcast", "POST", "/extend", "Postpone the end of a scheduled broadcast."), exclusive(s, s.extend)),
-		api.Handle(op("skipBroadcast", "POST", "/skip", "Skip one scheduled broadcast."), exclusive(s, s.skip)),
+		api.Handle(op("putStreamCalendar", "PUT", "", "Make a stream go live and end by itself. It rehearses at all other times."), withRetries(s.put)),
+		api.Handle(op("deleteStreamCalendar", "DELETE", "", "Remove a stream's calendar. The stream must not be live, and then waits for Go live."), s.remove),
+		api.Handle(op("extendBroadcast", "POST", "/extend", "Postpone the end of a scheduled broadcast."), withRetries(s.extend)),
+		api.Handle(op("skipBroadcast", "POST", "/skip", "Skip one scheduled broadcast."), withRetries(s.skip)),
 	}
 }
 

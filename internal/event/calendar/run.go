@@ -113,7 +113,8 @@ func (s *Service) followStep(ctx context.Context, id media.LiveID, v *view, step
 func (s *Service) saveAdjusted(ctx context.Context, id media.LiveID, v *view) {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
-	if err := s.saveOrKeep(ctx, id, v); err != nil {
+	saveErr := s.save(ctx, id, v)
+	if err := s.keepIfUnsaved(id, v, saveErr); err != nil {
 		s.opts.Log.Error("failed to adjust a calendar to the clock", "stream", id, "error", err)
 	}
 }

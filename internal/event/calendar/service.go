@@ -14,7 +14,6 @@ import (
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
-	"shoal/internal/sys/keyed"
 	"shoal/internal/sys/recurrence"
 )
 
@@ -41,7 +40,6 @@ type Options struct {
 type Service struct {
 	opts          Options
 	manualAtStart map[media.LiveID]recurrence.Period
-	changing      keyed.Semaphore[media.LiveID] // see exclusive
 
 	mu          sync.Mutex
 	streams     []media.LiveID // those with a calendar
@@ -81,7 +79,6 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{
 		opts:          o,
 		manualAtStart: map[media.LiveID]recurrence.Period{},
-		changing:      keyed.Semaphore[media.LiveID]{Slots: 1},
 		cache:         map[media.LiveID]decoded{},
 		unsaved:       map[media.LiveID]change{},
 		breakStarts:   map[media.LiveID]sessionStart{},
@@ -152,9 +149,10 @@ func (s *Service) save(ctx context.Context, id media.LiveID, v *view) error {
 	return s.store(ctx, id, v)
 }
 
-// store writes v, and forgets the unsaved change that it includes.
+// store writes v, and forgets the unsaved change that it includes. It returns
+// streamconfig.ErrConflict if v is outdated, because a Skip could otherwise undo an End stream.
 func (s *Service) store(ctx context.Context, id media.LiveID, v *view) error {
-	if err := s.opts.Settings.Set(ctx, id, settingName, v.calendar, false); err != nil {
+	if err := s.opts.Settings.Replace(ctx, id, settingName, v.stored, v.calendar); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -165,14 +163,13 @@ func (s *Service) store(ctx context.Context, id media.LiveID, v *view) error {
 	return nil
 }
 
-// saveOrKeep applies a change on this node if it cannot be stored, and Run stores it later.
+// keepIfUnsaved applies a change on this node if saving it has failed, and Run stores it later.
 // Otherwise a camera would be public again right after End stream.
-func (s *Service) saveOrKeep(ctx context.Context, id media.LiveID, v *view) error {
-	err := s.save(ctx, id, v)
-	if err == nil {
+func (s *Service) keepIfUnsaved(id media.LiveID, v *view, saveErr error) error {
+	if saveErr == nil {
 		return nil
 	}
-	s.opts.Log.Warn("failed to store a change to a calendar; it applies on this node", "stream", id, "error", err)
+	s.opts.Log.Warn("failed to store a change to a calendar; it applies on this node", "stream", id, "error", saveErr)
 	text, err := json.Marshal(v.calendar)
 	if err != nil {
 		return err
@@ -206,17 +203,20 @@ func (s *Service) Apply(ctx context.Context, uuid string, event *catalog.Event) 
 // SetReleased implements offline.Calendar.
 func (s *Service) SetReleased(ctx context.Context, uuid string, released bool) (bool, error) {
 	id := media.LiveID(uuid)
-	release := s.awaitTurn(ctx, id)
-	defer release()
-	v, err := s.load(ctx, id)
-	if v == nil {
-		return false, err
+	for attempt := 1; ; attempt++ {
+		v, err := s.load(ctx, id)
+		if v == nil {
+			return false, err
+		}
+		if released {
+			v.goLive()
+		} else {
+			v.end()
+			v.EndedBy = auth.UserOf(ctx)
+		}
+		err = s.save(ctx, id, v)
+		if !shouldRetry(err, attempt) {
+			return true, s.keepIfUnsaved(id, v, err)
+		}
 	}
-	if released {
-		v.goLive()
-	} else {
-		v.end()
-		v.EndedBy = auth.UserOf(ctx)
-	}
-	return true, s.saveOrKeep(ctx, id, v)
 }

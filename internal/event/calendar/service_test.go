@@ -99,10 +99,12 @@ func TestChangeDuringWrite(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newService(t)
+			otherNode, err := New(t.Context(), s.opts)
+			must(t, err)
 			first := make(chan error, 1)
 			go func() { first <- changes[0](s) }()
 			time.Sleep(writeTime / 2)
-			must(t, changes[1](s))
+			must(t, changes[1](otherNode))
 			must(t, <-first)
 			v, err := s.load(t.Context(), testStream)
 			must(t, err)
