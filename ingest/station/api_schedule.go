@@ -51,7 +51,7 @@ func (s *Service) saveSchedule(ctx context.Context, r api.SettingRequest, in sch
 		}
 	}
 	resumeURL(&schedule, in.ResumeURL, r.User.ID)
-	if e, ok := errors.AsType[*stations.SlotError](schedule.CheckSlots()); ok {
+	if e, ok := errors.AsType[*stations.SlotError](schedule.CheckSlots(s.opts.Now())); ok {
 		return schedule, api.Invalid(slotField(e.Index, e.Field), e.Text)
 	}
 	if j := in.Jingles; j.Playlist != "" && j.Every == 0 && !j.OnTheHour {

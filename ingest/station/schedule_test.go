@@ -63,7 +63,7 @@ func TestGapPrefersRegularMusic(t *testing.T) {
 		{Playlist: "carols", Rule: recurrence.Rule{Repeat: recurrence.Once, Date: "2027-12-24", Start: "18:00", End: "22:00"}},
 		{Playlist: "regular", Rule: recurrence.Rule{Days: []int{1}, Start: "08:00", End: "12:00"}},
 	}}
-	if err := schedule.CheckSlots(); err != nil {
+	if err := schedule.CheckSlots(time.Time{}); err != nil {
 		t.Fatal(err)
 	}
 	summerNight := time.Date(2027, time.July, 1, 3, 0, 0, 0, time.UTC)

@@ -95,16 +95,17 @@ func (e *SlotError) Error() string { return fmt.Sprintf("slot %d: %s %s", e.Inde
 func (s *Schedule) Location() (*time.Location, error) { return recurrence.Zone(s.TimeZone) }
 
 // CheckSlots normalizes the slots' times, and returns a *SlotError for the first slot that has an
-// invalid time or overlaps another. A show may overlap slots that are not shows.
-func (s *Schedule) CheckSlots() error { return s.checkSlots(true) }
+// invalid time or overlaps another now or later. A show may overlap slots that are not shows.
+func (s *Schedule) CheckSlots(now time.Time) error { return s.checkSlots(now, true) }
 
 // NeedsUpgrade reports whether a valid schedule uses anything that version 0.3 would get wrong.
 func (s *Schedule) NeedsUpgrade() bool {
-	return s.Jingles.Playlist != "" || s.checkSlots(false) != nil ||
+	return s.Jingles.Playlist != "" || s.checkSlots(time.Time{}, false) != nil ||
 		slices.ContainsFunc(s.Slots, func(slot Slot) bool { return slot.Shuffle || slot.URL != "" || len(slot.Presenters) > 0 })
 }
 
-func (s *Schedule) checkSlots(showsOverride bool) error {
+func (s *Schedule) checkSlots(now time.Time, showsOverride bool) error {
+	zone, _ := s.Location()
 	for i := range s.Slots {
 		slot := &s.Slots[i]
 		if m := slot.Normalize(); m != nil {
@@ -114,7 +115,7 @@ func (s *Schedule) checkSlots(showsOverride bool) error {
 			if showsOverride && slot.Show != other.Show {
 				continue
 			}
-			if day, ok := slot.Overlap(&other.Rule); ok {
+			if day, ok := slot.Overlap(&other.Rule, now.In(zone)); ok {
 				return &SlotError{Index: i, Field: "start", Text: fmt.Sprintf("makes %q on %v overlap %q", slot.Name, day, other.Name)}
 			}
 		}
@@ -153,7 +154,7 @@ func (s *Schedule) Between(from, to time.Time) (airings []Airing) {
 	for _, a := range s.occurrences(from, to) {
 		if !a.Show {
 			for _, show := range s.occurrences(a.Start, a.End) {
-				if show.Show {
+				if show.Show && show.End.After(a.Start) { // a past show may lie within another
 					add(Airing{Slot: a.Slot, Start: a.Start, End: show.Start})
 					a.Start = show.End
 				}

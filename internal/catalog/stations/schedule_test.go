@@ -29,7 +29,7 @@ func TestCheckSlots(t *testing.T) {
 		{Slot{Rule: recurrence.Rule{Days: []int{3}, Start: "06:00", End: "24:00"}}, "slot 1: end must be a time such as 18:30"},
 	} {
 		got := ""
-		if err := (&Schedule{Slots: []Slot{night, tt.slot}}).CheckSlots(); err != nil {
+		if err := (&Schedule{Slots: []Slot{night, tt.slot}}).CheckSlots(time.Time{}); err != nil {
 			got = err.Error()
 		}
 		if got != tt.want {
@@ -89,7 +89,7 @@ func TestShowOverridesMusic(t *testing.T) {
 		{Name: "Jazz", Rule: recurrence.Rule{Days: []int{2}, Start: "18:00", End: "19:00"}, Show: true},
 		{Name: "Late", Rule: recurrence.Rule{Days: []int{2}, Start: "23:00", End: "01:00"}, Show: true},
 	}}
-	if err := s.CheckSlots(); err != nil || !s.NeedsUpgrade() {
+	if err := s.CheckSlots(time.Time{}); err != nil || !s.NeedsUpgrade() {
 		t.Errorf("error %v; needs an upgrade: %v", err, s.NeedsUpgrade())
 	}
 	tuesday := time.Date(2027, time.March, 2, 12, 0, 0, 0, time.UTC)
@@ -102,7 +102,20 @@ func TestShowOverridesMusic(t *testing.T) {
 	if got, want := strings.Join(got, ", "), "Music 00-18, Jazz 18-19, Music 19-23, Late 23-01, Music 01-00"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if s.Slots[1].End = "23:01"; s.CheckSlots() == nil {
+	if s.Slots[1].End = "23:01"; s.CheckSlots(time.Time{}) == nil {
 		t.Error("two shows may overlap")
+	}
+}
+
+func TestPastDateDoesNotOverlap(t *testing.T) {
+	s := &Schedule{TimeZone: "Europe/Paris", Slots: []Slot{
+		{Name: "Music", Rule: recurrence.Rule{Days: everyDay, Start: "00:00", End: "00:00"}},
+		{Name: "Special", Rule: recurrence.Rule{Repeat: recurrence.Once, Date: "2026-03-03", Start: "11:00", End: "12:00"}, Show: true},
+		{Name: "Jazz", Rule: recurrence.Rule{Days: []int{2}, Start: "10:00", End: "14:00"}, Show: true},
+	}}
+	now := time.Date(2026, time.March, 3, 11, 0, 0, 0, time.UTC) // noon in Paris
+	must(t, s.CheckSlots(now))
+	if got := s.Between(now, now); len(got) != 1 || got[0].Name != "Jazz" {
+		t.Errorf("got %+v, want only Jazz", got)
 	}
 }

@@ -119,7 +119,7 @@ func (s *Service) put(c *api.Call, _ *api.None, in *StreamCalendar) (calendarRep
 	if err != nil {
 		return calendarReply{}, err
 	}
-	if err := in.normalize(); err != nil {
+	if err := in.normalize(s.opts.Clock.Now()); err != nil {
 		return calendarReply{}, err
 	}
 	if err := s.checkStream(c, in); err != nil {
@@ -142,8 +142,9 @@ func (s *Service) put(c *api.Call, _ *api.None, in *StreamCalendar) (calendarRep
 	return s.saveAndReply(c, v)
 }
 
-func (c *StreamCalendar) normalize() error {
-	if _, err := recurrence.Zone(c.TimeZone); err != nil {
+func (c *StreamCalendar) normalize(now time.Time) error {
+	zone, err := recurrence.Zone(c.TimeZone)
+	if err != nil {
 		return api.Invalid("timeZone", "must be the name of a time zone, such as Europe/Paris")
 	}
 	for i := range c.Times {
@@ -152,7 +153,7 @@ func (c *StreamCalendar) normalize() error {
 			return api.Invalid(prefix+m.Field, m.Text)
 		}
 		for j := range i {
-			if day, ok := c.Times[i].Overlap(&c.Times[j]); ok {
+			if day, ok := c.Times[i].Overlap(&c.Times[j], now.In(zone)); ok {
 				return api.Invalid(prefix+"start", fmt.Sprintf("overlaps times[%d] on a %v", j, day))
 			}
 		}

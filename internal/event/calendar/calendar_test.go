@@ -46,3 +46,14 @@ func TestManualPeriod(t *testing.T) {
 		}
 	}
 }
+
+func TestPastDateDoesNotOverlap(t *testing.T) {
+	c := StreamCalendar{TimeZone: "Europe/Paris", Times: []recurrence.Rule{
+		{Repeat: recurrence.Once, Date: "2027-01-01", Start: "10:00", End: "11:00"},
+		{Days: []int{5}, Start: "10:00", End: "11:00"},
+	}}
+	if c.normalize(at(9, 59)) == nil {
+		t.Error("a running period may be overlapped")
+	}
+	must(t, c.normalize(at(10, 0)))
+}

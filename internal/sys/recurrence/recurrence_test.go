@@ -3,7 +3,6 @@ package recurrence
 import (
 	"encoding/json"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -76,17 +75,32 @@ func randomRule(random *rand.Rand) Rule {
 	return r
 }
 
+// overlapsAfter is Rule.Overlap by comparing the periods.
+func overlapsAfter(a, b Rule, now time.Time) bool {
+	for p := range a.Between(now, now.Add(calendarCycle), now.Location()) {
+		for q := range b.Between(p.Start, p.End.Add(-time.Second), now.Location()) {
+			if q.End.After(now) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 func TestOverlapAgreesWithPeriods(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
-	end := newYear.Add(calendarCycle)
+	zone := time.FixedZone("", -8*3600)
 	for range 1000 {
 		a, b := randomRule(random), randomRule(random)
-		want := false
-		for p := range a.Between(newYear, end, time.UTC) {
-			want = want || len(slices.Collect(b.Between(p.Start, p.End.Add(-time.Second), time.UTC))) > 0
-		}
-		if _, got := a.Overlap(&b); got != want {
-			t.Errorf("%+v and %+v: got %v, want %v", a, b, got, want)
+		for hours := 0; hours < 24*24; hours += 4 {
+			now := newYear.Add(time.Duration(hours) * time.Hour).In(zone)
+			want := overlapsAfter(a, b, now)
+			if _, got := a.Overlap(&b, now); got != want {
+				t.Errorf("%+v and %+v at %v: got %v, want %v", a, b, now, got, want)
+			}
+			if !want {
+				break
+			}
 		}
 	}
 }

@@ -67,15 +67,15 @@ func (r *Rule) checkRepeat() *Mistake {
 	return nil
 }
 
-// Overlap reports whether a period of r ever overlaps one of another rule, and on which day that
-// period of r starts.
-func (r *Rule) Overlap(other *Rule) (time.Weekday, bool) {
+// Overlap reports whether a period of r overlaps one of another rule now or later, and on which day
+// that period of r starts. The time now must be in the rules' zone.
+func (r *Rule) Overlap(other *Rule, now time.Time) (time.Weekday, bool) {
 	start, end := r.offsets()
 	otherStart, otherEnd := other.offsets()
-	first := r.firstDate()
-	if other.firstDate().After(first) {
-		first = other.firstDate()
-	}
+	_, zoneOffset := now.Zone()
+	wall := now.Add(time.Duration(zoneOffset) * time.Second)
+	today := dateOf(now, now.Location())
+	first := slices.MaxFunc([]time.Time{today, r.firstDate(), other.firstDate()}, time.Time.Compare)
 	last := first.Add(calendarCycle)
 	if r.Repeat == Once || other.Repeat == Once {
 		last = first.Add(day)
@@ -85,13 +85,14 @@ func (r *Rule) Overlap(other *Rule) (time.Weekday, bool) {
 		if otherStart+shift >= end || otherEnd+shift <= start {
 			continue
 		}
+		overlapEnd := min(end, otherEnd+shift)
 		for _, d := range r.Days {
 			date := monday(first.Add(-day)).AddDate(0, 0, d-1)
 			if !slices.Contains(other.Days, weekday(date.Add(shift))) {
 				continue
 			}
 			for ; !date.After(last); date = date.Add(week) {
-				if r.startsOn(date) && other.startsOn(date.Add(shift)) {
+				if date.Add(overlapEnd).After(wall) && r.startsOn(date) && other.startsOn(date.Add(shift)) {
 					return date.Weekday(), true
 				}
 			}
