@@ -11,6 +11,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/sys/clock"
 	"shoal/internal/sys/retry"
 )
 
@@ -58,7 +59,7 @@ type Recorder struct {
 	opts         Options
 	index        uint64 // state index at which the open sessions were read
 	openSessions []catalog.Session
-	lastSample   time.Time
+	lastSample   clock.Reading
 
 	mu      sync.Mutex
 	unsaved map[string]*batch // by session
@@ -87,8 +88,9 @@ func New(o Options) *Recorder {
 // Run samples until ctx ends.
 func (r *Recorder) Run(ctx context.Context) error {
 	for range retry.Every(ctx, sampleInterval) {
-		r.sample(ctx, r.opts.Now())
-		r.flush(ctx, r.opts.Now())
+		now := r.opts.Now()
+		r.sample(ctx, now)
+		r.flush(ctx, now)
 	}
 	// Save every batch before the node stops.
 	now := r.opts.Now()
@@ -123,16 +125,20 @@ func (r *Recorder) pending(session string) minutes {
 // sample records the current viewers of every running broadcast. If a broadcast has ended, its
 // counts are scheduled to be saved immediately.
 func (r *Recorder) sample(ctx context.Context, now time.Time) {
+	reading := clock.Read(func() time.Time { return now })
+	if step := reading.StepSince(r.lastSample); step != 0 && r.opts.IsLeader() {
+		r.followStep(step, now)
+	}
 	if index := r.opts.Reader.Index(); index != r.index {
 		if open, err := r.opts.Sessions(ctx); err == nil { // otherwise the next sample tries again
 			r.index, r.openSessions = index, open
 		}
 	}
-	elapsed := now.Sub(r.lastSample)
+	elapsed := now.Sub(r.lastSample.Wall)
 	if elapsed < 0 || elapsed > maxSampleGap {
 		elapsed = sampleInterval
 	}
-	r.lastSample = now
+	r.lastSample = reading
 	offline := r.opts.IsOffline()
 	viewers := map[string]int{}
 	for _, s := range r.openSessions {
@@ -159,6 +165,23 @@ func (r *Recorder) sample(ctx context.Context, now time.Time) {
 		if _, running := viewers[session]; !running && !b.ended {
 			b.ended, b.nextSave = true, now
 		}
+	}
+}
+
+// followStep moves the unsaved counts after a step of the clock. It delays saving them, so that
+// package redate can move the saved ones first.
+func (r *Recorder) followStep(step time.Duration, now time.Time) {
+	offset := int64(step / time.Minute)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, b := range r.unsaved {
+		moved := minutes{}
+		for minute, c := range b.counts {
+			c.movedBy += offset
+			moved[minute+offset] = c
+		}
+		b.counts = moved
+		b.nextSave = now.Add(retryDelay)
 	}
 }
 
@@ -223,7 +246,7 @@ func (r *Recorder) save(ctx context.Context, video, session string, counts minut
 		}
 		return lastSaved, err
 	}
-	shows, err := r.shows(ctx, video, sorted)
+	shows, err := r.shows(ctx, video, sorted, counts)
 	if err != nil {
 		return 0, err
 	}

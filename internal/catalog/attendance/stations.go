@@ -8,12 +8,13 @@ import (
 )
 
 // shows returns the show of each of a stream's minutes, or nil if the stream is not a station.
-func (r *Recorder) shows(ctx context.Context, video string, minutes []int64) (names []string, err error) {
+func (r *Recorder) shows(ctx context.Context, video string, sorted []int64, counts minutes) (names []string, err error) {
 	if r.opts.Show == nil {
 		return nil, nil
 	}
-	for _, minute := range minutes {
-		name, isStation, err := r.opts.Show(ctx, video, time.Unix(minute*60, 0))
+	for _, minute := range sorted {
+		scheduled := minute - counts[minute].movedBy // the station has followed the wrong clock
+		name, isStation, err := r.opts.Show(ctx, video, time.Unix(scheduled*60, 0))
 		if err != nil || !isStation {
 			return nil, err
 		}

@@ -8,7 +8,8 @@ import (
 )
 
 // watchTimeTable holds the audience of conference talks. Unlike the table attendance, it keeps a
-// talk that has no replay. It also holds the last days of stations; see saveListened.
+// talk that has no replay. It also holds the last days of stations (see saveListened), which
+// are the only rows that a clock correction moves.
 const watchTimeTable = `
 CREATE TABLE watch_time (
 	session TEXT NOT NULL REFERENCES session (uuid) ON DELETE CASCADE,
@@ -22,6 +23,7 @@ CREATE TABLE watch_time (
 type count struct {
 	viewers int           // the highest number at once
 	watched time.Duration // by all viewers together
+	movedBy int64         // minutes by which the clock has since been corrected
 }
 
 // minutes maps minutes since 1970 to their audience.

@@ -9,8 +9,11 @@ import (
 	"shoal/cluster/state"
 )
 
-// Register adds the package's command.
-func Register(reg *state.Registry) { reg.AddSince(7, shift{}) }
+// Register adds the package's commands.
+func Register(reg *state.Registry) {
+	reg.AddSince(7, shift{})
+	reg.AddSince(9, shiftV2{})
+}
 
 // shift is the command that corrects dates after a clock step. It adds the offset By to every date
 // in the range [From, To], and to the start of every running broadcast. Times are Unix

@@ -13,6 +13,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog/attendance"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/catalog/stations"
 	"shoal/internal/sys/clock"
 )
 
@@ -21,13 +22,13 @@ const day = 24 * time.Hour
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
 
 func register(reg *state.Registry) {
-	catalogtest.Register(reg, attendance.Register)
+	catalogtest.Register(reg, attendance.Register, stations.RegisterListening)
 	Register(reg)
 }
 
 // TestCorpus replays what earlier versions have written. A released script is never changed.
 func TestCorpus(t *testing.T) {
-	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "redate-1", Run: script})
+	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "redate-1", Run: script}, fsmtest.Script{Name: "redate-2", Run: listenersScript})
 }
 
 func TestShift(t *testing.T) { script(t, fsmtest.New(t, register)) }
@@ -96,7 +97,10 @@ func (n *node) Propose(_ context.Context, c state.Command) (any, error) {
 	if n.err != nil {
 		return nil, n.err
 	}
-	s := c.(shift)
+	s, ok := c.(shift)
+	if !ok {
+		return nil, state.ErrNotYet // as in a cluster with an older node
+	}
 	for i, date := range n.dates {
 		if s.From <= date && date <= s.To {
 			n.dates[i] += s.By

@@ -168,7 +168,7 @@ func (w *Watcher) rewind(ctx context.Context, system clock.Reading, offset time.
 }
 
 func (w *Watcher) propose(ctx context.Context, s shift) error {
-	_, err := w.cluster.Propose(ctx, s)
+	_, err := state.Newest(ctx, w.cluster, shiftV2(s), s)
 	if err != nil {
 		w.log.Debug("failed to correct dates", "error", err)
 	}
