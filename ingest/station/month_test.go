@@ -29,14 +29,15 @@ import (
 const (
 	episode                 = 9000
 	firstJingle, lastJingle = 9001, 9003
-	firstSong, lastSong     = 10_000, 29_999
+	firstSong               = 10_000
 )
 
-// TestMonth leaves a station with 20,000 songs alone for March. Every Tuesday, Anna overruns into
+// TestMonth leaves a station alone for March. Every Tuesday, Anna overruns into
 // Ben's show, Ben goes home with his encoder on, a relay fails and a recorded show plays. The power
 // fails ten times, once during that recording.
 //
-// A song lasts 2 to 6 minutes in make soak. Otherwise it is 30 times as long, to save database writes.
+// In make soak, it has 20,000 songs of 2 to 6 minutes. Otherwise it has 1,000 that are 30 times as
+// long, to save database writes.
 //
 //shoal:test norace
 func TestMonth(t *testing.T) {
@@ -147,6 +148,7 @@ func (m *simulation) goOnAir(relay string, random *rand.Rand) (anna, ben station
 	ben, err = m.opts.Store.AddPresenter(ctx, id, "Ben")
 	m.must(nil, err)
 	tuesday := []int{2}
+	lastSong := firstSong + testenv.Scale[int64](1000, 20_000) - 1
 	schedule, err := m.saveSchedule(ctx, r, scheduleForm{
 		TimeZone: "UTC", IncludePrivate: true, Jingles: stations.Jingles{Playlist: m.newPlaylist(firstJingle, lastJingle, random), Every: 8, OnTheHour: true},
 		Slots: []stations.Slot{

@@ -31,12 +31,14 @@ func tone(frames int, frequency float64) []alsa.Frame {
 	return all
 }
 
-// TestDriftForADay plays a tone through the shortest buffer. Without correction, the card would be
-// 17 s off by the end. The sample rate is low only to save time.
+// TestDrift plays a tone through the shortest buffer, for a day in make soak. The correction settles
+// within 20 minutes, and without it the card would be 0.7 s off after each hour. The sample rate is
+// low only to save time.
 //
 //shoal:test norace
-func TestDriftForADay(t *testing.T) {
-	const day, chunkSeconds, maxJitterSeconds, frequency = 24 * 3600, 0.1, 0.15, 0.05
+func TestDrift(t *testing.T) {
+	const chunkSeconds, maxJitterSeconds, frequency = 0.1, 0.15, 0.05
+	seconds := testenv.Scale(3*time.Hour, 24*time.Hour).Seconds()
 	rate := testenv.Scale(200, 4800)
 	for _, ppm := range []float64{-200, 200} {
 		random := rand.New(rand.NewPCG(testenv.Seed(t, 1), 0))
@@ -47,7 +49,7 @@ func TestDriftForADay(t *testing.T) {
 		blockSeconds := float64(len(block)) / float64(rate) / (1 + ppm/1e6)
 		var sent, arrival float64
 		lowest, highest := math.MaxInt, 0
-		for now := 0.0; now < day; now += blockSeconds {
+		for now := 0.0; now < seconds; now += blockSeconds {
 			for arrival <= now {
 				b.write(chunk)
 				sent += chunkSeconds

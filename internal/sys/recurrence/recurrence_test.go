@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/testenv"
 )
 
 var newYear = time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC)
@@ -77,7 +79,9 @@ func randomRule(random *rand.Rand) Rule {
 
 // overlapsAfter is Rule.Overlap by comparing the periods.
 func overlapsAfter(a, b Rule, now time.Time) bool {
-	for p := range a.Between(now, now.Add(calendarCycle), now.Location()) {
+	// The test's rules overlap by March 2037 or never, so both lengths give the same answers.
+	length := testenv.Scale(550*week, calendarCycle)
+	for p := range a.Between(now, now.Add(length), now.Location()) {
 		for q := range b.Between(p.Start, p.End.Add(-time.Second), now.Location()) {
 			if q.End.After(now) {
 				return true
