@@ -37,11 +37,21 @@ func (s *Store) parentOf(session string) string {
 // runMover moves spooled recordings to the disk whenever it is available, until ctx ends.
 func (s *Store) runMover(ctx context.Context) {
 	retryAt := map[string]time.Time{}
+	lastGeneration := 0
 	for range retry.Poll(ctx, checkInterval) {
 		sessions, _ := listIDs(s.spoolDir, "") // most nodes have no spool
-		if len(sessions) == 0 || s.Err() != nil {
+		if len(sessions) == 0 {
 			clear(retryAt)
 			continue
+		}
+		generation, err := s.generation()
+		if err != nil {
+			continue
+		}
+		// A disk can arrive during a move and make it fail, without ever having been missing.
+		if generation != lastGeneration {
+			lastGeneration = generation
+			clear(retryAt)
 		}
 		for _, session := range sessions {
 			if s.now().Before(retryAt[session]) {
