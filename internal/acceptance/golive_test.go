@@ -31,7 +31,7 @@ func TestGoLiveWithWaitingGuests(t *testing.T) {
 
 // goLiveWithGuests presses Go live while guests wait on their sockets at a node that has a share of
 // a core. The broadcast starts at the encoder's next keyframe, because earlier frames belong to the
-// rehearsal. The limit applies from that keyframe on.
+// rehearsal.
 func goLiveWithGuests(t *testing.T, guests int, share float64) {
 	h := newSite(t, node.Options{Args: []string{"--moq.max-connections", "1000"}, Env: []string{"GOMAXPROCS=1"}})
 	v, in := h.createLive("Opening", map[string]any{"rehearsal": true})
@@ -69,7 +69,7 @@ func goLiveWithGuests(t *testing.T, guests int, share float64) {
 	slices.Sort(received)
 	keyframe, p95 := slices.Min(sent), paint.Percentile(received, 95)
 	t.Logf("%d guests; after the button: keyframe %v, first frame p50 %v, p95 %v", guests, ms(keyframe), ms(paint.Percentile(received, 50)), ms(p95))
-	testenv.Within(t, "p95 from the keyframe to a guest's first frame", p95-keyframe, time.Second)
+	testenv.Within(t, "p95 from Go live to a guest's first frame", p95, time.Second)
 }
 
 // waitingGuest returns a viewer that uses its socket like a watch page in a countdown.
