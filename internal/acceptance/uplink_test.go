@@ -59,11 +59,11 @@ func (u *uplink) startRelay() (relay *node.Node, revoke func()) {
 	admin := logInAsRoot(u.t, u.server)
 	id, invitation := admin.inviteRelay("relay")
 	fatalIf(u.t, u.relayHost.Do(func() { relay = node.StartRelay(u.t, invitation, node.Options{HTTP: u.relayHost.HTTP()}) }))
-	awaitBody(u.t, relay, "/metrics", "shoal_relay_connected 1")
+	awaitSample(u.t, relay, "shoal_relay_connected 1")
 	return relay, func() {
 		admin.mustCall(http.MethodDelete, "/api/v1/shoal/relays/"+id, nil, nil)
 		awaitBody(u.t, relay, "/api/v1/shoal/relay", `"state":"revoked"`)
-		awaitBody(u.t, u.server, "/metrics", "shoal_peer_followers_count 0")
+		awaitSample(u.t, u.server, "shoal_peer_followers_count 0")
 	}
 }
 

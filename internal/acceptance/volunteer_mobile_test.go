@@ -47,7 +47,7 @@ func TestMeshRelayOnMobile(t *testing.T) {
 		"--cluster.listen", host+":4433", "--https", host+":8443", "--tls.local-ca", "--tls.hosts", host)
 	_, invitation := logInAsRoot(t, n).inviteRelay("Ada")
 	relay := startRelayOn(t, router.Inside, invitation, node.Options{Args: []string{"--upload-limit", "15", "--map-port"}, Env: []string{withoutAES}})
-	awaitBody(t, relay, "/metrics", "shoal_relay_reachable 1")
+	awaitSample(t, relay, "shoal_relay_reachable 1")
 	defer func() {
 		t.Logf("%s", awaitBody(t, relay, "/api/v1/shoal/relay", "state"))
 		t.Logf("%s", regexp.MustCompile(`(?m)^shoal_mesh_.*`).FindAll(awaitBody(t, n, "/metrics", "shoal_"), -1))

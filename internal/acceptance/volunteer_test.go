@@ -47,6 +47,12 @@ func awaitBody(t *testing.T, n *node.Node, path, text string) (body []byte) {
 	return nil
 }
 
+// awaitSample waits for a whole line in the metrics. A part of a line could match a help text.
+func awaitSample(t *testing.T, n *node.Node, line string) {
+	t.Helper()
+	awaitBody(t, n, "/metrics", "\n"+line+"\n")
+}
+
 func TestRelayCommand(t *testing.T) {
 	parallel(t, 5*time.Second)
 	s, _ := startLiveWithClip(t, clip(t, "25"))
@@ -62,7 +68,7 @@ func TestRelayCommand(t *testing.T) {
 	if !bytes.Equal(awaitBody(t, relay, part, "mdat"), awaitBody(t, s.node, part, "mdat")) {
 		t.Error("the relay's part differs from the node's")
 	}
-	awaitBody(t, relay, "/metrics", "shoal_relay_connected 1")
+	awaitSample(t, relay, "shoal_relay_connected 1")
 	awaitBody(t, relay, "/api/v1/shoal/relay", `"randomPort":true`)
 	awaitBody(t, relay, "/w/"+string(s.node.ID(s.live)), `id="player"`)
 	var list struct {
