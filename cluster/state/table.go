@@ -40,19 +40,26 @@ func (r tableReader) Read(ctx context.Context, f func(Querier) error) error {
 	})
 }
 
+// RequireTable is like Tx.RequireTable, for use outside a command.
+func RequireTable(ctx context.Context, r Reader, table string) error {
+	_, err := Find(ctx, TableReader(r, table), ErrNotYet, func(Querier) (any, error) { return nil, nil })
+	return err
+}
+
 // TableProposer returns a Proposer that returns ErrNotYet until r has the table. It is for commands
 // that do not call Tx.RequireTable.
 func TableProposer(p Proposer, r Reader, table string) Proposer {
-	return tableProposer{p, TableReader(r, table)}
+	return tableProposer{next: p, reader: r, table: table}
 }
 
 type tableProposer struct {
-	next  Proposer
-	table Reader
+	next   Proposer
+	reader Reader
+	table  string
 }
 
 func (p tableProposer) Propose(ctx context.Context, c Command) (any, error) {
-	if _, err := Find(ctx, p.table, ErrNotYet, func(Querier) (any, error) { return nil, nil }); err != nil {
+	if err := RequireTable(ctx, p.reader, p.table); err != nil {
 		return nil, err
 	}
 	return p.next.Propose(ctx, c)

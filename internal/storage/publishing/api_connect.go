@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/media"
@@ -42,7 +43,7 @@ func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply con
 		return reply, err
 	}
 	// Check before logging in, which leaves a token or a folder on the other server.
-	if err := q.Store.checkUpgraded(c.Context()); err != nil {
+	if err := state.RequireTable(c.Context(), q.Store.reader, copyTable); err != nil {
 		return reply, err
 	}
 	existing, err := q.Store.destinations(c.Context(), d.User)

@@ -17,6 +17,9 @@ import (
 
 const updateAttempts, updateInterval = 10, 50 * time.Millisecond
 
+// copyTable exists once all nodes support publishing.
+const copyTable = "publishing_copy"
+
 // Store reads and changes destinations and copies. It is safe for concurrent use.
 type Store struct {
 	proposer state.Proposer
@@ -25,13 +28,7 @@ type Store struct {
 
 // NewStore returns a Store for the replicated state.
 func NewStore(p state.Proposer, r state.Reader) *Store {
-	return &Store{proposer: p, reader: state.TableReader(r, "publishing_copy")}
-}
-
-// checkUpgraded returns state.ErrNotYet until all nodes support publishing.
-func (s *Store) checkUpgraded(ctx context.Context) error {
-	_, err := state.Find(ctx, s.reader, state.ErrNotYet, func(state.Querier) (any, error) { return nil, nil })
-	return err
+	return &Store{proposer: p, reader: state.TableReader(r, copyTable)}
 }
 
 // update changes the record that c names. The zero value of T stands for no record.
