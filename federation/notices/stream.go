@@ -16,7 +16,7 @@ const (
 
 	LinksReplaced Kind = 104 // the secret links were replaced because a crew member lost access
 	PullUnlisted  Kind = 105 // a stream from another server became unlisted because the instance began to federate
-	Suspended     Kind = 106 // a restream target or a source was turned off because a crew member lost access
+	Suspended     Kind = 106 // a restream target or a source was turned off because its author lost access
 )
 
 // streamInterval is the minimum time between two notifications of one kind about a stream. A Raft

@@ -7,11 +7,13 @@ import (
 	"shoal/internal/catalog"
 )
 
-// crewRevoker ends the access that crew members have without their login: through the secret links that
+// crewRevoker ends the access that users have without their login: through the secret links that
 // they could read, and the addresses that they entered.
 type crewRevoker interface {
 	RevokeChannel(ctx context.Context, channel int64, members []catalog.User) error
 	RevokeVideo(ctx context.Context, v *catalog.Video, members []catalog.User) error
+	RevokeAdmin(ctx context.Context, former catalog.User) error
+	SuspendUnauthorized(ctx context.Context) error
 }
 
 // UseCrewRevoker sets what is called when crew members lose access to streams. It must be called before
@@ -41,6 +43,27 @@ func (a *API) revokeMemberships(ctx context.Context, user catalog.User, membersh
 		}
 	}
 	return nil
+}
+
+// revokeUser revokes what a user holds in other users' channels, for a block or a deletion.
+func (a *API) revokeUser(ctx context.Context, user catalog.User, memberships []catalog.CrewMember) error {
+	if err := a.revokeMemberships(ctx, user, memberships...); err != nil {
+		return err
+	}
+	user.Blocked = true
+	return a.revokeRole(ctx, user, user.Role)
+}
+
+// revokeRole suspends the addresses that a changed user could enter only in the former role.
+func (a *API) revokeRole(ctx context.Context, user catalog.User, former catalog.Role) error {
+	switch {
+	case a.revoker == nil:
+		return nil
+	case former == catalog.Admin:
+		return a.revoker.RevokeAdmin(ctx, user)
+	}
+	// The request may repeat one that has failed after changing the role.
+	return a.revoker.SuspendUnauthorized(ctx)
 }
 
 // moveVideo applies a change of channel, which takes c.Video away from the members who are not in the

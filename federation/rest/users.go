@@ -129,8 +129,14 @@ func (a *API) putUser(c *call, _ *None, b *shape.UserChange) (None, error) {
 		mustChange := c.TargetUser.ID != c.User.ID
 		change.PasswordHash, change.MustChange = &hash, &mustChange
 	}
-	_, err := a.catalog.UpdateUser(c.Context(), c.TargetUser.ID, change)
-	return None{}, err
+	ctx, cancel := c.detachedContext()
+	defer cancel()
+	updated, err := a.catalog.UpdateUser(ctx, c.TargetUser.ID, change)
+	if err != nil || change.Role == nil || updated.Role == catalog.Admin {
+		return None{}, err
+	}
+	updated.Crew = c.TargetUser.Crew // a command's result does not include it
+	return None{}, a.revokeRole(ctx, updated, c.TargetUser.Role)
 }
 
 func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
@@ -143,7 +149,7 @@ func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
 	if err != nil {
 		return None{}, err
 	}
-	revoke := func() error { return a.revokeMemberships(ctx, c.TargetUser, memberships...) }
+	revoke := func() error { return a.revokeUser(ctx, c.TargetUser, memberships) }
 	err = revokeAround(revoke, func() error {
 		removed, err := a.catalog.DeleteUser(ctx, c.TargetUser.ID)
 		if err == nil {
@@ -171,7 +177,7 @@ func (a *API) blockUser(c *call, _ *None, b *shape.Block) (None, error) {
 	}
 	memberships, err := a.catalog.Memberships(ctx, c.TargetUser.ID)
 	if err == nil {
-		err = a.revokeMemberships(ctx, c.TargetUser, memberships...)
+		err = a.revokeUser(ctx, c.TargetUser, memberships)
 	}
 	// The user's own streams end even if that has failed.
 	for _, s := range a.Lives.Running() {

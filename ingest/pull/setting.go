@@ -67,7 +67,7 @@ type View struct {
 	CreditURL      string `json:"creditUrl"`
 	KeepSettings   bool   `json:"keepSettings"`
 	Sound          *Sound `json:"sound,omitempty"`
-	Suspended      bool   `json:"suspended,omitempty" doc:"Nothing is pulled, because a crew member who may have entered the URL lost access. Saving resumes it."`
+	Suspended      bool   `json:"suspended,omitempty" doc:"Nothing is pulled, because a user who may have entered the URL lost access. Saving resumes it."`
 }
 
 // FieldError reports an invalid field of a Request. It never quotes the value.

@@ -4,15 +4,14 @@ import (
 	"context"
 
 	"shoal/internal/api/payload"
-	"shoal/internal/catalog"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
 )
 
-// Suspend stops pulling from a URL that one of the users may have entered, and reports whether it did.
-func Suspend(ctx context.Context, settings *streamconfig.Store, stream media.LiveID, users []catalog.User) (bool, error) {
+// Suspend stops pulling from a URL that filter selects, and reports whether it did.
+func Suspend(ctx context.Context, settings *streamconfig.Store, stream media.LiveID, filter streamconfig.AuthorFilter) (bool, error) {
 	return streamconfig.Update(ctx, settings, stream, Name, func(s *Setting, admin bool) bool {
-		if !s.Suspend(users, admin) {
+		if !s.Suspend(filter, admin) {
 			return false
 		}
 		s.Credit = payload.Credit{} // another source may feed the stream now

@@ -26,7 +26,7 @@ type scheduleForm struct {
 	IncludePrivate bool             `json:"includePrivate" doc:"Also broadcast the playlists' videos that are not public, including those added later. Only their owner can set this."`
 	Jingles        stations.Jingles `json:"jingles,omitzero"`
 
-	SuspendedURLs []string `json:"suspendedUrls,omitempty" rule:"max=100" item:"line,max=2000" doc:"URLs that are not relayed, because a crew member who may have entered them lost access. Ignored in requests."`
+	SuspendedURLs []string `json:"suspendedUrls,omitempty" rule:"max=100" item:"line,max=2000" doc:"URLs that are not relayed, because a user who may have entered them lost access. Ignored in requests."`
 	ResumeURL     string   `json:"resumeUrl,omitempty" rule:"line,max=2000" doc:"In a request, one of suspendedUrls to relay again."`
 }
 

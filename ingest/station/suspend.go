@@ -4,18 +4,17 @@ import (
 	"context"
 	"slices"
 
-	"shoal/internal/catalog"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
 )
 
-// SuspendURLs stops relaying the URLs that the users may have entered in a schedule, and reports
+// SuspendURLs stops relaying the URLs that filter selects in a schedule, and reports
 // whether there were any.
-func SuspendURLs(ctx context.Context, settings *streamconfig.Store, stream media.LiveID, users []catalog.User) (bool, error) {
+func SuspendURLs(ctx context.Context, settings *streamconfig.Store, stream media.LiveID, filter streamconfig.AuthorFilter) (bool, error) {
 	return streamconfig.Update(ctx, settings, stream, stations.ScheduleSetting, func(s *stations.Schedule, _ bool) (changed bool) {
 		for url, origin := range s.Origins {
-			if origin.Suspend(users, origin.Admin) {
+			if origin.Suspend(filter, origin.Admin) {
 				s.Origins[url] = origin
 				changed = true
 			}

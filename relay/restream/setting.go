@@ -85,7 +85,7 @@ type TargetView struct {
 	Paused bool   `json:"paused"`
 
 	KeepFrame bool `json:"keepFrame,omitempty"`
-	Suspended bool `json:"suspended,omitempty" doc:"It was paused because a crew member who may have added it lost access."`
+	Suspended bool `json:"suspended,omitempty" doc:"It was paused because a user who may have added it lost access."`
 }
 
 // View returns the setting without its keys.

@@ -4,17 +4,16 @@ import (
 	"context"
 	"slices"
 
-	"shoal/internal/catalog"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
 )
 
-// Suspend turns off the targets that the users may have added, and reports whether there were any.
-func Suspend(ctx context.Context, settings *streamconfig.Store, stream media.LiveID, users []catalog.User) (bool, error) {
+// Suspend turns off the targets that filter selects, and reports whether there were any.
+func Suspend(ctx context.Context, settings *streamconfig.Store, stream media.LiveID, filter streamconfig.AuthorFilter) (bool, error) {
 	return streamconfig.Update(ctx, settings, stream, SettingName, func(s *Setting, _ bool) (changed bool) {
 		for i := range s.Targets {
 			t := &s.Targets[i]
-			if t.Suspend(users, t.Admin) {
+			if t.Suspend(filter, t.Admin) {
 				t.Paused = true // which older nodes obey too
 				changed = true
 			}

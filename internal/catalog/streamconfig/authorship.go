@@ -15,16 +15,25 @@ type Authorship struct {
 	Suspended bool `json:"suspended,omitempty"`
 }
 
-// Suspend suspends the address if one of the users may have entered it, and reports whether that is
-// a change. The byAdmin argument says that an administrator entered it.
-func (a *Authorship) Suspend(users []catalog.User, byAdmin bool) bool {
-	mayBeAuthor := func(u catalog.User) bool {
-		if a.AddedBy != 0 {
-			return a.AddedBy == u.ID
-		}
-		return !byAdmin || u.Role == catalog.Admin
+// An AuthorFilter selects addresses by their Authorship.AddedBy. The byAdmin argument says that an
+// administrator entered the address.
+type AuthorFilter func(addedBy int64, byAdmin bool) bool
+
+// AnyOf selects the addresses that one of the users may have entered.
+func AnyOf(users []catalog.User) AuthorFilter {
+	return func(addedBy int64, byAdmin bool) bool {
+		return slices.ContainsFunc(users, func(u catalog.User) bool {
+			if addedBy != 0 {
+				return addedBy == u.ID
+			}
+			return !byAdmin || u.Role == catalog.Admin
+		})
 	}
-	if a.Suspended || !slices.ContainsFunc(users, mayBeAuthor) {
+}
+
+// Suspend suspends the address if filter selects it, and reports whether that is a change.
+func (a *Authorship) Suspend(filter AuthorFilter, byAdmin bool) bool {
+	if a.Suspended || !filter(a.AddedBy, byAdmin) {
 		return false
 	}
 	a.Suspended = true

@@ -21,7 +21,7 @@ func TestSuspend(t *testing.T) {
 		{name: "unknown administrator's, and the member is one", role: catalog.Admin, byAdmin: true, want: true},
 	} {
 		a := Authorship{AddedBy: tt.addedBy}
-		changed := a.Suspend([]catalog.User{{ID: member, Role: tt.role}}, tt.byAdmin)
+		changed := a.Suspend(AnyOf([]catalog.User{{ID: member, Role: tt.role}}), tt.byAdmin)
 		if changed != tt.want || a.Suspended != tt.want {
 			t.Errorf("%s: got %v and %+v, want %v", tt.name, changed, a, tt.want)
 		}

@@ -3,6 +3,7 @@ package rooms
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"shoal/internal/catalog"
@@ -15,9 +16,9 @@ import (
 	"shoal/internal/media"
 )
 
-// A Suspender turns off the addresses that the users may have entered in one of a stream's settings,
+// A Suspender turns off the addresses that a filter selects in one of a stream's settings,
 // and reports whether there were any.
-type Suspender func(context.Context, *streamconfig.Store, media.LiveID, []catalog.User) (bool, error)
+type Suspender func(context.Context, *streamconfig.Store, media.LiveID, streamconfig.AuthorFilter) (bool, error)
 
 // Revoker ends the access that former crew members have without a login. It replaces the secret links
 // that feed or control a stream, and suspends the addresses that the members entered.
@@ -71,8 +72,15 @@ func (r Revoker) forgetEndedStreams(ctx context.Context, channel int64) error {
 }
 
 func (r Revoker) revokeStream(ctx context.Context, stream media.LiveID, members []catalog.User) error {
+	if err := r.suspend(ctx, stream, streamconfig.AnyOf(members)); err != nil {
+		return err
+	}
+	return r.replaceLinks(ctx, stream)
+}
+
+func (r Revoker) suspend(ctx context.Context, stream media.LiveID, filter streamconfig.AuthorFilter) error {
 	for _, suspend := range r.Suspenders {
-		changed, err := suspend(ctx, r.Settings, stream, members)
+		changed, err := suspend(ctx, r.Settings, stream, filter)
 		if err != nil {
 			return err
 		}
@@ -80,7 +88,7 @@ func (r Revoker) revokeStream(ctx context.Context, stream media.LiveID, members 
 			r.OnSuspended(ctx, stream)
 		}
 	}
-	return r.replaceLinks(ctx, stream)
+	return nil
 }
 
 func (r Revoker) replaceLinks(ctx context.Context, stream media.LiveID) error {
@@ -102,6 +110,22 @@ func (r Revoker) replaceLinks(ctx context.Context, stream media.LiveID) error {
 	}
 	if hasControl || hasCaptions || hasLanguages || hasPresenters {
 		r.OnReplaced(ctx, stream)
+	}
+	return nil
+}
+
+// eachStream calls f for each stream that has settings.
+func (r Revoker) eachStream(ctx context.Context, f func(media.LiveID) error) error {
+	settings, err := r.Settings.List(ctx, "")
+	if err != nil {
+		return err
+	}
+	isSameStream := func(a, b streamconfig.Entry) bool { return a.Stream == b.Stream }
+	for _, setting := range slices.CompactFunc(settings, isSameStream) {
+		err := f(setting.Stream)
+		if catalog.IgnoreNotFound(err) != nil { // a stream may have been deleted meanwhile
+			return fmt.Errorf("revoke access to stream %s: %w", setting.Stream, err)
+		}
 	}
 	return nil
 }

@@ -2,11 +2,7 @@ package rooms
 
 import (
 	"context"
-	"fmt"
-	"slices"
 
-	"shoal/internal/catalog"
-	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
 )
 
@@ -14,16 +10,5 @@ import (
 // OnReplaced, which reports a change of crew.
 func (r Revoker) ReplaceAllLinks(ctx context.Context) error {
 	r.OnReplaced = func(context.Context, media.LiveID) {}
-	settings, err := r.Settings.List(ctx, "")
-	if err != nil {
-		return err
-	}
-	isSameStream := func(a, b streamconfig.Entry) bool { return a.Stream == b.Stream }
-	for _, setting := range slices.CompactFunc(settings, isSameStream) {
-		err := r.replaceLinks(ctx, setting.Stream)
-		if catalog.IgnoreNotFound(err) != nil { // a stream may have been deleted meanwhile
-			return fmt.Errorf("replace the links of stream %s: %w", setting.Stream, err)
-		}
-	}
-	return nil
+	return r.eachStream(ctx, func(stream media.LiveID) error { return r.replaceLinks(ctx, stream) })
 }
