@@ -5,7 +5,6 @@ import (
 	"shoal/ingest/pull"
 	"shoal/ingest/station"
 	"shoal/internal/catalog/stations"
-	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/rooms"
 	"shoal/relay/restream"
 )
@@ -15,8 +14,8 @@ func (n *database) crewRevoker() rooms.Revoker {
 	return rooms.Revoker{
 		Catalog:  n.catalog,
 		Now:      n.cluster.Now,
-		Settings: streamconfig.New(n.cluster, n.cluster),
-		Stations: stations.New(n.cluster, n.cluster),
+		Settings: n.settings,
+		Stations: n.stations,
 		Suspenders: map[string]rooms.Suspender{
 			restream.SettingName:     restream.Suspend,
 			pull.Name:                pull.Suspend,

@@ -1,11 +1,14 @@
 package app_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 	"testing"
 
 	"shoal/internal/app/apptest"
+	"shoal/internal/simulate/encoder"
 )
 
 // newAdmin creates an administrator, and returns their client and the user's path.
@@ -79,4 +82,92 @@ func TestFormerAdminLosesAddresses(t *testing.T) {
 		check("the target in the crew's channel", owner.isTargetPaused(inCrew), tt.losesInCrew)
 		check("the owner's target", owner.isTargetPaused(ownRoom), false)
 	}
+}
+
+// broadcastOnce turns a one-time stream into a replay that can still be continued.
+func (n *rolloutNode) broadcastOnce(room string) {
+	var studio struct{ StreamKey string }
+	n.expect("200", "GET", shoalAPI+"/studio/"+room, "", &studio)
+	n.expect("204", "PUT", "/api/v1/videos/live/"+room, `{"saveReplay":true,"replaySettings":{"privacy":1}}`, nil)
+	clip, err := encoder.Demo()
+	n.must(err)
+	p := encoder.Publisher{URL: "rtmp://" + n.node.Addr("rtmp").String() + "/live/" + studio.StreamKey, Source: clip.Loop()}
+	var publishing sync.WaitGroup
+	n.t.Cleanup(publishing.Wait)
+	publishing.Go(func() { _ = p.Run(n.t.Context()) })
+	n.await("a segment", func() error { return n.curl("#EXTINF", "/static/streaming-playlists/hls/"+room+"/main.m3u8") })
+	n.expect("204", "POST", shoalAPI+"/control/"+n.readLinks(room).control+"/end", "", nil)
+	n.await("the replay", func() error { return n.curl(`"isLive":false`, "/api/v1/videos/"+room) })
+}
+
+// TestMoveWithoutQuorum takes a stream and a replay away from their crew, and makes them private, on a
+// board whose public server is unreachable.
+//
+//shoal:test e2e
+func TestMoveWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	cloud := startRolloutNode(t, http.DefaultClient, "cloud", nil)
+	cloud.cfg.Cluster.Listen = cloud.node.Addr("cluster").String()
+	hall := startRolloutNode(t, http.DefaultClient, "hall", nil)
+	hall.join(cloud)
+	owner := hall.loggedInAs("root", apptest.RootPassword)
+	var server struct{ Node string }
+	cloud.loggedInAs("root", apptest.RootPassword).expect("200", "GET", shoalAPI+"/status", "", &server)
+	owner.retry("204", "PUT", shoalAPI+"/cluster/voter", fmt.Sprintf(`{"node":%q}`, server.Node), nil)
+	member, user := owner.newAdmin("member")
+	owner.addToCrew("root_channel", "member", member)
+	room, replay := owner.createRoomWithLinks(1), owner.createRoomWithLinks(1)
+	member.addTarget(room)
+	owner.expect("204", "PUT", user, `{"role":2}`, nil)
+	owner.broadcastOnce(replay)
+	oldLinks := owner.readLinks(room)
+	move := fmt.Sprintf(`{"channelId":%d,"privacy":3}`, owner.newChannel("other"))
+
+	cloud.stop()
+	hall.await("the outage", func() error {
+		var session struct{ NoQuorum bool }
+		owner.expect("200", "GET", shoalAPI+"/session", "", &session)
+		if !session.NoQuorum {
+			return errors.New("the board has quorum")
+		}
+		return nil
+	})
+	owner.expect("503 unavailable", "DELETE", user, "", nil)
+	owner.checkLinks("links after a refused deletion", oldLinks, "200 200 200 200")
+	for _, video := range []string{room, replay} {
+		owner.expect("204", "PUT", "/api/v1/videos/"+video, move, nil)
+		hall.must(hall.curl("status=401", "/api/v1/videos/"+video))
+	}
+	owner.checkLinks("old links on the board", oldLinks, "403 403 404 404")
+	newLinks := owner.readLinks(room)
+	if !owner.isTargetPaused(room) {
+		t.Error("the member's target is still on")
+	}
+
+	// The member edits the target on the server, which conflicts with the queued suspension.
+	hall.stop()
+	cloud.start()
+	restream := shoalAPI + "/lives/" + room + "/restream"
+	member = cloud.loggedInAs("member", "admin password")
+	var setting struct {
+		Value struct{ Targets []struct{ ID, URL string } }
+	}
+	member.expect("200", "GET", restream, "", &setting)
+	target := setting.Value.Targets[0]
+	member.expect("200", "PUT", restream, fmt.Sprintf(`{"targets":[{"id":%q,"url":%q,"keepFrame":true}]}`, target.ID, target.URL), nil)
+
+	hall.start()
+	owner = cloud.loggedInAs("root", apptest.RootPassword)
+	cloud.await("the merge", func() error {
+		if !owner.isTargetPaused(room) {
+			return errors.New("the member's target is still on")
+		}
+		return nil
+	})
+	owner.checkLinks("old links on the server", oldLinks, "403 403 404 404")
+	owner.checkLinks("new links on the server", newLinks, "200 200 200 200")
+	for _, video := range []string{room, replay} {
+		cloud.must(cloud.curl("status=401", "/api/v1/videos/"+video))
+	}
+	owner.expect("409 cannot_reopen", "POST", shoalAPI+"/studio/"+replay+"/reopen", "", nil)
 }

@@ -13,12 +13,14 @@ import (
 
 // SuspendUnauthorized suspends every address whose author may no longer manage its stream.
 func (r Revoker) SuspendUnauthorized(ctx context.Context) error {
+	ctx = withoutQueue(ctx)
 	return r.eachStream(ctx, func(stream media.LiveID) error { return r.checkAuthors(ctx, stream, catalog.User{}) })
 }
 
 // RevokeAdmin is like SuspendUnauthorized, for when an administrator loses that role. The argument
 // is the user after the change, which need not be stored yet.
 func (r Revoker) RevokeAdmin(ctx context.Context, former catalog.User) error {
+	ctx = withoutQueue(ctx)
 	err := r.eachStream(ctx, func(stream media.LiveID) error { return r.checkAuthors(ctx, stream, former) })
 	if err != nil {
 		return err

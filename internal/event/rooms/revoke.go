@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/controllink"
@@ -23,10 +24,8 @@ type Suspender func(context.Context, *streamconfig.Store, media.LiveID, streamco
 // Revoker ends the access that former crew members have without a login. It replaces the secret links
 // that feed or control a stream, and suspends the addresses that the members entered.
 type Revoker struct {
-	Catalog *catalog.Catalog
-	Now     func() time.Time
-	// Settings and Stations must not queue changes without quorum, because the old links would still
-	// work on the other nodes.
+	Catalog    *catalog.Catalog
+	Now        func() time.Time
 	Settings   *streamconfig.Store
 	Stations   *stations.Store
 	Suspenders map[string]Suspender // by the setting's name
@@ -35,8 +34,13 @@ type Revoker struct {
 	OnReplaced, OnSuspended func(context.Context, media.LiveID)
 }
 
-// RevokeChannel revokes the members' access to all of a channel's streams.
+// withoutQueue returns a context whose changes fail without quorum, as a change to a user or a crew
+// does. Only changes that name their user are queued.
+func withoutQueue(ctx context.Context) context.Context { return auth.WithUser(ctx, 0) }
+
+// RevokeChannel revokes the members' access to all of a channel's streams. It needs quorum.
 func (r Revoker) RevokeChannel(ctx context.Context, channel int64, members []catalog.User) error {
+	ctx = withoutQueue(ctx)
 	streams, err := r.Catalog.ChannelStreams(ctx, channel)
 	if err != nil {
 		return err
@@ -50,7 +54,8 @@ func (r Revoker) RevokeChannel(ctx context.Context, channel int64, members []cat
 	return r.forgetEndedStreams(ctx, channel)
 }
 
-// RevokeVideo revokes the members' access to one stream, which may have become its replay.
+// RevokeVideo revokes the members' access to one stream, which may have become its replay. Without
+// quorum, its changes are queued like the move that causes them.
 func (r Revoker) RevokeVideo(ctx context.Context, v *catalog.Video, members []catalog.User) error {
 	if v.IsLive {
 		return r.revokeStream(ctx, v.LiveID(), members)
