@@ -41,6 +41,8 @@ type Service struct {
 	// ReplaceLinks replaces all streams' secret links and presenters' passwords, and RevokeRelays
 	// withdraws all relays' invitations. ReplaceSecrets calls those that are not nil.
 	ReplaceLinks, RevokeRelays func(context.Context) error
+	// ReplaceACMEKeys starts replacing the ACME account keys. It may be nil.
+	ReplaceACMEKeys func(context.Context) error
 }
 
 // Status implements control.Node.

@@ -30,6 +30,11 @@ func (s *Service) ReplaceSecrets(ctx context.Context, keepStreamKeys bool) error
 			return err
 		}
 	}
+	if s.ReplaceACMEKeys != nil {
+		if err := s.ReplaceACMEKeys(ctx); err != nil {
+			return err
+		}
+	}
 	return s.Auth.CreateSecrets(ctx)
 }
 

@@ -83,6 +83,13 @@ func TestInternetJourney(t *testing.T) {
 	p.press("#name-form [type=button]")
 	p.press("#confirm-yes")
 	p.awaitText("#hall-state", "First save a deSEC name")
+
+	p.Goto("about:blank")
+	admin := logInAsRoot(t, h.board)
+	admin.mustCall(http.MethodPost, "/api/v1/shoal/cluster/revocation", struct{}{}, nil)
+	admin.waitFor("Pebble has accepted a new account key", func() bool {
+		return strings.Contains(h.board.Log(), "ACME account key replaced")
+	})
 }
 
 // TestInternetManualForward covers the routers that do not grant port 443, with an update URL.

@@ -16,6 +16,7 @@ import (
 	"shoal/internal/event/controllink"
 	"shoal/internal/event/languages"
 	"shoal/internal/event/livecaptions"
+	"shoal/internal/network/acme"
 	"shoal/relay/restream"
 	"shoal/relay/volunteer/pool"
 )
@@ -27,6 +28,9 @@ func (n *services) attachMembership() error {
 	service := n.admin()
 	service.ReplaceLinks = n.crewRevoker().ReplaceAllLinks
 	service.RevokeRelays = func(ctx context.Context) error { return pool.RevokeAll(ctx, n.siteConfig) }
+	rollover := acme.NewRollover(acme.Config{Directory: n.cfg.TLS.Directory, Roots: n.cfg.TLS.Roots}, n.cluster, n.cluster, n.log)
+	service.ReplaceACMEKeys = rollover.Request
+	n.serve(task("account keys", rollover.Run))
 	n.revoker.Forget, n.revoker.ReplaceSecrets = service.Forget, service.ReplaceSecrets
 	n.mount(n.revoker)
 	n.serve(untilCanceled("revocation", n.revoker.Run))

@@ -57,15 +57,9 @@ type Manager struct {
 // New returns a manager, which makes no requests until Run. The state machine behind p must have
 // the commands from Register. The caller must call Close.
 func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manager, error) {
-	var roots *x509.CertPool
-	if cfg.Roots != "" {
-		text, err := os.ReadFile(cfg.Roots)
-		if err != nil {
-			return nil, fmt.Errorf("read ACME root certificates: %w", err)
-		}
-		if roots = x509.NewCertPool(); !roots.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("read ACME root certificates: no PEM certificate found in %s", cfg.Roots)
-		}
+	roots, err := loadRoots(cfg.Roots)
+	if err != nil {
+		return nil, err
 	}
 	zlog := zap.New(slogCore{log.With("by", "acme")})
 	m := &Manager{log: log, storage: newStorage(p, r)}
@@ -98,6 +92,22 @@ func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manag
 	}
 	m.certConfig.Issuers = []certmagic.Issuer{m.issuer}
 	return m, nil
+}
+
+// loadRoots reads the file of Config.Roots. It returns nil for the system's roots.
+func loadRoots(file string) (*x509.CertPool, error) {
+	if file == "" {
+		return nil, nil
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("read ACME root certificates: %w", err)
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(text) {
+		return nil, fmt.Errorf("read ACME root certificates: no PEM certificate found in %s", file)
+	}
+	return roots, nil
 }
 
 // Load serves the stored certificates, even expired ones, for a caller that delays Run.
