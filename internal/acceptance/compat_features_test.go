@@ -170,14 +170,16 @@ func (f *newFeatures) checkUngated(h *site) {
 		h.mustCall(http.MethodPost, "/api/v1/shoal/presenter", map[string]any{"key": f.presenterKey}, &status)
 		return status.State == "free"
 	})
-	h.waitFor("a heartbeat is sent", func() bool {
-		var status struct{ State string }
+	// It is withheld until the cluster has recovered from the last restart.
+	f.await(longContext(f.t), "a heartbeat is sent", func() error {
+		var status struct{ State, Error string }
 		h.mustCall(http.MethodPost, "/api/v1/shoal/heartbeat", nil, &status)
-		// A busy test machine can have real problems, such as a nearly full disk.
+		if status.State == "sent" {
+			return nil
+		}
 		var problems json.RawMessage
 		h.mustCall(http.MethodGet, "/api/v1/shoal/problems", nil, &problems)
-		hasFailure := strings.Contains(string(problems), `"warning":false`)
-		return status.State == "sent" || status.State == "withheld" && hasFailure
+		return fmt.Errorf("got %+v, with the problems %s", status, problems)
 	})
 }
 
