@@ -75,6 +75,7 @@ func (n *services) attachBackups(ctx context.Context) error {
 			Catalog:    n.catalog,
 			Playlists:  playlists.New(n.cluster, n.cluster),
 			SiteConfig: n.siteConfig,
+			Publishing: n.publications(),
 			Revoker:    n.crewRevoker(),
 			Log:        n.log,
 		},

@@ -13,6 +13,7 @@ import (
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/config"
+	"shoal/internal/testkit/foreign"
 )
 
 // restoredSite is a site whose recordings disk moves from card to card.
@@ -173,6 +174,14 @@ func TestRestoreKeepsRevocations(t *testing.T) {
 	revoked[leaver] = `"blocked":false`
 	kept[helper] = `"blocked":false`
 	kept[admin] = `"blocked":false`
+	webdav := foreign.FreeAddress(t)
+	foreign.NginxWebDAV(t, webdav, t.TempDir(), "user", "password")
+	connect := func(folder string) string {
+		body := fmt.Sprintf(`{"kind":"webdav","url":"http://%s/%s","username":"user","password":"password"}`, webdav, folder)
+		return s.field("id", "POST", "/publishing", body)
+	}
+	kept["/publishing"] = connect("kept")
+	revoked["/publishing"] = connect("revoked")
 	s.awaitList()
 	backup := s.text("GET", "/backup", "")
 
@@ -184,6 +193,7 @@ func TestRestoreKeepsRevocations(t *testing.T) {
 	for _, path := range []string{
 		live + "/captions", live + "/languages", live + "/restream", presenter, crew + "/1", leaver, admin,
 		"/api-tokens/" + token, invitations + "/" + revoked[invitations], "/../videos/" + deleted, "/.." + playlist,
+		"/publishing/" + revoked["/publishing"],
 	} {
 		s.must("DELETE", path, "", nil)
 	}

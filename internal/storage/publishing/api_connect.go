@@ -152,7 +152,7 @@ func (q *Queue) disconnect(c *api.Call, _, _ *api.None) (none api.None, err erro
 			return none, err
 		}
 	}
-	if err := q.Store.disconnect(c.Context(), d); err != nil {
+	if err := q.Store.Disconnect(c.Context(), d.ID); err != nil {
 		return none, err
 	}
 	q.logOut(c.Context(), d)

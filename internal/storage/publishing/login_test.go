@@ -103,7 +103,7 @@ func TestLoginLifetime(t *testing.T) {
 	}
 
 	must(q.Store.updateCopy(ctx, d.ID, "video", func(c *videoCopy) { c.Ref.ID = "copy" }))
-	must(q.Store.disconnect(ctx, d))
+	must(q.Store.Disconnect(ctx, d.ID))
 	record, err := state.Get(ctx, node.db, func(q state.Querier) (string, error) { return set{Destination: d.ID}.current(ctx, q) })
 	must(err)
 	if record == "" || strings.Contains(record, peertube.SecretPrefix) {

@@ -5,9 +5,13 @@ import (
 	"slices"
 )
 
-// disconnect erases a destination's login and settings. The records of its copies stay, because a
+// Disconnect erases a destination's login and settings. The records of its copies stay, because a
 // server cannot always tell which videos it already has. The same account gets the same ID again.
-func (s *Store) disconnect(ctx context.Context, d *destination) error {
+func (s *Store) Disconnect(ctx context.Context, id string) error {
+	d, err := s.destination(ctx, id)
+	if err != nil {
+		return err
+	}
 	items, err := s.items(ctx, d, "")
 	if err != nil {
 		return err
@@ -19,7 +23,7 @@ func (s *Store) disconnect(ctx context.Context, d *destination) error {
 	return s.updateDestination(ctx, d.ID, func(d *destination) { *d = remainder })
 }
 
-// resumeCopies updates the records that disconnect has left, before the destination is used again.
+// resumeCopies updates the records that Disconnect has left, before the destination is used again.
 func (s *Store) resumeCopies(ctx context.Context, d *destination) error {
 	items, err := s.items(ctx, d, "")
 	if err != nil {

@@ -18,7 +18,7 @@ type destination struct {
 	URL      string `json:"url"`
 	Username string `json:"username"`
 	Admin    bool   `json:"admin"` // an administrator entered it, so it may be a private address
-	// Disconnected marks what Store.disconnect leaves. The Store treats it as absent.
+	// Disconnected marks what Store.Disconnect leaves. The Store treats it as absent.
 	Disconnected bool `json:"disconnected,omitempty"`
 
 	AppPassword string          `json:"appPassword,omitempty"` // WebDAV has no tokens

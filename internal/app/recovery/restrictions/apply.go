@@ -12,6 +12,7 @@ import (
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/event/rooms"
+	"shoal/internal/storage/publishing"
 )
 
 // Target is the state to which restrictions are applied.
@@ -20,6 +21,7 @@ type Target struct {
 	Catalog    *catalog.Catalog
 	Playlists  *playlists.Playlists
 	SiteConfig *siteconfig.Store
+	Publishing *publishing.Store
 	Revoker    rooms.Revoker
 	Log        *slog.Logger
 }

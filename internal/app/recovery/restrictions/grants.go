@@ -60,6 +60,12 @@ var grantKinds = []*grantKind{
 		revoke: Target.stopRestream,
 	},
 	{
+		name:   "publishing account",
+		table:  "publishing_destination",
+		query:  `SELECT id, '', '' FROM publishing_destination WHERE value ->> 'disconnected' IS NULL`,
+		revoke: Target.disconnectAccount,
+	},
+	{
 		name:   "API token",
 		table:  "api_token",
 		query:  `SELECT user_id, access, '' FROM api_token CROSS JOIN token USING (id)`,

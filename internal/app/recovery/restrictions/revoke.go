@@ -83,6 +83,10 @@ func (t Target) stopRestream(ctx context.Context, g grant) error {
 	return accounts.Remove(ctx, g.stream(), g.item)
 }
 
+func (t Target) disconnectAccount(ctx context.Context, g grant) error {
+	return t.Publishing.Disconnect(ctx, g.subject)
+}
+
 func (t Target) revokeToken(ctx context.Context, g grant) error { return t.Catalog.Revoke(ctx, g.item) }
 
 func (t Target) withdrawInvitation(ctx context.Context, g grant) error {
