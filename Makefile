@@ -160,7 +160,7 @@ test-web: deps-npm ## run the web UI's unit tests
 # By default, the race detector sleeps for a second when a process exits.
 test-race: deps test-binaries ## run the tests of concurrent packages with the race detector (PKG, ARGS)
 	@$(COARSE_TIMERS) CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 \
-		$(call gotest,ci || concurrent && !(norace || e2e || pages || boards),$(PKG)) $(TEST_RACE_FLAGS) $(PACKAGE_FLAGS) $(ARGS)
+		$(call gotest,(ci || concurrent && !norace) && !(e2e || pages || boards),$(PKG)) $(TEST_RACE_FLAGS) $(PACKAGE_FLAGS) $(ARGS)
 
 test-browser: deps test-binaries ## run the web UI's tests in Chromium (ARGS)
 	@$(COARSE_TIMERS) $(call gotest,pages && !quick,$(PKG)) -shuffle=on -timeout 30m $(ARGS)

@@ -11,6 +11,8 @@ import (
 
 // TestListenFollowsSystemTime has a card whose clock is 200 ppm off, with timestamps from the system
 // time as ALSA's are. It is silent until a known moment.
+//
+//shoal:test ci
 func TestListenFollowsSystemTime(t *testing.T) {
 	const silentSeconds = 120 // the card is 24 ms off by then
 	for _, speed := range []float64{0.9998, 1.0002} {

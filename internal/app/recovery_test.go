@@ -172,7 +172,6 @@ func TestOldRecordingsPreventClaim(t *testing.T) {
 	b.want("403", "POST", claimPath, passwordBody("a visitor's password"))
 }
 
-//shoal:test ci
 func TestRestoreFromBucket(t *testing.T) {
 	t.Parallel()
 	server := s3.Start(t)

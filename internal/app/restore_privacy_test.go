@@ -191,7 +191,6 @@ func bucketFlags(endpoint string) []string {
 	}
 }
 
-//shoal:test ci
 func TestRestrictionsFromLateBucket(t *testing.T) {
 	t.Parallel()
 	server := s3.Start(t)
@@ -222,7 +221,6 @@ func TestRestrictionsFromLateBucket(t *testing.T) {
 	})
 }
 
-//shoal:test ci
 func TestPromotionKeepsMissedRestrictions(t *testing.T) {
 	t.Parallel()
 	server := s3.Start(t)

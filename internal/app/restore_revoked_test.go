@@ -78,7 +78,6 @@ func (s *restoredSite) advanceLog() {
 	}
 }
 
-//shoal:test ci
 func TestRestoreOneBackupTwice(t *testing.T) {
 	t.Parallel()
 	s := startRestoredSite(t)
@@ -102,7 +101,6 @@ func TestRestoreOneBackupTwice(t *testing.T) {
 	}
 }
 
-//shoal:test ci
 func TestRestoreIgnoresListOfNewCard(t *testing.T) {
 	t.Parallel()
 	s := startRestoredSite(t)
@@ -128,7 +126,6 @@ func TestRestoreIgnoresListOfNewCard(t *testing.T) {
 	s.wantGuestStatus("public replay", "/videos/"+replay, http.StatusOK)
 }
 
-//shoal:test ci
 func TestRestoreKeepsRevocations(t *testing.T) {
 	t.Parallel()
 	s := startRestoredSite(t)

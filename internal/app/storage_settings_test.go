@@ -11,7 +11,6 @@ import (
 	"shoal/internal/testkit/s3"
 )
 
-//shoal:test ci
 func TestRestoreFromBucketSetInBrowser(t *testing.T) {
 	t.Parallel()
 	server := s3.Start(t)

@@ -29,6 +29,8 @@ func TestWriteComparison(t *testing.T) {
 }
 
 // TestCompare compares a binary with itself. A single round never counts as a regression.
+//
+//shoal:test ci
 func TestCompare(t *testing.T) {
 	t.Parallel()
 	args := realNodeArgs(t, "-compare", "-baseline-bin", testnode.Binary(t), "-rounds", "1", "-window", "2s", "-viewers", "3")

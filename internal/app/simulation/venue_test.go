@@ -28,6 +28,7 @@ const (
 	settleTimeout = 100 * time.Second
 )
 
+//shoal:test ci
 func TestMain(m *testing.M) { os.Exit(node.Main(m)) }
 
 // TestBoardAndServer runs an event on a board whose public server is the only voter. The line is cut

@@ -170,6 +170,7 @@ func TestEventCorpus(t *testing.T) {
 	}})
 }
 
+//shoal:test ci
 func TestDayWithoutServer(t *testing.T) {
 	for name, c := range map[string]struct {
 		server func(v *venue, first string)
