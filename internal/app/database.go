@@ -90,8 +90,6 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	n.avatars, n.plugins, n.webhooks = avatars.New(db, db), plugins.New(db, db), webhooks.New(db, db)
 	n.settings, n.siteConfig = streamconfig.New(n.queue, n.queue), siteconfig.New(db, db)
 	n.stations = stations.New(n.queue, n.queue)
-	// A stream's former crew may have entered addresses elsewhere while its move was queued.
-	n.offline.AfterMerge = n.crewRevoker().SuspendUnauthorized
 	n.tracks = tracks.New(db, db)
 	n.auth = auth.New(n.offline, n.cfg.Auth, n.log, n.metrics)
 	n.auth.SetClock(db.Now)

@@ -176,7 +176,7 @@ func (c *Catalog) forgetEndedStreams(ctx context.Context, channel int64) error {
 
 // ForgetEndedStreamsWith keeps a channel's ended one-time streams from continuing, if any of them
 // would get back a per-stream setting with one of the given names. A name that ends in a slash
-// matches all that start with it. Channel 0 stands for all channels.
+// matches all that start with it.
 func (c *Catalog) ForgetEndedStreamsWith(ctx context.Context, channel int64, settings ...string) error {
 	saved, err := state.Get(ctx, state.TableReader(c.reader, "ended_stream"), func(q state.Querier) ([]string, error) {
 		return savedSettingNames(ctx, q, channel)
@@ -207,7 +207,7 @@ func savedSettingNames(ctx context.Context, q state.Querier, channel int64) ([]s
 	}
 	return state.List(ctx, q, "settings of ended streams", state.ScanColumn[string], `SELECT setting.value ->> 0
 		FROM (`+savedSQL+`) saved JOIN video v ON v.id = saved.video_id, json_each(nullif(saved.stream ->> 'settings', '')) setting
-		WHERE ? IN (0, v.channel_id) AND NOT v.is_live`, channel)
+		WHERE v.channel_id = ? AND NOT v.is_live`, channel)
 }
 
 type forgetEnded struct {

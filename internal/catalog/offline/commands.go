@@ -52,8 +52,6 @@ var rules = map[string]rule{
 	"shortlinks.add":      {subject: stream, label: "short link", idField: "video", released: true},
 	"shortlinks.remove":   {subject: unguarded, label: "short link", idField: "video", released: true},
 
-	"catalog.live.forget-ended": {}, // part of moving a replay to another channel
-
 	"talks.program.save": {subject: stream, label: "program", idField: "stream"},
 	"talks.talk.start":   {subject: unguarded, label: "talk", released: true, automatic: true, anyCluster: true},
 

@@ -36,9 +36,6 @@ type Store struct {
 	Broadcasts Broadcasts
 	// Calendar may be set before first use.
 	Calendar Calendar
-	// AfterMerge, if set before Run, is called until it succeeds once the node is back in its cluster
-	// and has committed its queue.
-	AfterMerge func(context.Context) error
 
 	queue *Queue // may be nil
 	path  string
@@ -163,9 +160,6 @@ func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string
 		err := c.Consistent(ctx)
 		if err == nil {
 			err = s.Commit(ctx, endPending)
-		}
-		if err == nil && wasAway && s.AfterMerge != nil {
-			err = s.AfterMerge(ctx)
 		}
 		wasAway = wasAway && err != nil
 		if err != nil && !state.IsTemporary(err) && ctx.Err() == nil {
