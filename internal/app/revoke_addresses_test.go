@@ -82,6 +82,15 @@ func TestFormerAdminLosesAddresses(t *testing.T) {
 		check("the target in the crew's channel", owner.isTargetPaused(inCrew), tt.losesInCrew)
 		check("the owner's target", owner.isTargetPaused(ownRoom), false)
 	}
+
+	admin, user := owner.newAdmin("late")
+	theirRoom := owner.createRoomWithLinks(crewChannel)
+	admin.addTarget(theirRoom)
+	owner.broadcastOnce(theirRoom)
+	owner.broadcastOnce(ownRoom)
+	owner.expect("204", "DELETE", user, "", nil)
+	owner.expect("409 cannot_reopen", "POST", shoalAPI+"/studio/"+theirRoom+"/reopen", "", nil)
+	owner.expect("200", "POST", shoalAPI+"/studio/"+ownRoom+"/reopen", "", nil)
 }
 
 // broadcastOnce turns a one-time stream into a replay that can still be continued.
@@ -100,14 +109,13 @@ func (n *rolloutNode) broadcastOnce(room string) {
 	n.await("the replay", func() error { return n.curl(`"isLive":false`, "/api/v1/videos/"+room) })
 }
 
-// TestMoveWithoutQuorum takes a stream and a replay away from their crew, and makes them private, on a
-// board whose public server is unreachable.
+// TestMoveWithoutQuorum moves videos on a board whose public server is unreachable. A move that must
+// revoke the crew's access is refused and changes nothing, but the video can still become private.
 //
 //shoal:test e2e
 func TestMoveWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	cloud := startRolloutNode(t, http.DefaultClient, "cloud", nil)
-	cloud.cfg.Cluster.Listen = cloud.node.Addr("cluster").String()
 	hall := startRolloutNode(t, http.DefaultClient, "hall", nil)
 	hall.join(cloud)
 	owner := hall.loggedInAs("root", apptest.RootPassword)
@@ -123,6 +131,9 @@ func TestMoveWithoutQuorum(t *testing.T) {
 	oldLinks := owner.readLinks(room)
 	move := fmt.Sprintf(`{"channelId":%d,"privacy":3}`, owner.newChannel("other"))
 
+	var plain struct{ Video struct{ UUID string } }
+	owner.expect("200", "POST", "/api/v1/videos/live", `{"name":"No links","channelId":1,"privacy":1}`, &plain)
+
 	cloud.stop()
 	hall.await("the outage", func() error {
 		var session struct{ NoQuorum bool }
@@ -133,41 +144,14 @@ func TestMoveWithoutQuorum(t *testing.T) {
 		return nil
 	})
 	owner.expect("503 unavailable", "DELETE", user, "", nil)
-	owner.checkLinks("links after a refused deletion", oldLinks, "200 200 200 200")
 	for _, video := range []string{room, replay} {
-		owner.expect("204", "PUT", "/api/v1/videos/"+video, move, nil)
+		owner.expect("503 unavailable", "PUT", "/api/v1/videos/"+video, move, nil)
+		owner.expect("204", "PUT", "/api/v1/videos/"+video, `{"privacy":3}`, nil)
 		hall.must(hall.curl("status=401", "/api/v1/videos/"+video))
 	}
-	owner.checkLinks("old links on the board", oldLinks, "403 403 404 404")
-	newLinks := owner.readLinks(room)
-	if !owner.isTargetPaused(room) {
-		t.Error("the member's target is still on")
+	owner.checkLinks("links after the refusals", oldLinks, "200 200 200 200")
+	if owner.isTargetPaused(room) {
+		t.Error("a refused change has turned off the member's target")
 	}
-
-	// The member edits the target on the server, which conflicts with the queued suspension.
-	hall.stop()
-	cloud.start()
-	restream := shoalAPI + "/lives/" + room + "/restream"
-	member = cloud.loggedInAs("member", "admin password")
-	var setting struct {
-		Value struct{ Targets []struct{ ID, URL string } }
-	}
-	member.expect("200", "GET", restream, "", &setting)
-	target := setting.Value.Targets[0]
-	member.expect("200", "PUT", restream, fmt.Sprintf(`{"targets":[{"id":%q,"url":%q,"keepFrame":true}]}`, target.ID, target.URL), nil)
-
-	hall.start()
-	owner = cloud.loggedInAs("root", apptest.RootPassword)
-	cloud.await("the merge", func() error {
-		if !owner.isTargetPaused(room) {
-			return errors.New("the member's target is still on")
-		}
-		return nil
-	})
-	owner.checkLinks("old links on the server", oldLinks, "403 403 404 404")
-	owner.checkLinks("new links on the server", newLinks, "200 200 200 200")
-	for _, video := range []string{room, replay} {
-		cloud.must(cloud.curl("status=401", "/api/v1/videos/"+video))
-	}
-	owner.expect("409 cannot_reopen", "POST", shoalAPI+"/studio/"+replay+"/reopen", "", nil)
+	owner.expect("204", "PUT", "/api/v1/videos/"+plain.Video.UUID, move, nil)
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"slices"
-	"strings"
 	"time"
 
 	"shoal/cluster/state"
@@ -172,42 +170,6 @@ func (c *Catalog) forgetEndedStreams(ctx context.Context, channel int64) error {
 		return nil
 	}
 	return err
-}
-
-// ForgetEndedStreamsWith keeps a channel's ended one-time streams from continuing, if any of them
-// would get back a per-stream setting with one of the given names. A name that ends in a slash
-// matches all that start with it.
-func (c *Catalog) ForgetEndedStreamsWith(ctx context.Context, channel int64, settings ...string) error {
-	saved, err := state.Get(ctx, state.TableReader(c.reader, "ended_stream"), func(q state.Querier) ([]string, error) {
-		return savedSettingNames(ctx, q, channel)
-	})
-	if err != nil {
-		return err
-	}
-	for _, name := range saved {
-		group := strings.SplitAfter(name, "/")[0]
-		if slices.Contains(settings, group) {
-			return c.forgetEndedStreams(ctx, channel)
-		}
-	}
-	return nil
-}
-
-// savedSettingNames lists the per-stream settings that Reopen or ResumeAbandoned could restore in a
-// channel.
-func savedSettingNames(ctx context.Context, q state.Querier, channel int64) ([]string, error) {
-	hasAbandoned, err := state.HasTable(ctx, q, "abandoned_session")
-	if err != nil {
-		return nil, err
-	}
-	savedSQL := `SELECT video_id, stream FROM ended_stream`
-	if hasAbandoned {
-		savedSQL += ` UNION ALL SELECT s.video_id, a.stream FROM abandoned_session a JOIN session s ON s.uuid = a.session
-			WHERE a.stream ->> 'access' >= 0`
-	}
-	return state.List(ctx, q, "settings of ended streams", state.ScanColumn[string], `SELECT setting.value ->> 0
-		FROM (`+savedSQL+`) saved JOIN video v ON v.id = saved.video_id, json_each(nullif(saved.stream ->> 'settings', '')) setting
-		WHERE v.channel_id = ? AND NOT v.is_live`, channel)
 }
 
 type forgetEnded struct {

@@ -25,7 +25,7 @@ func (r Revoker) RevokeAdmin(ctx context.Context, former catalog.User) error {
 	if err != nil {
 		return err
 	}
-	return r.Catalog.ForgetEndedStreamsWith(ctx, 0, slices.Collect(maps.Keys(r.Suspenders))...)
+	return r.Catalog.ForgetEndedStreamsFrom(ctx, former.ID, slices.Collect(maps.Keys(r.Suspenders))...)
 }
 
 // checkAuthors suspends a stream's addresses whose authors may not manage it. Unless formerAdmin is

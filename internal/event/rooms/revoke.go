@@ -34,11 +34,11 @@ type Revoker struct {
 	OnReplaced, OnSuspended func(context.Context, media.LiveID)
 }
 
-// withoutQueue returns a context whose changes fail without quorum, as a change to a user or a crew
-// does. Only changes that name their user are queued.
+// withoutQueue returns a context whose changes fail without quorum, because the old links would still
+// work on the other nodes. Only changes that name their user are queued.
 func withoutQueue(ctx context.Context) context.Context { return auth.WithUser(ctx, 0) }
 
-// RevokeChannel revokes the members' access to all of a channel's streams. It needs quorum.
+// RevokeChannel revokes the members' access to all of a channel's streams.
 func (r Revoker) RevokeChannel(ctx context.Context, channel int64, members []catalog.User) error {
 	ctx = withoutQueue(ctx)
 	streams, err := r.Catalog.ChannelStreams(ctx, channel)
@@ -54,9 +54,9 @@ func (r Revoker) RevokeChannel(ctx context.Context, channel int64, members []cat
 	return r.forgetEndedStreams(ctx, channel)
 }
 
-// RevokeVideo revokes the members' access to one stream, which may have become its replay. Without
-// quorum, its changes are queued like the move that causes them.
+// RevokeVideo revokes the members' access to one stream, which may have become its replay.
 func (r Revoker) RevokeVideo(ctx context.Context, v *catalog.Video, members []catalog.User) error {
+	ctx = withoutQueue(ctx)
 	if v.IsLive {
 		return r.revokeStream(ctx, v.LiveID(), members)
 	}
