@@ -33,7 +33,8 @@ func (c adminClient) createStream() string {
 
 func (c adminClient) await(what string, check func() error) {
 	c.Helper()
-	ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
+	// A busy node rests for up to a minute between two scans of its restrictions.
+	ctx, cancel := context.WithTimeout(c.Context(), 3*time.Minute)
 	defer cancel()
 	if err := node.Await(ctx, what, check); err != nil {
 		c.Fatal(err)
@@ -41,8 +42,10 @@ func (c adminClient) await(what string, check func() error) {
 }
 
 // recordReplay broadcasts five seconds, and returns the UUID of the public replay.
-func (c adminClient) recordReplay(n *apptest.Node) string {
-	uuid := c.createStream()
+func (c adminClient) recordReplay(n *apptest.Node) string { return c.recordStream(n, c.createStream()) }
+
+// recordStream is like recordReplay, for an existing stream.
+func (c adminClient) recordStream(n *apptest.Node, uuid string) string {
 	var live struct{ StreamKey string }
 	c.must("GET", "/../videos/live/"+uuid, "", &live)
 	clip, err := encoder.Demo()

@@ -3,6 +3,7 @@ package app_test
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -161,6 +162,8 @@ func TestRestoreKeepsRevocations(t *testing.T) {
 	}
 	changed, deleted, published := s.createStream(), s.createUnlistedStream(), s.createUnlistedStream()
 	kept, revoked := addSecrets(s.createStream()), addSecrets(changed)
+	ended := s.createStream()
+	maps.Copy(kept, addSecrets(ended))
 	playlist := "/video-playlists/" + s.field("uuid", "POST", "/../video-playlists", `{"displayName":"Talks","privacy":2}`)
 	token := s.field("id", "POST", "/api-tokens", `{"name":"Script"}`)
 	s.must("POST", invitations, "", nil)
@@ -182,6 +185,7 @@ func TestRestoreKeepsRevocations(t *testing.T) {
 	s.awaitList()
 	backup := s.text("GET", "/backup", "")
 
+	s.recordStream(s.node, ended) // the end of a one-time stream revokes nothing
 	live := "/lives/" + changed
 	s.must("POST", "/studio/"+changed+"/key", "", nil)
 	s.must("PUT", live+"/control", `{"renew":true}`, nil)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -90,16 +89,31 @@ func (k *keeper) save(ctx context.Context) (checksum uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	own := slices.DeleteFunc(all, func(e entry) bool { return e.node != k.src.Node })
-
+	var own []entry
 	var previous [][]byte
-	for _, e := range own {
+	var readErr error
+	for _, e := range all {
+		if e.node != k.src.Node {
+			continue
+		}
 		content, err := readAll(ctx, e)
 		if err != nil {
-			return 0, err
+			readErr = err
+			continue
 		}
+		own = append(own, e)
 		previous = append(previous, content)
 	}
+	checksum, err = k.replace(ctx, own, previous)
+	if readErr != nil {
+		// An unreadable list does not hold back new restrictions. It stays for the next attempt.
+		return 0, readErr
+	}
+	return checksum, err
+}
+
+// replace writes the list that follows the given ones, whose contents are previous.
+func (k *keeper) replace(ctx context.Context, own []entry, previous [][]byte) (checksum uint64, err error) {
 	var list bytes.Buffer
 	checksum, err = restrictions.Write(ctx, &list, k.src.State.Reader, previous...)
 	if err != nil {

@@ -1,8 +1,11 @@
 package recovery
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"syscall"
 	"testing"
@@ -20,6 +23,55 @@ import (
 	"shoal/internal/storage/trim"
 )
 
+func newKeeper(tb testing.TB) (*keeper, state.Proposer) {
+	db := fsmtest.New(tb, func(reg *state.Registry) { catalogtest.Register(reg, playlists.Register, trim.Register) })
+	store := NewStore(backup.Target{Data: tb.TempDir()}, nil, slog.New(slog.DiscardHandler))
+	k := NewScheduler(store, Source{
+		Node:    "a",
+		Index:   db.Index,
+		DiskErr: func() error { return nil },
+		State:   restrictions.Target{Reader: db, SiteConfig: siteconfig.New(db, db)},
+	}).keepers[0]
+	k.needed.Store(true)
+	return k, db
+}
+
+// badSector is a location in which one file cannot be read.
+type badSector struct {
+	location
+	name string
+}
+
+func (l badSector) open(ctx context.Context, e entry) (io.ReadCloser, error) {
+	if e.name() == l.name {
+		return nil, syscall.EIO
+	}
+	return l.location.open(ctx, e)
+}
+
+func TestUnreadableListDoesNotBlockNewOnes(t *testing.T) {
+	k, db := newKeeper(t)
+	disk := k.location
+	update := func(wantErr error, wantLists int) []entry {
+		t.Helper()
+		_, err := k.update(t.Context())
+		lists, _ := k.store.listIn(t.Context(), disk, restrictionsSuffix)
+		if !errors.Is(err, wantErr) || len(lists) != wantLists {
+			t.Fatalf("got %d lists and error %v, want %d and %v", len(lists), err, wantLists, wantErr)
+		}
+		return lists
+	}
+	first := update(nil, 1)[0]
+	k.location = badSector{location: disk, name: first.name()}
+	if _, err := db.Propose(t.Context(), catalogtest.User(1, "owner")); err != nil {
+		t.Fatal(err)
+	}
+	update(syscall.EIO, 2)
+	update(syscall.EIO, 2)
+	k.location = disk
+	update(nil, 1)
+}
+
 func cpuTime() time.Duration {
 	var usage syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
@@ -28,7 +80,7 @@ func cpuTime() time.Duration {
 
 // BenchmarkKeeper measures the work after one change in a catalog of 10,000 replays.
 func BenchmarkKeeper(b *testing.B) {
-	db := fsmtest.New(b, func(reg *state.Registry) { catalogtest.Register(reg, playlists.Register, trim.Register) })
+	k, db := newKeeper(b)
 	exec := func(b *testing.B, sql string) {
 		if _, err := db.Propose(b.Context(), catalogtest.SQLCommand{SQL: sql}); err != nil {
 			b.Fatal(err)
@@ -43,17 +95,9 @@ func BenchmarkKeeper(b *testing.B) {
 	rows := fmt.Sprintf(` FROM json_each('%s')`, array)
 	exec(b, `INSERT INTO video SELECT key + 1, value ->> 0, 1, 1, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, '', 1, 1, 0, 0, 0, '', 'Video', '[]', '', ''`+rows)
 	exec(b, `INSERT INTO recording SELECT value ->> 1, key + 1, 1, 0, 0, 0, 0, 0, 0, 0, 1, 1`+rows)
-	store := NewStore(backup.Target{Data: b.TempDir()}, nil, slog.New(slog.DiscardHandler))
-	k := NewScheduler(store, Source{
-		Node:    "a",
-		Index:   db.Index,
-		DiskErr: func() error { return nil },
-		State:   restrictions.Target{Reader: db, SiteConfig: siteconfig.New(db, db)},
-	}).keepers[0]
-	k.needed.Store(true)
 	update := func(b *testing.B) entry {
 		_, err := k.update(b.Context())
-		lists, _ := store.listIn(b.Context(), k.location, restrictionsSuffix)
+		lists, _ := k.store.listIn(b.Context(), k.location, restrictionsSuffix)
 		if err != nil || len(lists) != 1 {
 			b.Fatalf("%d lists, error %v", len(lists), err)
 		}

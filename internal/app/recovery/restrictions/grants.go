@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"shoal/cluster/state"
+	"shoal/internal/catalog"
 )
 
 // grant is something that gives access to media, such as a stream key or a place in a crew.
@@ -24,14 +25,26 @@ type grantKind struct {
 	revoke func(Target, context.Context, grant) error
 }
 
-const fromSettings = ` FROM stream_config c CROSS JOIN video v ON v.id = c.video_id`
+// currentStreams defines the tables from which the queries read the streams' grants.
+const currentStreams = `WITH stream AS (SELECT video_id, key FROM live),
+	setting AS (SELECT video_id, name, value FROM stream_config)`
+
+// resumableStreams is like currentStreams, and adds the one-time streams that have become replays but
+// can continue. Their grants are not revoked: a board that is cut off may still be using them.
+func resumableStreams(ctx context.Context, q state.Querier) (string, error) {
+	with, err := catalog.WithSavedStreams(ctx, q)
+	return with + `, stream AS (SELECT video_id, key FROM live UNION SELECT video_id, key FROM saved_stream),
+		setting AS (SELECT video_id, name, value FROM stream_config UNION ALL SELECT video_id, name, value FROM saved_setting)`, err
+}
+
+const fromSettings = ` FROM setting c CROSS JOIN video v ON v.id = c.video_id`
 
 // grantKinds is in the order of revocation. People come last, because that replaces links too.
 var grantKinds = []*grantKind{
 	{
 		name:   "stream key",
 		table:  "live",
-		query:  `SELECT v.uuid, '', l.key FROM live l CROSS JOIN video v ON v.id = l.video_id WHERE l.key <> ''`,
+		query:  `SELECT v.uuid, '', l.key FROM stream l CROSS JOIN video v ON v.id = l.video_id WHERE l.key <> ''`,
 		revoke: Target.replaceStreamKey,
 	},
 	{
@@ -91,10 +104,10 @@ var grantKinds = []*grantKind{
 	},
 }
 
-func eachGrant(ctx context.Context, q state.Querier, visit func(grant) error) error {
+func eachGrant(ctx context.Context, q state.Querier, streams string, visit func(grant) error) error {
 	for _, kind := range grantKinds {
 		// An empty list may be stored as null, for which json_each returns a row.
-		query := `WITH g (subject, item, version) AS (` + kind.query + `) SELECT * FROM g WHERE item || version NOT NULL`
+		query := streams + `, g (subject, item, version) AS (` + kind.query + `) SELECT * FROM g WHERE item || version NOT NULL`
 		err := eachRow(ctx, q, kind.table, query, func(row state.Row) error {
 			g := grant{kind: kind}
 			if err := row.Scan(&g.subject, &g.item, &g.version); err != nil {

@@ -99,7 +99,11 @@ func Each(ctx context.Context, r state.Reader, visit func(Restriction) error) er
 				return err
 			}
 		}
-		return eachGrant(ctx, q, func(g grant) error {
+		streams, err := resumableStreams(ctx, q)
+		if err != nil {
+			return err
+		}
+		return eachGrant(ctx, q, streams, func(g grant) error {
 			return visit(Restriction{Kind: Grant, Fingerprint: g.fingerprint(key)})
 		})
 	})

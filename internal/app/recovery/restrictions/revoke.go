@@ -22,7 +22,7 @@ import (
 func (t Target) revokeGrants(ctx context.Context, key siteKey, fingerprints map[string]bool) error {
 	var revoked []grant
 	err := t.Reader.Read(ctx, func(q state.Querier) error {
-		return eachGrant(ctx, q, func(g grant) error {
+		return eachGrant(ctx, q, currentStreams, func(g grant) error {
 			if fingerprints[g.fingerprint(key)] {
 				revoked = append(revoked, g)
 			}
