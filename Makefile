@@ -125,8 +125,9 @@ LAZY_GC := GOGC=400
 gotest = TEST_BINARY="$(CURDIR)/build/test/shoal" build/test/testrun -marks '$1' $2 -- \
 	-count=1 -vet=off -ldflags='-s -w' -toolexec='env $(LAZY_GC)'
 
-# Many tests mostly wait, so more packages run at once than there are cores.
-PACKAGE_FLAGS = -shuffle=on -p $$(($(CORES) + 2)) -timeout 15m
+# Many tests mostly wait, so more packages run at once than there are cores. The timeout is only for
+# hangs. It applies to a whole package, and internal/app takes most of test-race's time.
+PACKAGE_FLAGS = -shuffle=on -p $$(($(CORES) + 2)) -timeout 30m
 
 # This lets Linux fire the timers of a recipe's processes up to 1 ms late, and so together. Idle
 # nodes then wake up less often. Benchmarks must not use it.
