@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -43,14 +42,13 @@ func TestMeshRelayOnMobile(t *testing.T) {
 	network.SetBetween(server, router.Host, testnet.Rule{Delay: 10 * time.Millisecond})
 	network.LimitUplink(router.Host, 30e6)
 	host := server.Addr.String()
-	n, _ := shareFrom(t, server, paddedClip(t, 16*time.Second, 3000), "--http", "127.0.0.1:0",
+	n, _ := shareFrom(t, server, paddedClip(t, 16*time.Second, 3000),
 		"--cluster.listen", host+":4433", "--https", host+":8443", "--tls.local-ca", "--tls.hosts", host)
 	_, invitation := logInAsRoot(t, n).inviteRelay("Ada")
 	relay := startRelayOn(t, router.Inside, invitation, node.Options{Args: []string{"--upload-limit", "15", "--map-port"}, Env: []string{withoutAES}})
 	awaitSample(t, relay, "shoal_relay_reachable 1")
 	defer func() {
 		t.Logf("%s", awaitBody(t, relay, "/api/v1/shoal/relay", "state"))
-		t.Logf("%s", regexp.MustCompile(`(?m)^shoal_mesh_.*`).FindAll(awaitBody(t, n, "/metrics", "shoal_"), -1))
 	}()
 	traffic := func() [3]int64 {
 		return [3]int64{network.Traffic(server, router.Host).Bytes, bytesSent(network, []*testnet.Host{server}, phones), bytesSent(network, []*testnet.Host{router.Host}, phones)}
