@@ -56,6 +56,7 @@ type replace struct {
 	Name   string `json:"name"`
 	Old    string `json:"old,omitempty"`
 	Value  string `json:"value"`
+	Admin  bool   `json:"admin,omitempty"`
 }
 
 func (replace) Kind() string { return "streamconfig.set/2" }
@@ -72,7 +73,7 @@ func (c replace) Apply(tx *state.Tx) (any, error) {
 	if current != c.Old && current != c.Value {
 		return nil, ErrConflict
 	}
-	return set{Stream: c.Stream, Name: c.Name, Value: c.Value}.Apply(tx)
+	return set{Stream: c.Stream, Name: c.Name, Value: c.Value, Admin: c.Admin}.Apply(tx)
 }
 
 // assign moves a setting's job from one node (From) to another (To). It does nothing if the job is

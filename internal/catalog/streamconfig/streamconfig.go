@@ -7,6 +7,7 @@ package streamconfig
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -82,25 +83,51 @@ func (s *Store) Set(ctx context.Context, stream media.LiveID, name string, value
 // Replace is like Set without an administrator's privileges. It returns ErrConflict unless the setting
 // still has oldJSON, which is "" if it must not exist. It needs command set 9.
 func (s *Store) Replace(ctx context.Context, stream media.LiveID, name, oldJSON string, value any) error {
+	return s.replace(ctx, Entry{Stream: stream, Name: name, JSON: oldJSON}, value)
+}
+
+func (s *Store) replace(ctx context.Context, old Entry, value any) error {
 	data, err := json.Marshal(value)
 	if err != nil {
-		return fmt.Errorf("encode %s setting: %w", name, err)
+		return fmt.Errorf("encode %s setting: %w", old.Name, err)
 	}
-	_, err = s.proposer.Propose(ctx, replace{Stream: string(stream), Name: name, Old: oldJSON, Value: string(data)})
+	_, err = s.proposer.Propose(ctx, replace{
+		Stream: string(old.Stream),
+		Name:   old.Name,
+		Old:    old.JSON,
+		Value:  string(data),
+		Admin:  old.Admin,
+	})
 	return err
 }
 
 // Update passes the results of Lookup to change, if the setting exists. If change returns true, Update
-// stores the value and returns true.
+// stores the value and returns true. From command set 9 on, it starts over if the setting has changed
+// meanwhile.
 func Update[T any](ctx context.Context, s *Store, stream media.LiveID, name string, change func(value *T, admin bool) bool) (bool, error) {
-	value, admin, err := Lookup[T](ctx, s, stream, name)
-	if err != nil || value == nil {
-		return false, err
+	const maxAttempts = 10
+	for range maxAttempts {
+		entries, err := s.lookup(ctx, stream, name)
+		if err != nil || len(entries) == 0 {
+			return false, err
+		}
+		old := entries[0]
+		value := new(T)
+		if err := old.Decode(value); err != nil {
+			return false, err
+		}
+		if !change(value, old.Admin) {
+			return false, nil
+		}
+		err = s.replace(ctx, old, value)
+		if errors.Is(err, state.ErrNotYet) {
+			err = s.Set(ctx, stream, name, value, old.Admin)
+		}
+		if !errors.Is(err, ErrConflict) {
+			return true, err
+		}
 	}
-	if !change(value, admin) {
-		return false, nil
-	}
-	return true, s.Set(ctx, stream, name, value, admin)
+	return false, ErrConflict
 }
 
 // Delete removes a setting if it exists.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"slices"
+	"sync"
 	"testing"
 
 	"shoal/cluster/fsm/fsmtest"
@@ -80,15 +81,76 @@ func script(t *testing.T, db *fsmtest.State) {
 
 func TestReplace(t *testing.T) { replaceScript(t, fsmtest.New(t, register)) }
 
-func replaceScript(t *testing.T, db *fsmtest.State) {
-	ctx, s := t.Context(), New(db, db)
+// newStream returns a Store whose only stream has the ID "stream".
+func newStream(t *testing.T, db *fsmtest.State) *Store {
 	for _, c := range []catalogtest.SQLCommand{catalogtest.User(1, "alice"), catalogtest.Video(1, "stream", 1), {SQL: `
 		INSERT INTO live (video_id, key, permanent, save_replay, replay_privacy, latency, takeover, declared)
 		VALUES (1, 'key', 1, 1, 0, 1, 0, '')`}} {
-		if _, err := db.Propose(ctx, c); err != nil {
+		if _, err := db.Propose(t.Context(), c); err != nil {
 			t.Fatal(err)
 		}
 	}
+	return New(db, db)
+}
+
+func TestUpdateKeepsConcurrentChange(t *testing.T) {
+	ctx, s := t.Context(), newStream(t, fsmtest.New(t, register))
+	for _, tt := range []struct {
+		name      string
+		meanwhile func() error
+		want      []Entry
+	}{
+		{
+			name:      "edited",
+			meanwhile: func() error { return s.Set(ctx, "stream", "link", 10, true) },
+			want:      []Entry{{Stream: "stream", Name: "link", JSON: "11", Admin: true, Key: "key"}},
+		},
+		{name: "deleted", meanwhile: func() error { return s.Delete(ctx, "stream", "link") }},
+	} {
+		if err := s.Set(ctx, "stream", "link", 1, false); err != nil {
+			t.Fatal(err)
+		}
+		interfere := sync.OnceValue(tt.meanwhile)
+		changed, err := Update(ctx, s, "stream", "link", func(n *int, _ bool) bool {
+			*n++
+			return interfere() == nil
+		})
+		if err != nil || changed != (tt.want != nil) {
+			t.Errorf("%s: Update = %v, %v", tt.name, changed, err)
+		}
+		got, err := s.List(ctx, "link")
+		if err != nil || !slices.Equal(got, tt.want) {
+			t.Errorf("%s: got %v, %v; want %v", tt.name, got, err, tt.want)
+		}
+	}
+}
+
+func TestUpdateDuringUpgrade(t *testing.T) {
+	versions := fsmtest.New(t, register).Machine().Versions()
+	versions.Commands = 8
+	ctx, s := t.Context(), newStream(t, fsmtest.NewAt(t, register, versions))
+	if err := s.Set(ctx, "stream", "link", 1, true); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Replace(ctx, "stream", "link", "1", 5); !errors.Is(err, state.ErrNotYet) {
+		t.Fatalf("Replace: got %v, want ErrNotYet", err)
+	}
+	_, err := Update(ctx, s, "stream", "link", func(n *int, _ bool) bool {
+		*n++
+		return true
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []Entry{{Stream: "stream", Name: "link", JSON: "2", Admin: true, Key: "key"}}
+	got, err := s.List(ctx, "link")
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+}
+
+func replaceScript(t *testing.T, db *fsmtest.State) {
+	ctx, s := t.Context(), newStream(t, db)
 	for _, step := range []struct {
 		old   string
 		value int

@@ -87,14 +87,12 @@ func newKey() string { return strings.ToLower(rand.Text()) }
 // ReplaceKeys gives each of a stream's languages a new key, which disconnects its interpreter. It
 // reports whether the stream has languages.
 func ReplaceKeys(ctx context.Context, settings *streamconfig.Store, stream media.LiveID) (bool, error) {
-	stored, admin, err := streamconfig.Lookup[setting](ctx, settings, stream, SettingName)
-	if err != nil || stored == nil {
-		return false, err
-	}
-	for i := range stored.Languages {
-		stored.Languages[i].Key = newKey()
-	}
-	return true, settings.Set(ctx, stream, SettingName, stored, admin)
+	return streamconfig.Update(ctx, settings, stream, SettingName, func(s *setting, _ bool) bool {
+		for i := range s.Languages {
+			s.Languages[i].Key = newKey()
+		}
+		return true
+	})
 }
 
 func (a API) show(s setting) (reply languagesReply) {
