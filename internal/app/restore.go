@@ -76,6 +76,7 @@ func (n *services) attachBackups(ctx context.Context) error {
 			Playlists:  playlists.New(n.cluster, n.cluster),
 			SiteConfig: n.siteConfig,
 			Publishing: n.publications(),
+			Webhooks:   n.webhooks,
 			Revoker:    n.crewRevoker(),
 			Log:        n.log,
 		},

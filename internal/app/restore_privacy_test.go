@@ -232,12 +232,16 @@ func TestPromotionKeepsMissedRestrictions(t *testing.T) {
 	standby := startRolloutNode(t, client, "standby", nil, bucketFlags(server.URL())...)
 	standby.join(voter)
 	c := logInAsRoot(t, &apptest.Node{URL: voter.url("")})
+	const owner = `{"username":"owner","password":"a long password","email":"owner@example.org","role":0}`
+	c.must("POST", "/../users", owner, nil)
 	public, hidden := c.createStream(), c.createStream()
 	c.must("POST", "/backups", "", nil)
 	guest := adminClient{t, standby.url(""), client}
 	c.await("replication", func() error { return guest.call("GET", "/../videos/"+hidden, "", nil) })
 	standby.stop()
 	c.hideAndAwaitList(hidden, filepath.Join(server.Folder(), "backups"))
+	c.must("DELETE", "/../users/2", "", nil) // as a thief could
+	c.hideAndAwaitList(c.createStream(), filepath.Join(server.Folder(), "backups"))
 	voter.stop()
 
 	standby.start()
@@ -247,4 +251,5 @@ func TestPromotionKeepsMissedRestrictions(t *testing.T) {
 	guest.url = standby.url("")
 	guest.wantGuestStatus("private video", "/videos/"+hidden, http.StatusUnauthorized)
 	guest.wantGuestStatus("public video", "/videos/"+public, http.StatusOK)
+	guest.must("POST", "/session", `{"username":"owner","password":"a long password"}`, nil)
 }

@@ -25,7 +25,7 @@ type restoredSite struct {
 }
 
 func startRestoredSite(t *testing.T) *restoredSite {
-	cfg := apptest.Config(t, "--broadcast.grace", "1s")
+	cfg := apptest.Config(t, "--broadcast.grace", "1s", "--cluster.listen", "127.0.0.1:0")
 	n, c := startOldMill(t, cfg)
 	return &restoredSite{adminClient: c, node: n, disk: filepath.Join(cfg.Data, "recordings")}
 }
@@ -173,7 +173,22 @@ func TestRestoreKeepsRevocations(t *testing.T) {
 	revoked["/lives/"+crewStream+"/restream"] = `"paused":false`
 	revoked[leaver] = `"blocked":false`
 	kept[helper] = `"blocked":false`
-	kept[admin] = `"blocked":false`
+	revoked[admin] = `"blocked":false`
+	hook := `{"name":"Chat","url":"` + s.url + `/missing","events":["report.created"]}`
+	webhook := s.field("id", "POST", "/webhooks", hook)
+	revoked["/webhooks"] = `"enabled":true`
+	kept["/relays"] = s.field("id", "POST", "/relays", `{"name":"Library"}`)
+	revoked["/relays"] = s.field("id", "POST", "/relays", `{"name":"School"}`)
+	addCamera := func() string {
+		path := "/lives/" + s.createStream() + "/pull"
+		s.must("PUT", path, `{"url":"`+s.url+`/missing.m3u8"}`, nil)
+		return path
+	}
+	removedCamera, mutedCamera := addCamera(), addCamera()
+	revoked[removedCamera] = s.url
+	revoked[mutedCamera] = `"mute":false`
+	kept[mutedCamera] = s.url
+	kept[addCamera()] = `"mute":false`
 	webdav := foreign.FreeAddress(t)
 	foreign.NginxWebDAV(t, webdav, t.TempDir(), "user", "password")
 	connect := func(folder string) string {
@@ -190,11 +205,13 @@ func TestRestoreKeepsRevocations(t *testing.T) {
 	s.must("POST", "/studio/"+changed+"/key", "", nil)
 	s.must("PUT", live+"/control", `{"renew":true}`, nil)
 	s.must("PUT", "/../videos/"+published, `{"privacy":1}`, nil)
+	s.must("PUT", mutedCamera, `{"url":"`+s.url+`/missing.m3u8","mute":true}`, nil)
+	s.must("PUT", helper, `{"password":"another password"}`, nil)
 	presenter := live + "/presenters/" + s.field("id", "GET", live+"/presenters", "")
 	for _, path := range []string{
 		live + "/captions", live + "/languages", live + "/restream", presenter, crew + "/1", leaver, admin,
 		"/api-tokens/" + token, invitations + "/" + revoked[invitations], "/../videos/" + deleted, "/.." + playlist,
-		"/publishing/" + revoked["/publishing"],
+		"/publishing/" + revoked["/publishing"], "/relays/" + revoked["/relays"], "/webhooks/" + webhook, removedCamera,
 	} {
 		s.must("DELETE", path, "", nil)
 	}
@@ -215,6 +232,12 @@ func TestRestoreKeepsRevocations(t *testing.T) {
 			t.Errorf("%s has lost %s", path, value)
 		}
 	}
+	const oldLogin = `{"username":"helper","password":"a long password"}`
+	if s.call("POST", "/session", oldLogin, nil) == nil {
+		t.Fatal("a replaced password works again")
+	}
+	s.must("PUT", helper, `{"password":"a long password"}`, nil)
+	s.must("POST", "/session", oldLogin, nil)
 }
 
 func (s *restoredSite) createUnlistedStream() string {

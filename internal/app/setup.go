@@ -24,7 +24,7 @@ import (
 // Without quorum, it sets n.setupPending, and finishSetup completes the work later.
 func (n *database) setUpState(ctx context.Context) (err error) {
 	if n.agent.Promoted() {
-		last := recovery.Position{Generation: n.cluster.Generation() - 1, Index: n.cluster.Index()}
+		last := recovery.Position{Generation: n.cluster.Generation() - 1, Index: n.cluster.Index(), Promoted: true}
 		if err := recovery.MarkBehind(n.cfg.Data, last); err != nil {
 			return fmt.Errorf("record the promotion: %w", err)
 		}

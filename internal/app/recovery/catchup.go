@@ -17,6 +17,7 @@ import (
 type Position struct {
 	Generation uint64 `json:"generation"`
 	Index      uint64 `json:"index"`
+	Promoted   bool   `json:"promoted,omitempty"` // a forced promotion continues from here
 }
 
 // markerPath returns the file that holds a Position until a location's later lists have been applied.
@@ -88,7 +89,7 @@ func (k *keeper) applyMissed(ctx context.Context, known lineage, position Positi
 	}
 	for _, e := range lists {
 		if !known.includes(e, position) {
-			err = errors.Join(err, k.applyList(ctx, e))
+			err = errors.Join(err, k.applyList(ctx, e, position))
 		}
 	}
 	if err != nil {
@@ -101,7 +102,7 @@ func (k *keeper) applyMissed(ctx context.Context, known lineage, position Positi
 	return errors.Join(os.Remove(marker), atomicfile.Sync(filepath.Dir(marker)))
 }
 
-func (k *keeper) applyList(ctx context.Context, e entry) error {
+func (k *keeper) applyList(ctx context.Context, e entry, position Position) error {
 	content, err := readAll(ctx, e)
 	if err != nil {
 		return err
@@ -112,5 +113,8 @@ func (k *keeper) applyList(ctx context.Context, e entry) error {
 		k.store.log.Error("ignoring damaged restrictions; check who can see your videos", "name", e.name(), "error", err)
 		return nil
 	}
-	return k.src.State.Apply(ctx, list)
+	target := k.src.State
+	// The lost voter may have been stolen, and its thief must not lock the owner out.
+	target.KeepAdmins = position.Promoted
+	return target.Apply(ctx, list)
 }

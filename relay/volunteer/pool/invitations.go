@@ -91,7 +91,12 @@ func (p *Pool) addresses(host string) []string {
 
 // Revoke withdraws an invitation. Each node disconnects the relay once it has applied the change.
 func (p *Pool) Revoke(ctx context.Context, id string) error {
-	_, err := siteconfig.Update(ctx, p.opts.Settings, settingName, func(old *setting) (setting, error) {
+	return Revoke(ctx, p.opts.Settings, id)
+}
+
+// Revoke is like Pool.Revoke, and needs no running pool.
+func Revoke(ctx context.Context, settings *siteconfig.Store, id string) error {
+	_, err := siteconfig.Update(ctx, settings, settingName, func(old *setting) (setting, error) {
 		if !old.has(id) {
 			return setting{}, errNotFound
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"shoal/cluster/state"
+	"shoal/federation/webhooks"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/siteconfig"
@@ -22,8 +23,11 @@ type Target struct {
 	Playlists  *playlists.Playlists
 	SiteConfig *siteconfig.Store
 	Publishing *publishing.Store
+	Webhooks   *webhooks.Store
 	Revoker    rooms.Revoker
 	Log        *slog.Logger
+
+	KeepAdmins bool // no administrator is blocked or demoted
 }
 
 // Apply narrows every audience that exceeds its limit, and revokes the revoked grants. It never widens

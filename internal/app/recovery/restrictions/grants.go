@@ -39,7 +39,8 @@ func resumableStreams(ctx context.Context, q state.Querier) (string, error) {
 
 const fromSettings = ` FROM setting c CROSS JOIN video v ON v.id = c.video_id`
 
-// grantKinds is in the order of revocation. People come last, because that replaces links too.
+// grantKinds is in the order of revocation. People come last, because that replaces links too. The
+// last administrator stays, so blocks come before demotions, and newer accounts before older ones.
 var grantKinds = []*grantKind{
 	{
 		name:   "stream key",
@@ -73,6 +74,32 @@ var grantKinds = []*grantKind{
 		revoke: Target.stopRestream,
 	},
 	{
+		name:  "source",
+		table: "stream_config",
+		query: `SELECT v.uuid, c.name, json_extract(c.value, '$.url', '$.audio', '$.video')` + fromSettings + `
+			WHERE c.name IN ('pull', 'capture')`,
+		revoke: Target.removeSource,
+	},
+	{
+		name:  "source audio",
+		table: "stream_config",
+		query: `SELECT v.uuid, '', json_extract(c.value, '$.url', '$.sound.device')` + fromSettings + `
+			WHERE c.name = 'pull' AND c.value ->> 'mute' IS NOT TRUE`,
+		revoke: Target.muteSource,
+	},
+	{
+		name:   "webhook",
+		table:  "webhook",
+		query:  `SELECT id, url, secret FROM webhook WHERE enabled`,
+		revoke: Target.disableWebhook,
+	},
+	{
+		name:   "relay",
+		table:  "site_config",
+		query:  `SELECT c.name, r.value ->> 'id', '' FROM site_config c, json_each(c.value, '$.relays') r WHERE c.name = 'relays'`,
+		revoke: Target.revokeRelay,
+	},
+	{
 		name:   "publishing account",
 		table:  "publishing_destination",
 		query:  `SELECT id, '', '' FROM publishing_destination WHERE value ->> 'disconnected' IS NULL`,
@@ -99,8 +126,26 @@ var grantKinds = []*grantKind{
 	{
 		name:   "user",
 		table:  "user",
-		query:  `SELECT name, '', id FROM user WHERE NOT blocked`,
+		query:  `SELECT name, '', id FROM user WHERE NOT blocked ORDER BY id DESC`,
 		revoke: Target.blockUser,
+	},
+	{
+		name:   "administrator",
+		table:  "user",
+		query:  `SELECT name, '', id FROM user WHERE role = 0 ORDER BY id DESC`,
+		revoke: demoteTo(catalog.Moderator),
+	},
+	{
+		name:   "moderator",
+		table:  "user",
+		query:  `SELECT name, '', id FROM user WHERE role <= 1`,
+		revoke: demoteTo(catalog.RegularUser),
+	},
+	{
+		name:   "password",
+		table:  "user",
+		query:  `SELECT name, '', password FROM user`,
+		revoke: Target.revokePassword,
 	},
 }
 

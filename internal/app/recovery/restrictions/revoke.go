@@ -5,9 +5,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 
 	"shoal/cluster/state"
+	"shoal/federation/webhooks"
+	"shoal/ingest/pull"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/catalog/stations"
@@ -16,6 +17,7 @@ import (
 	"shoal/internal/event/secretlink"
 	"shoal/internal/media"
 	"shoal/relay/restream"
+	"shoal/relay/volunteer/pool"
 )
 
 // revokeGrants revokes the grants with the given fingerprints.
@@ -83,6 +85,26 @@ func (t Target) stopRestream(ctx context.Context, g grant) error {
 	return accounts.Remove(ctx, g.stream(), g.item)
 }
 
+func (t Target) removeSource(ctx context.Context, g grant) error {
+	return t.Revoker.Settings.Delete(ctx, g.stream(), g.item)
+}
+
+func (t Target) muteSource(ctx context.Context, g grant) error {
+	_, err := streamconfig.Update(ctx, t.Revoker.Settings, g.stream(), pull.Name, func(s *pull.Setting, _ bool) bool {
+		s.Mute = true
+		return true
+	})
+	return err
+}
+
+func (t Target) disableWebhook(ctx context.Context, g grant) error {
+	return t.Webhooks.Update(ctx, g.subject, webhooks.Change{Enabled: new(false)})
+}
+
+func (t Target) revokeRelay(ctx context.Context, g grant) error {
+	return pool.Revoke(ctx, t.SiteConfig, g.item)
+}
+
 func (t Target) disconnectAccount(ctx context.Context, g grant) error {
 	return t.Publishing.Disconnect(ctx, g.subject)
 }
@@ -97,46 +119,5 @@ func (t Target) withdrawInvitation(ctx context.Context, g grant) error {
 		}
 		return slices.DeleteFunc(*links, func(l link) bool { return l["id"] == g.item }), nil
 	})
-	return err
-}
-
-func (t Target) removeFromCrew(ctx context.Context, g grant) error {
-	channel, channelErr := strconv.ParseInt(g.item, 10, 64)
-	member, memberErr := strconv.ParseInt(g.version, 10, 64)
-	user, _, err := t.Catalog.UserByName(ctx, g.subject)
-	if err := cmp.Or(channelErr, memberErr, err); err != nil {
-		return err
-	}
-	if err := t.revokeMemberships(ctx, user, channel); err != nil {
-		return err
-	}
-	return t.Catalog.RemoveCrew(ctx, member)
-}
-
-// blockUser spares administrators, because the account that replaced one may not be in the backup.
-func (t Target) blockUser(ctx context.Context, g grant) error {
-	user, _, err := t.Catalog.UserByName(ctx, g.subject)
-	if err != nil {
-		return err
-	}
-	if err := t.revokeMemberships(ctx, user, 0); err != nil {
-		return err
-	}
-	if user.Role == catalog.Admin {
-		t.Log.Warn("a blocked or deleted administrator can log in again", "user", user.Name)
-		return nil
-	}
-	_, err = t.Catalog.UpdateUser(ctx, user.ID, catalog.UserChange{Blocked: new(true)})
-	return err
-}
-
-// revokeMemberships ends a crew member's access without a login to one channel, or to all for 0.
-func (t Target) revokeMemberships(ctx context.Context, user catalog.User, channel int64) error {
-	memberships, err := t.Catalog.Memberships(ctx, user.ID)
-	for _, m := range memberships {
-		if m.Accepted && (channel == 0 || m.ChannelID == channel) {
-			err = cmp.Or(err, t.Revoker.RevokeChannel(ctx, m.ChannelID, []catalog.User{user}))
-		}
-	}
 	return err
 }

@@ -1,0 +1,131 @@
+package restrictions
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log/slog"
+	"testing"
+	"time"
+
+	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/event/rooms"
+)
+
+type account struct {
+	role      catalog.Role
+	blocked   bool
+	hash      string
+	loggedOut bool
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// siteWith returns a state of one site. Each account has a login whose token is the account's name.
+func siteWith(t *testing.T, accounts []account) Target {
+	ctx := t.Context()
+	db := fsmtest.New(t, func(reg *state.Registry) {
+		catalog.Register(reg)
+		streamconfig.Register(reg)
+	})
+	c := catalog.New(db, db)
+	for i, a := range accounts {
+		user, err := c.CreateUser(ctx, catalog.NewUser{Name: fmt.Sprint("user", i), Role: a.role, PasswordHash: a.hash})
+		must(t, err)
+		must(t, c.Issue(ctx, catalog.NewToken{
+			UserID:         user.ID,
+			AccessHash:     user.Name,
+			RefreshHash:    user.Name,
+			RefreshExpires: db.Now().Add(time.Hour),
+		}))
+	}
+	for i, a := range accounts {
+		_, err := c.UpdateUser(ctx, int64(i+1), catalog.UserChange{Blocked: &a.blocked})
+		must(t, err)
+	}
+	return Target{
+		Reader:  db,
+		Catalog: c,
+		Revoker: rooms.Revoker{Catalog: c, Settings: streamconfig.New(db, db)},
+		Log:     slog.New(slog.DiscardHandler),
+	}
+}
+
+// listAfter returns the list of a site that has gone through the given states.
+func listAfter[T any](t *testing.T, siteIn func(T) Target, history ...T) (list []Restriction) {
+	var stored []byte
+	for _, step := range history {
+		var next bytes.Buffer
+		_, err := Write(t.Context(), &next, siteIn(step).Reader, stored)
+		must(t, err)
+		stored = next.Bytes()
+	}
+	must(t, Read(stored, func(r Restriction) { list = append(list, r) }))
+	return list
+}
+
+func TestApplyToAccounts(t *testing.T) {
+	admin := account{role: catalog.Admin, hash: "old"}
+	moderator := account{role: catalog.Moderator, hash: "old"}
+	user := account{role: catalog.RegularUser, hash: "old"}
+	blocked := account{role: catalog.Admin, hash: "old", blocked: true, loggedOut: true}
+	loggedOut := func(a account, hash string) account {
+		a.hash = hash
+		a.loggedOut = true
+		return a
+	}
+	for _, tt := range []struct {
+		name                string
+		backup, later, want []account
+	}{
+		{
+			name:   "roles only go down",
+			backup: []account{admin, admin, admin, moderator, moderator, user},
+			later:  []account{admin, moderator, user, user, admin, admin},
+			want:   []account{admin, loggedOut(moderator, "old"), loggedOut(user, "old"), loggedOut(user, "old"), moderator, user},
+		},
+		{
+			name:   "replaced passwords",
+			backup: []account{admin, moderator, user, user},
+			later:  []account{loggedOut(admin, "new"), loggedOut(moderator, "new"), loggedOut(user, "new"), user},
+			want:   []account{loggedOut(admin, "old"), loggedOut(moderator, disabledPassword), loggedOut(user, disabledPassword), user},
+		},
+		{
+			name:   "the oldest administrator stays",
+			backup: []account{admin, admin},
+			later:  []account{blocked, blocked, admin},
+			want:   []account{admin, blocked},
+		},
+		{
+			name:   "a demoted administrator stays rather than a blocked one",
+			backup: []account{admin, admin},
+			later:  []account{blocked, user, admin},
+			want:   []account{blocked, admin},
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			restored := siteWith(t, tt.backup)
+			list := listAfter(t, func(a []account) Target { return siteWith(t, a) }, tt.backup, tt.later)
+			for range 2 { // from the disk and from the bucket
+				must(t, restored.Apply(t.Context(), list))
+			}
+			for i, want := range tt.want {
+				u, hash, err := restored.Catalog.UserByName(t.Context(), fmt.Sprint("user", i))
+				must(t, err)
+				_, err = restored.Catalog.TokenByAccess(t.Context(), u.Name)
+				got := account{role: u.Role, blocked: u.Blocked, hash: hash, loggedOut: errors.Is(err, catalog.ErrNotFound)}
+				if got != want {
+					t.Errorf("%s: got %+v, want %+v", u.Name, got, want)
+				}
+			}
+		})
+	}
+}
