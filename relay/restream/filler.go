@@ -124,8 +124,12 @@ func (m *muxer) writeStill(until time.Duration, s *still) (err error) {
 			if err == nil {
 				err = m.writeFrame(m.video, true, at, at, s.keyframe)
 			}
-		} else if m.repeated++; s.repeats[m.repeated-1] != nil {
-			err = m.writeFrame(m.video, false, at, at, s.repeats[m.repeated-1])
+		} else {
+			frame := s.repeats[m.repeated]
+			m.repeated++
+			if frame != nil {
+				err = m.writeFrame(m.video, false, at, at, frame)
+			}
 		}
 	}
 	return err

@@ -107,8 +107,11 @@ func (m *muxer) write(item live.Item) error {
 		}
 		if track == m.audio {
 			m.audioEnd = end
-		} else if m.videoEnd = max(m.videoEnd, end+pts-dts); c.Independent {
-			m.keyframe, m.frozen = s.Payload, nil
+		} else {
+			m.videoEnd = max(m.videoEnd, end+pts-dts)
+			if c.Independent {
+				m.keyframe, m.frozen = s.Payload, nil
+			}
 		}
 		if err := m.writeFrame(track, track == m.audio || c.Independent, dts, pts, s.Payload); err != nil {
 			return err

@@ -67,7 +67,8 @@ func StartRelay(ctx context.Context, o Origin, failure error, delay time.Duratio
 		source, backoff := remote.New(o.Options), retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}
 		for err := retry.Sleep(ctx, delay); err == nil; err = backoff.Wait(ctx) {
 			began := time.Now()
-			r.err.Store(new(r.read(ctx, source)))
+			readErr := r.read(ctx, source)
+			r.err.Store(&readErr)
 			if time.Since(began) > maxRetryDelay {
 				backoff.Reset()
 			}

@@ -49,7 +49,8 @@ func selectPackages(expression string, patterns []string) ([]selection, error) {
 		if err != nil {
 			return nil, err
 		}
-		if p.path = importPath; len(p.selected) > 0 {
+		p.path = importPath
+		if len(p.selected) > 0 {
 			packages = append(packages, p)
 		}
 	}

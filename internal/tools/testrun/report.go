@@ -66,7 +66,8 @@ func (r *report) follow(input io.Reader) {
 				return
 			}
 			before := r.finished
-			if r.add(e); r.finished > before {
+			r.add(e)
+			if r.finished > before {
 				silence.Reset(progressInterval)
 			}
 		case <-silence.C:
