@@ -86,7 +86,14 @@ agent_call() {
 	start=$(($(stat -c %s "$replies") + 1))
 	echo "$id $1" | dd of="$disk" bs=4096 seek=512 iflag=fullblock conv=notrunc,sync status=none
 	until reply=$(tail -c +$start "$replies" | grep -a "^reply $id .*\.$"); do
-		[ $SECONDS -lt $deadline ] && ! tail -c +$start "$replies" | grep -ac 'agent started' >/dev/null || return 255
+		if [ $SECONDS -ge $deadline ]; then
+			echo "no reply from the guest after $patience s" >&2
+			return 255
+		fi
+		if tail -c +$start "$replies" | grep -ac 'agent started' >/dev/null; then
+			echo "the guest restarted before it replied" >&2
+			return 255
+		fi
 		sleep 0.5
 	done
 	cut -d ' ' -f 4 <<<"$reply" | base64 -d
@@ -97,6 +104,8 @@ agent_call() {
 # send_through_slot NAME uploads a bundle from the guest. It gets there in the slot that is not running.
 send_through_slot() {
 	local file=$work/pi-$1.raucb partition=3 size
+	# QEMU's card moves less than 1 MB for each second of CPU time, and the bundle crosses it twice.
+	local patience=$((3 * patience))
 	size=$(stat -c %s "$file")
 	node_has '.slot == "A"' || partition=2
 	dd if="$file" of="$disk" bs=1M seek="$(offset $partition)" oflag=seek_bytes conv=notrunc status=none
