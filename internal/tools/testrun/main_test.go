@@ -131,3 +131,19 @@ func TestTimeoutNamesUnfinishedTest(t *testing.T) {
 		}
 	}
 }
+
+func TestSummaryRepeatsCauseBeforeLongLogs(t *testing.T) {
+	enterModule(t, map[string]string{"a_test.go": header + `
+		func TestA(t *testing.T) {
+			t.Cleanup(func() { t.Log("daemon's log:\nnoise\nnoise") })
+			t.Run("sub", func(t *testing.T) { t.Fatal("wrong checksum") })
+		}`})
+	var out strings.Builder
+	if err := runTests(&out, "", []string{"."}, []string{"-vet=off"}); err == nil {
+		t.Error("the run succeeded")
+	}
+	_, summary, _ := strings.Cut(out.String(), "FAILED: example TestA\n")
+	if !strings.Contains(summary, "a_test.go:6: wrong checksum") || strings.Contains(summary, "noise") {
+		t.Errorf("the summary is %q, want the cause without the daemon's log", summary)
+	}
+}

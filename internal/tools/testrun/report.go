@@ -12,8 +12,13 @@ import (
 	"time"
 )
 
-// progressInterval is the longest time for which a report stays silent.
-const progressInterval = 30 * time.Second
+const (
+	// progressInterval is the longest time for which a report stays silent.
+	progressInterval = 30 * time.Second
+	// maxRepeatedMessages is how many of a failed test's last messages the summary repeats. Cleanup
+	// functions log after the failure, so the last message is rarely the cause.
+	maxRepeatedMessages = 12
+)
 
 // event is a line of go test -json; see go doc test2json.
 type event struct {
@@ -34,12 +39,21 @@ type report struct {
 	counts   map[string]int // top-level tests by their final action
 	skips    map[string]int // by reason
 	failures []string
+	// messages holds the first line of each message of a failed top-level test and its failed
+	// subtests. The keys are elements of failures.
+	messages map[string][]string
 }
 
 func newReport(out io.Writer, packages int, verbose bool) *report {
 	return &report{
-		out: out, verbose: verbose, start: time.Now(), packages: packages,
-		output: map[string]map[string][]string{}, counts: map[string]int{}, skips: map[string]int{},
+		out:      out,
+		verbose:  verbose,
+		start:    time.Now(),
+		packages: packages,
+		output:   map[string]map[string][]string{},
+		counts:   map[string]int{},
+		skips:    map[string]int{},
+		messages: map[string][]string{},
 	}
 }
 
@@ -119,8 +133,11 @@ func (r *report) endTest(e event) {
 	switch e.Action {
 	case "fail":
 		r.printOutput(e.Package, e.Test, lines)
+		parent, _, _ := strings.Cut(e.Test, "/")
+		failure := e.Package + " " + parent
+		r.messages[failure] = append(r.messages[failure], messageOpenings(lines)...)
 		if topLevel {
-			r.failures = append(r.failures, e.Package+" "+e.Test)
+			r.failures = append(r.failures, failure)
 		}
 	case "skip":
 		if reason := skipReason(lines); topLevel {
@@ -161,6 +178,16 @@ func (r *report) printOutput(pkg, test string, lines []string) {
 
 var logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (.+)`)
 
+// messageOpenings returns the first line of each logged message, with its position.
+func messageOpenings(lines []string) (openings []string) {
+	for _, line := range lines {
+		if logLine.MatchString(line) {
+			openings = append(openings, strings.TrimSpace(line))
+		}
+	}
+	return openings
+}
+
 // skipReason returns the message with which package testenv skipped a test, or else the last
 // message. The two differ if a cleanup function logs.
 func skipReason(lines []string) string {
@@ -183,6 +210,10 @@ func (r *report) summarize() {
 	}
 	for _, failure := range r.failures {
 		fmt.Fprintln(r.out, "FAILED:", failure)
+		messages := r.messages[failure]
+		for _, message := range messages[max(0, len(messages)-maxRepeatedMessages):] {
+			fmt.Fprintf(r.out, "    %.400s\n", message)
+		}
 	}
 	fmt.Fprintf(r.out, "Go tests: %d passed, %d failed, %d skipped in %v\n",
 		r.counts["pass"], len(r.failures), r.counts["skip"], r.elapsed())
