@@ -32,7 +32,7 @@ func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {
 			return nil, err
 		}
 	}
-	return n, n.setUpTLS()
+	return n, n.setUpTLS(ctx)
 }
 
 // inheritDomain sets PublicURL from the cluster's stored domain, unless PublicURL is configured. A

@@ -17,7 +17,7 @@ const certificatesCheck = "certificates"
 
 // setUpTLS loads certificates from files or the instance's own certificate authority, and adds
 // those from ACME.
-func (n *identity) setUpTLS() (err error) {
+func (n *identity) setUpTLS(ctx context.Context) (err error) {
 	own := n.cfg.TLS
 	if own.ACME && n.cfg.HTTPS != "" {
 		n.acme, err = n.newACMEManager(acme.Config{Hosts: own.Hosts, HTTPPort: int(n.port("http")), HTTPSPort: int(n.port("https"))})
@@ -43,6 +43,7 @@ func (n *identity) setUpTLS() (err error) {
 	if err != nil {
 		return err
 	}
+	n.internet.LoadCertificates(ctx)
 	n.tls = n.internet.TLSConfig(ownTLS)
 	return nil
 }

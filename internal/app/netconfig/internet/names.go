@@ -23,8 +23,10 @@ const (
 // managedName is the state of the job that maintains a name's address and certificate.
 type managedName struct {
 	restart signal
-	manager atomic.Pointer[acme.Manager] // nil while the name is not served
-	failure atomic.Pointer[error]        // of the last address check; nil after a success
+	// manager is nil while the name is off. It outlives the job, because a closed manager still
+	// serves its certificate. A browser would otherwise get the local authority's, and warn.
+	manager atomic.Pointer[acme.Manager]
+	failure atomic.Pointer[error] // of the last address check; nil after a success
 }
 
 func (n *managedName) hasCertificate(host string) bool {
@@ -57,19 +59,45 @@ func (s *Service) report(n *managedName, host string, err error) {
 	}
 }
 
-// certify serves a name's stored certificate until ctx ends. It orders or renews it only after the
-// signal that the name is up to date, which shows that the line and the clock work. An earlier
-// attempt would count against the authority's limits, and delay the next one.
-func (s *Service) certify(ctx context.Context, n *managedName, cfg acme.Config, ready signal) {
+// LoadCertificates serves the stored certificates. Call it before the HTTPS listener is served,
+// because browsers reconnect the moment a node has restarted.
+func (s *Service) LoadCertificates(ctx context.Context) {
+	load := func(n *managedName, host string) {
+		if m := s.serveStored(ctx, n, acme.Config{Hosts: []string{host}}); m != nil {
+			m.Close()
+		}
+	}
+	public, hall := s.Names()
+	if public != "" && !s.belongsToOtherNode(public) {
+		load(&s.public, public)
+	}
+	if hall != "" {
+		load(&s.hall, hall)
+	}
+}
+
+// serveStored gives a name a new manager with the stored certificate. It returns the manager, which
+// the caller must close, or nil after a failure.
+func (s *Service) serveStored(ctx context.Context, n *managedName, cfg acme.Config) *acme.Manager {
 	m, err := s.node.NewManager(cfg)
 	if err != nil {
 		s.node.Log.Error("cannot obtain certificates", "error", err)
+		return nil
+	}
+	m.Load(context.WithoutCancel(ctx)) // a job that is stopping must not leave an empty manager
+	n.manager.Store(m)
+	return m
+}
+
+// certify maintains a name's certificate until ctx ends. It orders or renews it only after the
+// signal that the name is up to date, which shows that the line and the clock work. An earlier
+// attempt would count against the authority's limits, and delay the next one.
+func (s *Service) certify(ctx context.Context, n *managedName, cfg acme.Config, ready signal) {
+	m := s.serveStored(ctx, n, cfg)
+	if m == nil {
 		return
 	}
 	defer m.Close()
-	m.Load(ctx)
-	n.manager.Store(m)
-	defer n.manager.Store(nil)
 	if ready.wait(ctx) {
 		_ = m.Run(ctx) // always nil
 	}
@@ -79,6 +107,9 @@ func (s *Service) certify(ctx context.Context, n *managedName, cfg acme.Config, 
 // still updates it, so that the service does not delete it.
 func (s *Service) runPublicName(ctx context.Context) {
 	current, isOpen := s.settings.Load(), s.access() == accessOpen
+	if !isOpen {
+		s.public.manager.Store(nil)
+	}
 	if !isOpen && !current.PublicRecord.Address.IsValid() || s.belongsToOtherNode(current.Account.Name) {
 		return
 	}
@@ -126,6 +157,7 @@ func (s *Service) awaitMapping(ctx context.Context) {
 func (s *Service) runHallName(ctx context.Context) {
 	current := s.settings.Load()
 	if !current.Hall || s.node.HTTPS == nil {
+		s.hall.manager.Store(nil)
 		return
 	}
 	host, client, ready := current.hallName(), dyndns.New(current.Account), newSignal()
