@@ -200,6 +200,10 @@ const playbackState = `[...document.querySelectorAll('video')].map((v) => ' ' + 
 	readyState: v.readyState, error: v.error?.message, hidden: document.hidden,
 })).join()`
 
+// pageMessages is a JavaScript expression with the page's URL and its visible status and error texts.
+const pageMessages = `' at ' + location.href + ' showing ' + JSON.stringify(
+	[...document.querySelectorAll('[role=alert], [role=status]')].map((e) => e.checkVisibility?.() ? e.innerText : '').filter(Boolean))`
+
 // await polls a JavaScript condition inside the page. It returns "" if the condition became true
 // within the time limit, and otherwise a description of the page's state.
 func (p *Page) await(limit time.Duration, condition string) (failure string, err error) {
@@ -212,7 +216,7 @@ func (p *Page) await(limit time.Duration, condition string) (failure string, err
 			} catch (e) {
 				thrown = String(e);
 			}
-			if (performance.now() > until) return done('it stayed false ' + thrown + `+playbackState+`);
+			if (performance.now() > until) return done('it stayed false ' + thrown + `+playbackState+` + `+pageMessages+`);
 			setTimeout(look, 50);
 		};
 		look();
@@ -236,9 +240,12 @@ func (p *Page) Click(selector string) {
 	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
 	defer cancel()
 	for range 3 {
+		// An earlier call's listener would count a click on that call's element.
 		p.Do(`{
 			window.struck = false;
-			document.addEventListener('click', (e) => { window.struck ||= e.target.closest(` + strconv.Quote(selector) + `) !== null; }, { capture: true });
+			document.removeEventListener('click', window.noteClick, { capture: true });
+			window.noteClick = (e) => { window.struck ||= e.target.closest(` + strconv.Quote(selector) + `) !== null; };
+			document.addEventListener('click', window.noteClick, { capture: true });
 		}`)
 		click := chromedp.Click(chromedp.CSS(selector), chromedp.NodeVisible)
 		err := chromedp.Do(ctx, click)
@@ -254,6 +261,7 @@ func (p *Page) Click(selector string) {
 		if err != nil || !missed {
 			return
 		}
+		p.tb.Logf("a click missed %s", selector)
 	}
 }
 

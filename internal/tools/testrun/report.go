@@ -212,7 +212,7 @@ func (r *report) summarize() {
 		fmt.Fprintln(r.out, "FAILED:", failure)
 		messages := r.messages[failure]
 		for _, message := range messages[max(0, len(messages)-maxRepeatedMessages):] {
-			fmt.Fprintf(r.out, "    %.400s\n", message)
+			fmt.Fprintf(r.out, "    %.1000s\n", message)
 		}
 	}
 	fmt.Fprintf(r.out, "Go tests: %d passed, %d failed, %d skipped in %v\n",
