@@ -64,8 +64,13 @@ export function browserSetup({ admin, webrtc }: Situation): HTMLElement | undefi
     root.append(choice.element);
     if (needsChange) root.append(words("p", "network.browser.restart", {}, "hint"));
     if (!isSecureContext) root.append(words("p", "network.browser.secure", {}, "hint"));
-    if (local) root.append(words("p", "network.browser.warning", {}, "notice"));
-    else if (!isSecureContext) root.append(words("p", "network.browser.login", {}, "hint"));
+    const login = words("p", "network.browser.login", {}, "hint");
+    if (local) {
+      const warning = words("p", "network.browser.warning", {}, "notice");
+      root.append(warning);
+      // A busy server may answer the probe after its timeout.
+      void trusted.then((late) => late && warning.replaceWith(login));
+    } else if (!isSecureContext) root.append(login);
     root.append(result);
   }
 
