@@ -50,9 +50,12 @@ func (n *Node) Ready(ctx context.Context) error {
 	// with the old versions, and the autopilot retries. A full disk also postpones the migration,
 	// which must not use up the disk reserve. The exception is an empty state, which is unusable
 	// until it has been migrated.
-	if err := n.Migrate(ctx); err != nil && !state.IsRefusal(err) && (!errors.Is(err, ErrDiskFull) || len(n.Versions().Schemas) == 0) {
-		return err
-	} else if err != nil {
+	err := n.Migrate(ctx)
+	if err != nil {
+		canWaitForSpace := errors.Is(err, ErrDiskFull) && len(n.Versions().Schemas) > 0
+		if !state.IsRefusal(err) && !canWaitForSpace {
+			return err
+		}
 		n.log.Warn("schema migration postponed", "reason", err)
 	}
 	s := n.Status()

@@ -143,7 +143,8 @@ func (r *repairer) run() error {
 	case r.logErr == nil:
 		err = r.rebuildDatabase()
 	case r.dbErr == nil && (canResync || r.decidesAlone()):
-		r.report.Unverified = r.decidesAlone() && r.databaseMayLag() && (r.salvaged.MayHideWrite || !r.salvaged.TailKnown)
+		mayLoseWrite := r.salvaged.MayHideWrite || !r.salvaged.TailKnown
+		r.report.Unverified = r.decidesAlone() && r.databaseMayLag() && mayLoseWrite
 		err = r.useOtherMeta()
 		if errors.Is(err, errUnrepairable) && r.decidesAlone() {
 			err = r.rebuildLog()

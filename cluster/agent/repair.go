@@ -31,7 +31,8 @@ type savedPeers struct {
 func (a *Agent) repairFiles() error {
 	dir := filepath.Join(a.opts.Data, "cluster")
 	identity := filepath.Join(dir, "node.json")
-	if !isMissing(filepath.Join(a.opts.Data, initializedFile)) && isMissing(identity) && isMissing(identity+damage.SpareSuffix) {
+	isInitialized := !isMissing(filepath.Join(a.opts.Data, initializedFile))
+	if isInitialized && isMissing(identity) && isMissing(identity+damage.SpareSuffix) {
 		return &damage.Error{Part: damage.Identity, File: identity, Err: fmt.Errorf(
 			"%s is missing from an initialized node. Restore a backup, or empty the data directory to start again", identity)}
 	}

@@ -110,7 +110,9 @@ func DialJoin(ctx context.Context, pc net.PacketConn, addr string, verify func(r
 // caller must authenticate the node with Export.
 func DialPair(ctx context.Context, pc net.PacketConn, addr string) (JoinConn, error) {
 	c, err := dialNonMember(ctx, pc, addr, ALPNPair, func([][]byte) error { return nil })
-	if refused, ok := errors.AsType[*quic.TransportError](err); ok && refused.Remote && refused.ErrorCode.IsCryptoError() || errors.Is(err, carrier.ErrHandshake) {
+	refused, ok := errors.AsType[*quic.TransportError](err)
+	rejectedByPeer := ok && refused.Remote && refused.ErrorCode.IsCryptoError()
+	if rejectedByPeer || errors.Is(err, carrier.ErrHandshake) {
 		return nil, ErrNotPairing
 	}
 	return c, err

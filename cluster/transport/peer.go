@@ -107,7 +107,11 @@ func (p *peer) add(l *link) bool {
 	for _, other := range p.links {
 		if other.hello.instance != l.hello.instance {
 			stale = append(stale, other) // left over from before the peer restarted
-		} else if l.kind == kindPeer && !p.alive && (carrier.IsTCP(l.conn) || carrier.IsTCP(other.conn)) && !carrier.ReceivedWithin(other.conn, deadAfter) {
+			continue
+		}
+		involvesTCP := carrier.IsTCP(l.conn) || carrier.IsTCP(other.conn)
+		endsOutage := l.kind == kindPeer && !p.alive
+		if endsOutage && involvesTCP && !carrier.ReceivedWithin(other.conn, deadAfter) {
 			// After an outage, TCP waits for seconds before it retransmits, and it does not survive
 			// a change of address. If only TCP works, the QUIC links are dead.
 			stale = append(stale, other)

@@ -133,7 +133,10 @@ func (p *peer) dialTargets(k linkKind) []string {
 	if !mayDial || p.active[k] != nil {
 		return nil
 	}
-	if k == kindRaft && !raftAllowed || k.isLane() && !p.needsLanes(time.Now()) {
+	if k == kindRaft && !raftAllowed {
+		return nil
+	}
+	if k.isLane() && !p.needsLanes(time.Now()) {
 		return nil
 	}
 	return []string{l.conn.RemoteAddr().String()}

@@ -121,5 +121,9 @@ func (p *peer) onTCP() bool {
 // while media flows, because some firewalls pass only the first packets of a UDP flow. The
 // caller must hold p.mu.
 func (p *peer) needsQUIC(now time.Time) bool {
-	return !p.alive || p.onTCP() && !p.inUse(kindLive) && !p.inUse(kindBulk) && now.Sub(p.triedQUICAt) >= quicRetryInterval
+	if !p.alive {
+		return true
+	}
+	carriesMedia := p.inUse(kindLive) || p.inUse(kindBulk)
+	return p.onTCP() && !carriesMedia && now.Sub(p.triedQUICAt) >= quicRetryInterval
 }

@@ -64,7 +64,8 @@ func (an *Announcer) Run(ctx context.Context) error {
 	var retryAt time.Time // when to check again even if the index is unchanged
 	for range retry.Every(ctx, pollInterval) {
 		index := an.Mirrors.reader.Index()
-		if !an.Leader.Leads() || !an.Sane() || index == idleIndex && time.Now().Before(retryAt) {
+		isIdle := index == idleIndex && time.Now().Before(retryAt)
+		if !an.Leader.Leads() || !an.Sane() || isIdle {
 			continue
 		}
 		changed, err := an.reconcile(ctx)

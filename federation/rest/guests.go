@@ -73,10 +73,11 @@ func (c *call) guestOrigin() api.Origin {
 	// The certificate is known to be untrusted only on the node's own HTTPS port. Any other port
 	// belongs to a proxy, whose certificate the node cannot see. The hall's name counts as untrusted
 	// too, because it may fail without the Internet.
-	untrusted := origin.Scheme == "https" && portOf(origin) == listeners.HTTPS.Port() && (listeners.LocalCA || isHall || isLocalName || ip.IsPrivate())
-	// Keep the origin if it already works for guests, if there is no HTTP listener to use instead,
-	// or if the request came through a proxy.
-	if !untrusted && !(isLocalName && origin.Scheme == "http") || !listeners.HTTP.IsValid() || c.Request.Header.Get("X-Forwarded-For") != "" {
+	isOwnHTTPS := origin.Scheme == "https" && portOf(origin) == listeners.HTTPS.Port()
+	untrusted := isOwnHTTPS && (listeners.LocalCA || isHall || isLocalName || ip.IsPrivate())
+	failsForGuests := untrusted || isLocalName && origin.Scheme == "http"
+	isProxied := c.Request.Header.Get("X-Forwarded-For") != ""
+	if !failsForGuests || !listeners.HTTP.IsValid() || isProxied {
 		return origin
 	}
 	if !ip.IsValid() && !isLoopback(name) {

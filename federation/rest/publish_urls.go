@@ -61,7 +61,8 @@ func (c *call) encoderOrigin() api.Origin {
 	name := local.Hostname()
 	_, notIP := netip.ParseAddr(name)
 	_, isHall := c.usesCertifiedName()
-	isPublicName := name == c.Origin.Hostname() || notIP != nil && !listen.IsLocalName(name) && !isHall
+	isDomain := notIP != nil && !listen.IsLocalName(name)
+	isPublicName := name == c.Origin.Hostname() || isDomain && !isHall
 	isProxied := r.Header.Get("X-Forwarded-For") != ""
 	if !httpd.IsHost(r.Host) || isPublicName || isLoopback(name) || isProxied {
 		return c.Origin

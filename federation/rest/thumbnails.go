@@ -99,7 +99,8 @@ func (a *API) putPoster(c *call, q *posterQuery, b *api.ImageBody) (shape.Poster
 	if err != nil {
 		return shape.Poster{}, err
 	}
-	if q.Auto && (c.Video.Poster != 0 || !c.Video.AllowsFrameCapture() || cutoff.ForbidsThumbnail()) {
+	acceptsAuto := c.Video.Poster == 0 && c.Video.AllowsFrameCapture() && !cutoff.ForbidsThumbnail()
+	if q.Auto && !acceptsAuto {
 		return shape.Poster{Poster: links.Thumbnail(&c.Video, true)}, nil
 	}
 	version, err := c.storeThumbnail(c.Video.UUID, *b, "", q.Auto)

@@ -190,7 +190,8 @@ func (a *API) putUpload(c *call) error {
 	}
 	if !statusOnly {
 		_, err = a.Uploads.Write(c.Context(), c.User.ID, id, offset, c.Request.Body)
-		if errors.Is(err, uploads.ErrFormat) && (!c.Request.ProtoAtLeast(1, 1) || c.Request.Header.Get("X-Forwarded-For") != "") {
+		isProxied := !c.Request.ProtoAtLeast(1, 1) || c.Request.Header.Get("X-Forwarded-For") != ""
+		if errors.Is(err, uploads.ErrFormat) && isProxied {
 			// nginx replaces the reason with a 502 unless it can finish sending the web UI's piece.
 			_, _ = io.CopyN(io.Discard, c.Request.Body, 8<<20)
 		}

@@ -87,7 +87,8 @@ func convertAudio(ctx context.Context, box *sandbox.Sandbox, in fragments, want 
 			if f.StartsRun {
 				got, _ = formatOf(f.Init)
 			}
-			if err != nil || got == want && gain == 0 || got.encoder == "" {
+			isAsWanted := got == want && gain == 0
+			if err != nil || isAsWanted || got.encoder == "" {
 				if !yield(f, err) || err != nil {
 					return
 				}

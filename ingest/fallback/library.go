@@ -219,5 +219,8 @@ func (s *Setting) allows(stream *catalog.Video, e tracks.Entry) bool {
 
 // covers reports whether the stream and its replays reach only the agreed audience. c may be nil.
 func (c *Consent) covers(stream *catalog.Video) bool {
-	return c != nil && stream.Live != nil && !stream.Privacy.MorePublicThan(c.Stream) && !stream.Live.ReplayPrivacy.MorePublicThan(c.Replay)
+	if c == nil || stream.Live == nil {
+		return false
+	}
+	return !stream.Privacy.MorePublicThan(c.Stream) && !stream.Live.ReplayPrivacy.MorePublicThan(c.Replay)
 }

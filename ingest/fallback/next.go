@@ -195,7 +195,8 @@ func (p *Player) interrupter(ctx context.Context, scheduled Program, it *item) f
 			lastScheduledAt = checkedAt
 		}
 		// Music continues while a show's relay connects, and if the show has nothing else.
-		showStarts := first.Show != "" && first.sourceID() != "" && (p.relay == nil || p.relay.Err() != nil)
+		isConnecting := p.relay != nil && p.relay.Err() == nil
+		showStarts := first.Show != "" && first.sourceID() != "" && !isConnecting
 		showChanges := first.Show != scheduled.Show && (showStarts || it.Choice.Kind == rotation.Show)
 		if showChanges || checkedAt.Sub(lastScheduledAt) >= maxOverrun {
 			return true

@@ -78,7 +78,8 @@ func (s *sender) begin(initSegment []byte) error {
 		return err
 	}
 	for _, t := range s.tracks {
-		if s.err = s.declare(t); s.err != nil {
+		s.err = s.declare(t)
+		if s.err != nil {
 			return s.err
 		}
 	}
@@ -92,7 +93,8 @@ func (s *sender) connect(announcement ingest.Announcement) error {
 		return nil
 	}
 	s.close()
-	if s.session, s.err = s.open(s.show != ""); s.err != nil {
+	s.session, s.err = s.open(s.show != "")
+	if s.err != nil {
 		return s.err
 	}
 	s.inShow, s.startTime = s.show, time.Now().Add(-s.end)
@@ -133,13 +135,15 @@ func (s *sender) send(ctx context.Context, parts fmp4.Parts, interrupted func() 
 			if !s.offsetKnown { // chunks are stored in order of their start
 				s.offsetKnown, s.offset = true, s.end-start
 			}
-			if s.err = s.wait(ctx, start+s.offset); s.err != nil {
+			s.err = s.wait(ctx, start+s.offset)
+			if s.err != nil {
 				return s.err
 			}
 			if interrupted() {
 				return errStopped
 			}
-			if s.err = s.sendChunk(t, ticks(start+s.offset, t.timescale), chunk.Samples); s.err != nil {
+			s.err = s.sendChunk(t, ticks(start+s.offset, t.timescale), chunk.Samples)
+			if s.err != nil {
 				return s.err
 			}
 		}

@@ -56,7 +56,9 @@ func (s *Service) admit(ctx context.Context, r broadcast.Request, open ingest.Op
 		return s.audition(ctx, st, name, r, open), nil
 	case reasonDisconnected, reasonOverrun:
 		// The stream key may be a permanent link to a studio, which must return after the show.
-		if block.show == show || !presents(airing, name) && (name != "" || block.Reason == reasonDisconnected) {
+		returnsAfterShow := name == "" && block.Reason == reasonOverrun
+		mayReturn := presents(airing, name) || returnsAfterShow
+		if block.show == show || !mayReturn {
 			return nil, errBlocked
 		}
 	}
@@ -195,8 +197,10 @@ func (s *Service) watchSource(ctx context.Context, id media.LiveID) (live bool) 
 		if st.show == "" || st.show == previous || presents(airing, status.SourceName) {
 			return false
 		}
+		hasOwnProgram := airing.Playlist != "" || airing.URL != ""
 		// A presenter whom no show names may be early for this one.
-		return (len(airing.Presenters) > 0 || hasShow(stream.Schedule, status.SourceName) && airing.Playlist+airing.URL != "") && s.hasMusic(&stream)
+		holdsUpProgram := hasOwnProgram && hasShow(stream.Schedule, status.SourceName)
+		return (len(airing.Presenters) > 0 || holdsUpProgram) && s.hasMusic(&stream)
 	})
 	if !live {
 		s.opts.PlayLog.sourceLeft(id)

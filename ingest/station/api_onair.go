@@ -250,5 +250,8 @@ func (s *Service) startingPlayout(operations []api.Operation) []api.Operation {
 
 // isFirstMusic reports whether a station's new schedule is the first that has something to play.
 func (s *Service) isFirstMusic(before, after *stations.Stream) bool {
-	return after.Station != nil && s.hasMusic(after) && (before.Schedule == nil || !s.hasMusic(before))
+	if after.Station == nil || !s.hasMusic(after) {
+		return false
+	}
+	return before.Schedule == nil || !s.hasMusic(before)
 }

@@ -103,7 +103,8 @@ func programsAt(schedule *stations.Schedule, filler fallback.Setting, now time.T
 	}
 	addMusic := func(slot *stations.Slot) {
 		music := setting(slot.Playlist, slot.Shuffle)
-		if !slot.Show && slot.Playlist != "" && !slices.ContainsFunc(programs, func(p fallback.Program) bool { return p.Setting == music && p.Show == "" }) {
+		isListed := slices.ContainsFunc(programs, func(p fallback.Program) bool { return p.Setting == music && p.Show == "" })
+		if !slot.Show && slot.Playlist != "" && !isListed {
 			programs = append(programs, fallback.Program{Setting: music, Name: slot.Name})
 		}
 	}

@@ -69,7 +69,11 @@ func (c *Call) authorize() error {
 // crews since the call began.
 func (c *Call) userLostAccess() bool {
 	u, err := c.Server.Catalog.User(c.Context(), c.User.ID)
-	return errors.Is(err, catalog.ErrNotFound) || err == nil && (u.Blocked || u.Role != c.User.Role || c.User.Crew != "" && u.Crew != c.User.Crew)
+	if err != nil {
+		return errors.Is(err, catalog.ErrNotFound)
+	}
+	crewChanged := c.User.Crew != "" && u.Crew != c.User.Crew
+	return u.Blocked || u.Role != c.User.Role || crewChanged
 }
 
 // Caller returns the logged-in user, or auth.Anonymous if there is none.

@@ -154,7 +154,8 @@ func (d *safetyDelays) Describe(ctx context.Context, id media.LiveID) (notes liv
 	notes.Title, _ = d.n.titles.Get(id)
 	s, _ := d.n.lives.Get(id)
 	d.rememberSession(id, s.Session)
-	return notes, s.Recording.On && s.Recording.Err == nil && (s.Keep == 0 || s.Keep >= 2*d.Setting(id))
+	isRecording := s.Recording.On && s.Recording.Err == nil
+	return notes, isRecording && (s.Keep == 0 || s.Keep >= 2*d.Setting(id))
 }
 
 // rememberSession notes a session whose media is in a stream's backlog. A backlog spans rollovers and

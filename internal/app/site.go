@@ -124,8 +124,12 @@ func (n *outputs) pushPath(ctx context.Context, ref string) string {
 		return ""
 	}
 	v, err := n.catalog.Video(ctx, ref)
+	if err != nil {
+		return ""
+	}
 	// An unlisted video's UUID is a secret, and its number can be guessed.
-	if err != nil || v.Privacy != catalog.Public && ref != v.UUID && ref != catalog.ShortUUID(v.UUID) {
+	knowsUUID := ref == v.UUID || ref == catalog.ShortUUID(v.UUID)
+	if v.Privacy != catalog.Public && !knowsUUID {
 		return ""
 	}
 	stream, ok := n.hub.Stream(v.LiveID())

@@ -56,7 +56,8 @@ func (n *streams) recordTalksDuringUpgrade(ctx context.Context) {
 func (n *streams) recordHiddenTalks(ctx context.Context, s *broadcast.Status) (broadcast.Recording, error) {
 	isCutOff := !n.cluster.Quorum() || n.queue.ChangesVideos()
 	stream, hasMedia := n.hub.Stream(s.ID)
-	if !isCutOff || !hasMedia || !n.lives.IsLocal(s.ID) || !s.Record || s.Keep > 0 {
+	recordsWhole := s.Record && s.Keep <= 0
+	if !isCutOff || !hasMedia || !n.lives.IsLocal(s.ID) || !recordsWhole {
 		return nil, nil
 	}
 	hidden, err := n.register.Talks.HiddenFrom(ctx, s.Session)

@@ -178,7 +178,8 @@ type replayStatus struct {
 // replay that is restricted from the start does not count as withdrawn, because live viewers are
 // still playing its last seconds.
 func (r replayStatus) withdrawn() bool {
-	return r.deleted() || r.trimmed || r.restricted && r.accessChanged
+	restrictedLater := r.restricted && r.accessChanged
+	return r.deleted() || r.trimmed || restrictedLater
 }
 
 // deleted is only certain for a session that rolled over, because the last session of a broadcast may

@@ -21,7 +21,8 @@ func (s *Stream) Withheld(id media.RenditionID) bool {
 
 // withheldTrack returns the stream's video track if it is withheld, and otherwise nil.
 func (s *Stream) withheldTrack() *media.Track {
-	if !s.videoDropped || s.runClosed || s.alt != nil && s.alt.dropped {
+	alternateDropped := s.alt != nil && s.alt.dropped
+	if !s.videoDropped || s.runClosed || alternateDropped {
 		return nil
 	}
 	return s.init.Track(media.Video)

@@ -241,6 +241,12 @@ func (v *Viewer) Close() {
 	v.push(nil, Event{Ended: true}, time.Time{})
 }
 
+// cannotDecode reports whether a video chunk was dropped upstream, or depends on one that was. The
+// caller must hold v.mu.
+func (v *Viewer) cannotDecode(c *media.Chunk) bool {
+	return c.Data == nil || v.videoPaused && !c.Independent
+}
+
 // push applies a stream event to the viewer. init is the stream's current init.
 func (v *Viewer) push(init *media.Init, e Event, now time.Time) {
 	v.mu.Lock()
@@ -250,7 +256,7 @@ func (v *Viewer) push(init *media.Init, e Event, now time.Time) {
 		return
 	case e.Ended, e.Seed != nil && e.Seed.Ended:
 		v.ended = true
-	case c != nil && (c.Data == nil || v.videoPaused && !c.Independent) && init.IsVideo(c):
+	case c != nil && v.cannotDecode(c) && init.IsVideo(c):
 		v.videoPaused = true
 		return
 	case c == nil, c.Data == nil: // a discontinuity, or audio that an upstream node dropped

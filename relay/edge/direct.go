@@ -18,7 +18,8 @@ const directTimeout = time.Second
 // viewers request: whole files that fit in one cache block. It leaves everything else, including
 // all failures, to ServeHTTP.
 func (p *Proxy) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.RawResponse) bool {
-	if h.Method != http.MethodGet || h.Query != "" && h.Query != checkedQuery || h.Range != "" {
+	hasOtherQuery := h.Query != "" && h.Query != checkedQuery
+	if h.Method != http.MethodGet || hasOtherQuery || h.Range != "" {
 		return false
 	}
 	t, f := p.resolve(ctx, h.Path)

@@ -161,7 +161,12 @@ func (c *diskCache) trim(ctx context.Context) {
 	files, used := scanDisk(s.dir)
 	full := used > s.Limit/10*9
 	for _, f := range files {
-		if (full && used > s.Limit/10*8 || time.Since(f.lastUsed) > diskTTL) && os.RemoveAll(f.dir) == nil {
+		needsRoom := full && used > s.Limit/10*8
+		isExpired := time.Since(f.lastUsed) > diskTTL
+		if !needsRoom && !isExpired {
+			continue
+		}
+		if err := os.RemoveAll(f.dir); err == nil {
 			used -= f.size
 		}
 	}

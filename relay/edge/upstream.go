@@ -147,7 +147,8 @@ func (u *upstream) fetch(ctx context.Context, b block, expired object) (object, 
 
 // maxTTL returns how long the object may be served as block b before it is revalidated.
 func (o object) maxTTL(b block) time.Duration {
-	if b.Number == 0 && o.Version.Validator != 0 && (!isReplay(b.Name) || o.Version.Size <= blockSize) {
+	isLargeReplayFile := isReplay(b.Name) && o.Version.Size > blockSize
+	if b.Number == 0 && o.Version.Validator != 0 && !isLargeReplayFile {
 		return segmentTTL
 	}
 	return blockTTL

@@ -101,9 +101,12 @@ func (s *Server) answer(ctx context.Context, req *Request) Answer {
 	if t.kind == steeringKind {
 		return s.answerSteering(&t)
 	}
-	if !s.awaitStart(ctx, &t) {
+	if s.awaitStart(ctx, &t) {
+		refused = s.checkAfterWait(&t, req.Query)
+	} else {
 		s.follow(ctx, t.live)
-	} else if refused = s.checkAfterWait(&t, req.Query); refused != nil {
+	}
+	if refused != nil {
 		return refused.answer(t.kind)
 	}
 	switch {

@@ -42,7 +42,10 @@ func (t *track) start(p startPoint, admit func(*media.Chunk) bool) cursor {
 	// The backlog needs time to drain, and a player with a long buffer can fall further behind.
 	c := cursor{next: first + uint64(len(frames)), since: time.Now().Add(2 * p.backlog), tolerance: p.backlog}
 	i, ok := p.find(frames, t.key.kind)
-	if ok && (i == len(frames) || frames[i].chunk == nil || admit(frames[i].chunk)) {
+	if !ok {
+		return c
+	}
+	if i == len(frames) || frames[i].chunk == nil || admit(frames[i].chunk) {
 		c.next, c.opensGroup = first+uint64(i), true
 	}
 	return c

@@ -82,9 +82,17 @@ func (t *track) add(f *frame) {
 	if f.startsGroup {
 		t.latestGroupStart = t.end()
 	}
-	t.frames, t.totalBytes = append(t.frames, f), t.totalBytes+len(f.data)
-	for len(t.frames) > 1 && (t.totalBytes > maxQueueBytes || t.firstNumber < t.latestGroupStart && f.addedAt.Sub(t.frames[0].addedAt) > retention) {
-		t.frames, t.firstNumber, t.totalBytes = t.frames[1:], t.firstNumber+1, t.totalBytes-len(t.frames[0].data)
+	t.frames = append(t.frames, f)
+	t.totalBytes += len(f.data)
+	for len(t.frames) > 1 {
+		oldest := t.frames[0]
+		isExpired := t.firstNumber < t.latestGroupStart && f.addedAt.Sub(oldest.addedAt) > retention
+		if t.totalBytes <= maxQueueBytes && !isExpired {
+			break
+		}
+		t.frames = t.frames[1:]
+		t.firstNumber++
+		t.totalBytes -= len(oldest.data)
 	}
 }
 

@@ -89,7 +89,8 @@ func (m *muxer) advance(end time.Duration) error {
 		}
 	}
 	// The ingest node fills only H.264's own pauses, so a gap in another codec may be a slideshow.
-	if m.shown != nil || m.end-m.videoEnd > fillDelay && m.video != nil && m.video.Codec.Name() == "H.264" {
+	lacksVideo := m.end-m.videoEnd > fillDelay && m.video != nil && m.video.Codec.Name() == "H.264"
+	if m.shown != nil || lacksVideo {
 		return m.writeStill(m.end-stillLag, nil)
 	}
 	return nil

@@ -191,8 +191,12 @@ func (c *connection) fillGap(ctx context.Context) error {
 	} else if gap > idleDelay && time.Since(c.openedAt) > idleDelay && time.Since(c.lastSkipAt) > slowPeriod {
 		c.job.Waiting()
 	}
+	if c.init == nil {
+		return nil
+	}
 	// The viewer may have media that arrived while this process was stalled.
-	if c.init == nil || !c.mux.filling && (!c.paused && gap < fillDelay || len(c.viewer.Ready()) > 0) {
+	expectsMedia := !c.paused && gap < fillDelay || len(c.viewer.Ready()) > 0
+	if !c.mux.filling && expectsMedia {
 		return nil
 	}
 	return c.mux.fill(gap, c.shownCard.still)
@@ -211,7 +215,10 @@ func (c *connection) checkBreak(ctx context.Context) {
 	video, ok := c.mux.video.Codec.(*codec.H264)
 	if !ok || spec.message == "" {
 		c.shownCard = encodedCard{}
-	} else if spec.width, spec.height = video.Width(), video.Height(); spec != c.shownCard.spec {
+		return
+	}
+	spec.width, spec.height = video.Width(), video.Height()
+	if spec != c.shownCard.spec {
 		result := make(chan encodedCard, 1)
 		c.nextCard = result
 		c.encoding.Go(func() { result <- encodedCard{spec: spec, still: c.card(ctx, spec)} })

@@ -86,7 +86,9 @@ func (s *Server) earlierSegments(stream *live.Stream, r media.RenditionID, rewin
 			err = b.read(rec, r)
 		}
 		// A delayed stream reaches a rollover after the catalog does.
-		if err != nil && !(rewind.Delayed && errors.Is(err, fs.ErrNotExist)) || b.remaining <= 0 {
+		isPending := rewind.Delayed && errors.Is(err, fs.ErrNotExist)
+		failed := err != nil && !isPending
+		if failed || b.remaining <= 0 {
 			break
 		}
 	}

@@ -196,7 +196,10 @@ func (r *Recorder) LimitEpoch(n uint64) { r.maxEpoch.Store(&n) }
 
 func (r *Recorder) isPastLimit(e media.Epoch) bool {
 	limit := r.maxEpoch.Load()
-	return limit != nil && (e.N > *limit || e.N == *limit && e.P > 0)
+	if limit == nil {
+		return false
+	}
+	return e.N > *limit || e.N == *limit && e.P > 0
 }
 
 // HandOver declares that another recording has the segments from number n onwards, so that Finish

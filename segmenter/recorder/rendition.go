@@ -63,7 +63,8 @@ func (rw *renditionWriter) poll(w *live.Window, now time.Time, final bool) (newM
 	if changed {
 		rw.seekStart(w)
 	}
-	if rw.filesFailed || rw.fault != nil && now.Before(rw.retryAt) && !final {
+	awaitsRetry := rw.fault != nil && now.Before(rw.retryAt) && !final
+	if rw.filesFailed || awaitsRetry {
 		return 0
 	}
 	var err error

@@ -147,7 +147,9 @@ func (rw *renditionWriter) resume(rec *recording.Recording) {
 	rw.nextSegment, rw.timeline, rw.recordedEnd = next, written.init, end
 	rw.hasGap = rw.hasGap || count == 0 && written.run.Discontinuity
 	// Repair may have ended the run with the first chunks of a segment.
-	if s := rw.window.Segment(next - 1); count > 0 && (s == nil || !s.Complete || s.Start+s.Duration != end) {
+	s := rw.window.Segment(next - 1)
+	endsWithSegment := s != nil && s.Complete && s.Start+s.Duration == end
+	if count > 0 && !endsWithSegment {
 		rw.hasGap = true
 		if s != nil && s.Init == written.init {
 			rw.addLost(max(0, s.Start+s.Duration-end))

@@ -117,7 +117,8 @@ func (f *follower) await(ctx context.Context, start time.Time) (*download, error
 // explain returns the error for a wait that has timed out, given its latest failures.
 func (f *follower) explain(playlistErr, segmentErr error) error {
 	isAdvancing := time.Since(f.changedAt) < f.lead()
-	if playlistErr == nil && segmentErr != nil && (isAdvancing || segmentErr != ErrOffline) {
+	onlySegmentFailed := playlistErr == nil && segmentErr != nil
+	if onlySegmentFailed && (isAdvancing || segmentErr != ErrOffline) {
 		return f.segmentError(segmentErr)
 	}
 	_, progress := f.selector.state()
@@ -205,7 +206,8 @@ func (f *follower) fetch(ctx context.Context) (d *download, err error) {
 	if err == nil {
 		f.received, f.receivedAt = d.sequence, f.loadedAt.Add(-totalDuration(f.pending))
 	}
-	f.interrupted = err != nil || d.gap || f.interrupted && f.seen.contains(d.data)
+	isMissing := err != nil || d.gap
+	f.interrupted = isMissing || f.interrupted && f.seen.contains(d.data)
 	if f.interrupted {
 		return nil, err
 	}

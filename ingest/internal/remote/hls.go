@@ -93,7 +93,8 @@ func (r *hlsReader) advance(ctx context.Context) {
 		_ = r.queue.put(ctx, batch{events: r.events, schedule: r.current.schedule}) // next reports the end of ctx
 		r.events = make([]event, 0, len(r.events)+len(r.events)/8)
 	}
-	if r.current, r.err = r.follower.next(ctx); r.err != nil {
+	r.current, r.err = r.follower.next(ctx)
+	if r.err != nil {
 		return
 	}
 	r.follower.source.client.memory.setPlaying()
@@ -234,7 +235,10 @@ func (r *hlsReader) add(p ingest.Packet) error {
 		return errTooManyFrames
 	}
 	e, i := packetEvent(p), len(r.events)
-	for e.isFrame() && i > 0 && r.events[i-1].isFrame() && r.events[i-1].packet.Kind != p.Kind && r.events[i-1].millis > e.millis {
+	overtakes := func(other *event) bool {
+		return other.isFrame() && other.packet.Kind != p.Kind && other.millis > e.millis
+	}
+	for e.isFrame() && i > 0 && overtakes(&r.events[i-1]) {
 		i--
 	}
 	r.events = slices.Insert(r.events, i, e)

@@ -197,7 +197,9 @@ func (p *pacer) choose() (*input, error) {
 
 func (p *pacer) jumps(e *event) bool {
 	last, ok := p.last[e.packet.Kind]
-	return p.due.IsZero() || ok && e.millis < last-maxStepBackMillis || e.millis > p.millis+maxGapMillis
+	jumpsBack := ok && e.millis < last-maxStepBackMillis
+	jumpsAhead := e.millis > p.millis+maxGapMillis
+	return p.due.IsZero() || jumpsBack || jumpsAhead
 }
 
 // advanceClock sets p.due to the time for a frame.

@@ -56,7 +56,8 @@ type progress struct {
 }
 
 func (p progress) isFailing() bool {
-	return p.playlistErr != nil || p.segmentErr != nil || !p.deadline.IsZero() && time.Now().After(p.deadline)
+	isOverdue := !p.deadline.IsZero() && time.Now().After(p.deadline)
+	return p.playlistErr != nil || p.segmentErr != nil || isOverdue
 }
 
 func newSelector(source *Source) *selector {

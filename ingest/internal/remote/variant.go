@@ -127,7 +127,9 @@ func (v streamInfo) hasVideo() bool { return v.height > 0 || videoCodec.MatchStr
 func (v streamInfo) isAudioOnly() bool { return v.codecs != "" && !v.hasVideo() }
 
 func (v streamInfo) exceeds(maxHeight, maxBitRate int) bool {
-	return maxHeight > 0 && v.height > maxHeight || maxBitRate > 0 && v.bitRate > maxBitRate
+	tooTall := maxHeight > 0 && v.height > maxHeight
+	tooFast := maxBitRate > 0 && v.bitRate > maxBitRate
+	return tooTall || tooFast
 }
 
 // rank orders variants: those with video first, then those that every browser plays, and then the
@@ -197,7 +199,9 @@ func candidates(variants []streamInfo, maxHeight, maxBitRate int) []streamInfo {
 	})
 	best := variants[0]
 	variants = slices.DeleteFunc(variants, func(v streamInfo) bool {
-		return v.isAudioOnly() && !best.isAudioOnly() || v.exceeds(maxHeight, maxBitRate) && !best.exceeds(maxHeight, maxBitRate)
+		lacksVideo := v.isAudioOnly() && !best.isAudioOnly()
+		exceedsLimits := v.exceeds(maxHeight, maxBitRate) && !best.exceeds(maxHeight, maxBitRate)
+		return lacksVideo || exceedsLimits
 	})
 	return variants[:min(len(variants), maxCandidates)]
 }

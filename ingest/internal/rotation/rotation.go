@@ -102,8 +102,11 @@ func (j *Jingles) due(h *History, now time.Time) bool {
 	if j == nil || h.SinceJingle == 0 {
 		return false
 	}
+	if j.Every > 0 && h.SinceJingle >= j.Every {
+		return true
+	}
 	const hour = "2006010215-0700"
-	return j.Every > 0 && h.SinceJingle >= j.Every || j.OnTheHour && now.In(j.Zone).Format(hour) != h.At.In(j.Zone).Format(hour)
+	return j.OnTheHour && now.In(j.Zone).Format(hour) != h.At.In(j.Zone).Format(hour)
 }
 
 // nextInShow returns a show's next track. After an interruption it continues where the show would

@@ -88,7 +88,9 @@ func (m *Monitor) dueProblems(problems []Problem, s *Setting, coveredKindSet int
 		secondsSinceSent, wasSent := ages[p.key()]
 		// Omit a problem that was sent too recently, or that has lasted since it was sent. A
 		// lasting problem becomes due again when its history entry expires (see reminderInterval).
-		return wasSent && (policy.isEvent || secondsSinceSent < s.RepeatMinutes*60 || p.Seconds >= secondsSinceSent)
+		isTooSoon := secondsSinceSent < s.RepeatMinutes*60
+		hasLasted := p.Seconds >= secondsSinceSent
+		return wasSent && (policy.isEvent || isTooSoon || hasLasted)
 	})
 }
 

@@ -96,7 +96,9 @@ type reserveWriter struct {
 
 func (w *reserveWriter) Write(p []byte) (int, error) {
 	var disk unix.Statfs_t
-	if unix.Fstatfs(int(w.file.Fd()), &disk) == nil && disk.Blocks > 0 && disk.Bavail*uint64(disk.Bsize) < minFree+uint64(len(p)) {
+	isKnown := unix.Fstatfs(int(w.file.Fd()), &disk) == nil && disk.Blocks > 0
+	free := disk.Bavail * uint64(disk.Bsize)
+	if isKnown && free < minFree+uint64(len(p)) {
 		return 0, unix.ENOSPC
 	}
 	n, err := w.file.Write(p)

@@ -115,7 +115,9 @@ func (e *entry) describe(q state.Querier, r rule, user int64) error {
 		return err
 	}
 	isStream := g.Audience != ""
-	needsStream := r.subject == stream || r.subject == setting || e.Basis == nil && r.subject != newStream
+	isAboutStream := r.subject == stream || r.subject == setting
+	lacksBasis := e.Basis == nil && r.subject != newStream
+	needsStream := isAboutStream || lacksBasis
 	if needsStream && !isStream {
 		return errNeedsQuorum
 	}

@@ -110,7 +110,10 @@ func (q *Queue) HasSession(session string) bool {
 func (q *Queue) ruleFor(c state.Command, user int64) (rule, bool) {
 	r, ok := rules[nameOf(c)]
 	isAllowed := user != 0 || r.automatic
-	if !ok || !isAllowed || !r.anyCluster && !q.Enabled() {
+	if !ok || !isAllowed {
+		return r, false
+	}
+	if !r.anyCluster && !q.Enabled() {
 		return r, false
 	}
 	return r, r.released || q.hasEventCommands()

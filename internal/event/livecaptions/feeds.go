@@ -88,8 +88,10 @@ func (f *feed) append(l *line) {
 
 // dropBefore drops the lines with lower numbers, and those that exceed the limits.
 func (f *feed) dropBefore(number int64) {
-	for len(f.lines) > 0 && (f.lines[0].Number < number || len(f.lines) > maxLines || f.bytes > maxFeedBytes) {
-		f.lines, f.bytes = f.lines[1:], f.bytes-len(f.lines[0].Text)
+	isOverLimit := func() bool { return len(f.lines) > maxLines || f.bytes > maxFeedBytes }
+	for len(f.lines) > 0 && (f.lines[0].Number < number || isOverLimit()) {
+		f.bytes -= len(f.lines[0].Text)
+		f.lines = f.lines[1:]
 	}
 }
 
@@ -197,7 +199,8 @@ func (fs *Feeds) leave(id media.LiveID, f *feed) {
 	defer fs.mu.Unlock()
 	fs.readers--
 	f.readers--
-	if f.readers == 0 && (fs.fill != nil || len(f.lines) == 0) && fs.feeds[id] == f {
+	holdsOnlyCopy := fs.fill == nil && len(f.lines) > 0
+	if f.readers == 0 && !holdsOnlyCopy && fs.feeds[id] == f {
 		f.stop()
 		delete(fs.feeds, id)
 	}

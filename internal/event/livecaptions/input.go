@@ -90,7 +90,9 @@ func (in *input) isRedundant(p post) bool {
 		if p.embedded {
 			return time.Since(old.at) < postedPriority
 		}
-		return p.Seq != nil && old.Seq != nil && *p.Seq == *old.Seq && slices.EqualFunc(p.Fragments, old.Fragments, sameText) && time.Since(old.at) < retryWindow
+		sameNumber := p.Seq != nil && old.Seq != nil && *p.Seq == *old.Seq
+		isRecent := time.Since(old.at) < retryWindow
+		return sameNumber && isRecent && slices.EqualFunc(p.Fragments, old.Fragments, sameText)
 	})
 }
 

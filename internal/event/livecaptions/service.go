@@ -274,7 +274,8 @@ func (s *Service) isVisible(l *line) bool {
 	}
 	s.mu.Unlock()
 	recent := time.Since(l.shownAt) < drainTime
-	if !recent && (session == "" || e.Session != session && broadcast.NextSession(e.Session) != session) {
+	isCurrent := session != "" && (e.Session == session || broadcast.NextSession(e.Session) == session)
+	if !recent && !isCurrent {
 		return false
 	}
 	if session == "" { // the broadcast may have started since updateStreams

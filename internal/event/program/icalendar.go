@@ -202,7 +202,8 @@ func (c *calendarReader) addEvent(e component) (err error) {
 
 // isAllDay reports whether an event lasts from midnight to a later midnight, or to 23:59.
 func isAllDay(start, end time.Time) bool {
-	return timeOfDay(start) == 0 && end.Sub(start) > day/2 && (timeOfDay(end) == 0 || timeOfDay(end) == day-time.Minute)
+	endsWithDay := timeOfDay(end) == 0 || timeOfDay(end) == day-time.Minute
+	return timeOfDay(start) == 0 && end.Sub(start) > day/2 && endsWithDay
 }
 
 // time returns the time in a property. The name is for the error.

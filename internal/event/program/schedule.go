@@ -103,7 +103,9 @@ func decodeXML(data []byte) string {
 		text = escapedNoncharacter.ReplaceAllString(text, " ")
 	}
 	return strings.Map(func(r rune) rune {
-		if r < ' ' && r != '\n' || r == 0xfffe || r == 0xffff {
+		isControl := r < ' ' && r != '\n'
+		isNoncharacter := r == 0xfffe || r == 0xffff
+		if isControl || isNoncharacter {
 			return ' '
 		}
 		return r

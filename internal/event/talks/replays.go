@@ -95,7 +95,8 @@ func CheckMove(ctx context.Context, q state.Querier, from, to string) error {
 	if err != nil {
 		return err
 	}
-	otherPasswords := source.privacy == catalog.PasswordProtected && target.privacy == source.privacy && target.passwords != source.passwords
+	bothProtected := source.privacy == catalog.PasswordProtected && target.privacy == source.privacy
+	otherPasswords := bothProtected && target.passwords != source.passwords
 	if source.account != target.account || otherPasswords || target.privacy.MorePublicThan(source.privacy) {
 		return errAudience
 	}

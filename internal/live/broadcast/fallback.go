@@ -71,7 +71,10 @@ func (l *Lives) NeedsFallback(id media.LiveID) bool {
 	s, err := a.currentSession()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return err == nil && a.outageRemaining() == 0 && (s == nil || s.stalled())
+	if err != nil || a.outageRemaining() != 0 {
+		return false
+	}
+	return s == nil || s.stalled()
 }
 
 func (s *Session) hasSentMedia() bool { return s.lastUnitNanos.Load() != 0 }

@@ -125,7 +125,9 @@ func (f *Feed) poll(current *Session, now time.Time) error {
 		ctx, cancel := context.WithTimeout(f.lives.workCtx, statusTimeout)
 		defer cancel()
 		settings, err := f.lives.Register.ByKey(ctx, f.request.Key)
-		if _, refused := errors.AsType[*Refusal](err); refused || errors.Is(err, ErrUnknownKey) || f.rehearsing && f.endedDuringBreak() {
+		_, refused := errors.AsType[*Refusal](err)
+		isRevoked := refused || errors.Is(err, ErrUnknownKey)
+		if isRevoked || f.rehearsing && f.endedDuringBreak() {
 			current.disconnect()
 			return ErrExpelled
 		}

@@ -256,7 +256,9 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 		case r.previous != nil && settings.ID == r.previous.StreamID():
 			return nil, errWithdrawn
 		}
-		settings.NewestWins = settings.NewestWins && !r.Yield || r.Replace && r.previous == nil
+		winsBySetting := settings.NewestWins && !r.Yield
+		winsByRequest := r.Replace && r.previous == nil
+		settings.NewestWins = winsBySetting || winsByRequest
 		a, ok := l.ensureActor(&settings)
 		if !ok {
 			return nil, ErrStopping

@@ -85,7 +85,9 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 func (l *Lives) backfill(shadow *shadowState, session, owner string, gaps int) {
 	backfiller, ok := l.Recorder.(Backfiller)
 	l.mu.Lock()
-	ok = ok && (!shadow.backfilled || gaps > shadow.filledGaps) && !shadow.backfilling && time.Since(shadow.lastAttempt) >= retryInterval
+	isIncomplete := !shadow.backfilled || gaps > shadow.filledGaps
+	isDue := !shadow.backfilling && time.Since(shadow.lastAttempt) >= retryInterval
+	ok = ok && isIncomplete && isDue
 	if ok {
 		shadow.backfilling, shadow.lastAttempt = true, time.Now()
 	}

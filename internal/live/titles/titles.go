@@ -206,7 +206,8 @@ func (s *Store) apply(id media.LiveID, text string, track Track) {
 func (h history) withCurrent(text string, track Track) history {
 	h.Current = text
 	// Sources repeat the title when they reconnect, and some do so every few seconds.
-	repeated := len(h.Recent) > 0 && h.Recent[0].Text == text && (track == Track{} || track == h.Recent[0].Track)
+	sameText := len(h.Recent) > 0 && h.Recent[0].Text == text
+	repeated := sameText && (track == Track{} || track == h.Recent[0].Track)
 	if text == "" || repeated {
 		return h
 	}

@@ -59,7 +59,10 @@ func dialIPv4(ctx context.Context, _, address string) (net.Conn, error) {
 // IsUpdateURL reports whether text is an HTTPS URL that does not name a private address.
 func IsUpdateURL(text string) bool {
 	u, err := url.Parse(text)
-	return err == nil && u.Scheme == "https" && u.Hostname() != "" && !strings.Contains(text, " ") && fetch.CheckHost(u.Hostname()) == nil
+	if err != nil || strings.Contains(text, " ") {
+		return false
+	}
+	return u.Scheme == "https" && u.Hostname() != "" && fetch.CheckHost(u.Hostname()) == nil
 }
 
 // Publish points host at addr. Only with deSEC may host be a subdomain of the account's name.

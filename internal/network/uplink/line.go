@@ -53,18 +53,27 @@ func (l *line) review(f *Flow, lag time.Duration, now time.Time) {
 		*t = trend{}
 		return
 	}
-	elapsed := now.Sub(t.since)
 	switch {
 	case t.since.IsZero(), lag < t.lag-behindLag:
 	case now.Sub(t.ackedAt) > outageGap && t.outages < maxOutages:
 		t.outages++
-	case lag >= slowLag && now.After(f.excusedUntil) && (elapsed >= stuckAfter || elapsed > measureSpan && lag >= t.lag+lagGrowth && !l.isSpeedingUp(now)):
+	case lag >= slowLag && now.After(f.excusedUntil) && l.failsToCatchUp(t, lag, now):
 		l.limit(l.rate(measureSpan, now), now)
 	default:
 		t.ackedAt = now
 		return
 	}
 	*t = trend{since: now, lag: lag, ackedAt: now, outages: t.outages}
+}
+
+// failsToCatchUp reports whether a flow has been behind for too long, or keeps falling behind.
+func (l *line) failsToCatchUp(t *trend, lag time.Duration, now time.Time) bool {
+	elapsed := now.Sub(t.since)
+	if elapsed >= stuckAfter {
+		return true
+	}
+	isGrowing := elapsed > measureSpan && lag >= t.lag+lagGrowth
+	return isGrowing && !l.isSpeedingUp(now)
 }
 
 // rate returns the rate at which data was acknowledged in the given time before now.

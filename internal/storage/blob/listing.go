@@ -34,7 +34,9 @@ func (s *Store) listDisk(prefix string) ([]string, error) {
 	now, last := s.now(), s.listing.Load()
 	next := &listing{dir: info, changedAt: now, listedAt: now}
 	if last != nil && os.SameFile(last.dir, info) && last.dir.ModTime().Equal(info.ModTime()) {
-		if len(last.sessions) >= minCachedListing && last.listedAt.Sub(last.changedAt) > modTimeResolution && now.Sub(last.listedAt) < listingTTL {
+		isSettled := last.listedAt.Sub(last.changedAt) > modTimeResolution
+		isFresh := now.Sub(last.listedAt) < listingTTL
+		if len(last.sessions) >= minCachedListing && isSettled && isFresh {
 			return slices.Clone(last.sessions), nil
 		}
 		next.changedAt = last.changedAt

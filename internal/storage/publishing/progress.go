@@ -121,7 +121,8 @@ func (p *progress) finish(t task, err error) bool {
 
 func (a *attempt) fail(failure *remote.Error) (isNew bool) {
 	delay := a.backoff.Next()
-	if a.step <= stepLive || failure.Reason == reasonBoard || failure.Reason == reasonSpareLine || failure.Reason == reasonMedia {
+	isLocal := failure.Reason == reasonBoard || failure.Reason == reasonSpareLine || failure.Reason == reasonMedia
+	if a.step <= stepLive || isLocal {
 		delay = min(delay, maxPromptDelay)
 	}
 	a.retryAt = time.Now().Add(max(delay, failure.RetryAfter))

@@ -59,7 +59,11 @@ func (r *Recording) planMP3(id media.RenditionID) (m *MP4, info mpegaudio.Info, 
 }
 
 func (r *Run) isMP3() bool {
-	return codecNames[r.Codecs] == "MP3" && len(r.Tracks) == 1 && r.Tracks[0].Timescale >= 8000 && r.Tracks[0].Timescale <= 48000
+	if codecNames[r.Codecs] != "MP3" || len(r.Tracks) != 1 {
+		return false
+	}
+	sampleRate := r.Tracks[0].Timescale
+	return sampleRate >= 8000 && sampleRate <= 48000
 }
 
 // mp3Duration returns the playing time of the frames counted in t. It excludes gaps.

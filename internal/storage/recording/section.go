@@ -37,7 +37,9 @@ type Section struct {
 
 // Contains reports whether a segment lies between From and To, and before Limit.
 func (s Section) Contains(p Position) bool {
-	return s.From.compare(p) <= 0 && (s.To == Position{} || p.compare(s.To) < 0) && (!s.Limited || p.Number < s.Limit)
+	beforeEnd := s.To == Position{} || p.compare(s.To) < 0
+	beforeLimit := !s.Limited || p.Number < s.Limit
+	return s.From.compare(p) <= 0 && beforeEnd && beforeLimit
 }
 
 // segmentRange returns the indexes [from, to) of the segments that the section includes, within a

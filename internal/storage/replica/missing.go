@@ -39,7 +39,8 @@ func (m *Manager) isAvailable(session string) bool {
 		return true
 	}
 	inBucket := func(r Replica) bool { return r.Node == ArchiveNodeID && r.Complete }
-	return m.archive != nil && slices.ContainsFunc(m.cachedReplicas(session), inBucket) || len(m.Holders([]string{session})) > 0
+	isArchived := m.archive != nil && slices.ContainsFunc(m.cachedReplicas(session), inBucket)
+	return isArchived || len(m.Holders([]string{session})) > 0
 }
 
 // awaitsRegistration reports whether a recording is so new that a reachable node may have a replica

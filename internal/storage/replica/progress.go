@@ -66,7 +66,8 @@ func (m *Manager) TransferTo(ctx context.Context, session, node string, uncommit
 			archived = archived || r.Node == ArchiveNodeID
 		}
 	}
-	return t, t.whole.Bytes > 0 && (t.Registered || !archived || elsewhere < m.cfg.Copies)
+	hasEnoughCopies := archived && elsewhere >= m.cfg.Copies
+	return t, t.whole.Bytes > 0 && (t.Registered || !hasEnoughCopies)
 }
 
 // Bytes returns the size of the whole recording.

@@ -72,7 +72,10 @@ func (r *Rule) Between(from, to time.Time, zone *time.Location) iter.Seq[Period]
 }
 
 func (r *Rule) startsOn(date time.Time) bool {
-	return slices.Contains(r.Days, weekday(date)) && r.repeatsOn(date) && !slices.Contains(r.Except, date.Format(time.DateOnly))
+	if !slices.Contains(r.Days, weekday(date)) || !r.repeatsOn(date) {
+		return false
+	}
+	return !slices.Contains(r.Except, date.Format(time.DateOnly))
 }
 
 func (r *Rule) repeatsOn(date time.Time) bool {

@@ -55,13 +55,16 @@ func (n *Network) sendIPv6(from *Host, p []byte, now time.Time) {
 	defer n.mu.Unlock()
 	protocol, destination := p[6], netip.AddrFrom16([16]byte(p[24:]))
 	i := slices.IndexFunc(n.hosts, func(h *Host) bool { return h.IPv6 == destination })
-	if i < 0 || !from.IPv6.IsValid() || protocol != tcp && (protocol != udp || from.noUDP) {
+	isAllowed := protocol == tcp || protocol == udp && !from.noUDP
+	if i < 0 || !from.IPv6.IsValid() || !isAllowed {
 		return
 	}
 	to, fromPort, toPort := n.hosts[i], [2]byte(p[ipv6HeaderSize:]), [2]byte(p[ipv6HeaderSize+2:])
 	for _, departure := range from.uplink.arrivalTimes(now, len(p)) {
-		from.ipv6Flows[ipv6Flow{protocol, to, fromPort, toPort}] = true
-		if to.nat != nil && !to.ipv6Flows[ipv6Flow{protocol, from, toPort, fromPort}] {
+		outgoing := ipv6Flow{protocol: protocol, remote: to, localPort: fromPort, remotePort: toPort}
+		incoming := ipv6Flow{protocol: protocol, remote: from, localPort: toPort, remotePort: fromPort}
+		from.ipv6Flows[outgoing] = true
+		if to.nat != nil && !to.ipv6Flows[incoming] {
 			n.refused++
 			return
 		}

@@ -76,7 +76,8 @@ func (d *direction) arrivalTimes(now time.Time, size int) (arrivals []time.Time)
 		d.idleAt = d.idleAt.Add(time.Duration(int64(size) * 8 * int64(time.Second) / d.rule.Rate))
 		at = d.idleAt
 	}
-	if d.cut || lost || d.rule.MTU > 0 && size > d.rule.MTU {
+	isTooLarge := d.rule.MTU > 0 && size > d.rule.MTU
+	if d.cut || lost || isTooLarge {
 		d.traffic.Lost++
 		return nil
 	}

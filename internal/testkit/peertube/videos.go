@@ -154,7 +154,9 @@ func updateVideo(x *exchange) (int, any) {
 	}
 	changed := x.video.Fields
 	changed.VideoPasswords = nil // required in every update
-	if json.Unmarshal(x.body, &changed) != nil || !changed.valid() || x.video.OnAir && changed.Privacy != x.video.Privacy {
+	err := json.Unmarshal(x.body, &changed)
+	changesLivePrivacy := x.video.OnAir && changed.Privacy != x.video.Privacy
+	if err != nil || !changed.valid() || changesLivePrivacy {
 		return problem(400, "")
 	}
 	x.video.Fields = changed

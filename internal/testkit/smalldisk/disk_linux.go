@@ -82,7 +82,8 @@ func (d *Disk) Connect() string {
 			d.loop = loop
 			return loop.Name()
 		}
-		if _ = loop.Close(); !errors.Is(err, unix.EBUSY) { // EBUSY: another process was faster
+		_ = loop.Close()
+		if !errors.Is(err, unix.EBUSY) { // EBUSY: another process was faster
 			d.check(err)
 		}
 	}

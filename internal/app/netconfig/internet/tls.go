@@ -63,7 +63,9 @@ func (s *Service) noteVisit(hello *tls.ClientHelloInfo) {
 	}
 	client := clientOf(hello)
 	isValidation := slices.Equal(hello.SupportedProtos, []string{acmez.ACMETLS1Protocol})
-	if isValidation || isPublic(client) && client != current.PublicRecord.Address && !isNeighbor(client) {
+	isLoopedBack := client == current.PublicRecord.Address
+	isVisitor := isPublic(client) && !isLoopedBack && !isNeighbor(client)
+	if isValidation || isVisitor {
 		s.visited.send()
 	}
 }

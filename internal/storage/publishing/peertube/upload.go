@@ -83,7 +83,8 @@ func (c *Client) Send(ctx context.Context, u remote.Upload, f remote.File) (remo
 		offset, start := stored, time.Now()
 		length := min(chunkBytes, u.Size-offset)
 		ref, stored, err = c.sendChunk(ctx, u, f, offset, length)
-		if err == nil && ref.ID == "" && (stored <= offset || stored > offset+length) {
+		isPlausible := stored > offset && stored <= offset+length
+		if err == nil && ref.ID == "" && !isPlausible {
 			return ref, errUnexpected
 		}
 		if time.Since(start) < chunkDuration {
