@@ -9,6 +9,11 @@ const (
 	// maxJitter is how far a timestamp may differ from the time that the sample count implies.
 	// Beyond it, samples are added or cut.
 	maxJitter = 15 * time.Millisecond
+	// A timestamp that differs by more than minDrift, but by no more than maxJitter, shows that the
+	// source's clock drifts against its samples. The output's timestamps then follow it by up to one
+	// sample in driftDivisor, and the samples stay as they are.
+	minDrift     = 3 * time.Millisecond
+	driftDivisor = 500
 	// maxCorrection is the longest gap or overlap that is corrected in the samples. A longer gap or
 	// overlap is passed on as a jump in the timestamps. Package normalize fills such a gap without
 	// waiting for ffmpeg.
@@ -29,6 +34,7 @@ type sampleClock struct {
 	silence        []byte   // one sample of every channel
 	writtenSamples int64    // input samples so far
 	anchors        []anchor // oldest first; the first one applies to the current output
+	driftCredit    int64    // input samples that have not yet paid for a step in followDrift
 }
 
 // anchor records that the input sample at position has the timestamp pts.
@@ -52,6 +58,7 @@ func (c *sampleClock) align(pts int64, samples []byte) []byte {
 	case len(c.anchors) == 0 || distance > c.sampleCount(maxCorrection):
 		c.anchors = append(c.anchors, anchor{c.writtenSamples, pts})
 	case distance <= c.sampleCount(maxJitter):
+		c.followDrift(gap, count)
 	case gap > 0:
 		pad = gap
 	default:
@@ -69,9 +76,23 @@ func (c *sampleClock) recordFrame(pts, count int64) bool {
 	}
 	if gap := c.gap(pts); len(c.anchors) == 0 || max(gap, -gap) > c.sampleCount(maxJitter) {
 		c.anchors = append(c.anchors, anchor{c.writtenSamples, pts})
+	} else {
+		c.followDrift(gap, count)
 	}
 	c.writtenSamples += count
 	return true
+}
+
+// followDrift moves the last anchor toward the source's clock, for count samples whose timestamp is
+// late by gap.
+func (c *sampleClock) followDrift(gap, count int64) {
+	if max(gap, -gap) <= c.sampleCount(minDrift) {
+		return
+	}
+	c.driftCredit += count
+	limit := c.driftCredit / driftDivisor
+	c.driftCredit %= driftDivisor
+	c.anchors[len(c.anchors)-1].pts += min(max(gap, -limit), limit)
 }
 
 // gap returns how many samples later than expected pts is. The result is negative if pts is early.

@@ -150,14 +150,27 @@ func TestFramesStayOnTheSourceClock(t *testing.T) {
 	}
 }
 
+// Drift must reach the normalizer as drift: no sample is added or cut, and no timestamp jumps.
 func TestClockFollowsDrift(t *testing.T) {
-	for _, ppm := range []int64{-500, 500} {
-		c := newClock(Input{"mulaw", 8000, 1})
-		for i := range int64(180_000) { // an hour
-			pts := i * 160 * (1e6 + ppm) / 1e6
-			c.align(pts, make([]byte, 160))
-			if off := c.timestamp(c.toOutput(c.writtenSamples)) - c.toOutput(pts+160); max(off, -off) > OutputRate/50 {
-				t.Fatalf("%d ppm: packet %d is off by %d samples", ppm, i, off)
+	const count = 160
+	samples := make([]byte, count)
+	for name, write := range map[string]func(*sampleClock, int64){
+		"samples": func(c *sampleClock, pts int64) { c.align(pts, samples) },
+		"frames":  func(c *sampleClock, pts int64) { c.recordFrame(pts, count) },
+	} {
+		for _, ppm := range []int64{-1000, -500, 500, 1000} {
+			c := newClock(Input{"mulaw", 8000, 1})
+			var previousEnd int64
+			for i := range int64(180_000) { // an hour
+				pts := i * count * (1e6 + ppm) / 1e6
+				write(&c, pts/8*8) // in whole milliseconds, as from RTMP
+				end := c.timestamp(c.toOutput(c.writtenSamples))
+				off, jump := end-c.toOutput(pts+count), end-previousEnd-c.toOutput(count)
+				added := c.writtenSamples - (i+1)*count
+				if max(off, -off) > OutputRate/100 || max(jump, -jump) > OutputRate/1000 || added != 0 {
+					t.Fatalf("%s at %d ppm: packet %d is off by %d samples, jumps by %d and adds %d", name, ppm, i, off, jump, added)
+				}
+				previousEnd = end
 			}
 		}
 	}
