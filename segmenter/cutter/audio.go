@@ -93,7 +93,13 @@ func (c *Cutter) queueAudio(u *media.Unit, duration int64) {
 // complete, and ends the part when another chunk would not fit.
 func (c *Cutter) emitAudioOnly(u *media.Unit, length, target int64) error {
 	audio := c.audio
-	if overflows(c.part.audioTicks+c.audioQueue.length, length, target, audio.allowedLag(target)) {
+	lag := audio.allowedLag(target)
+	if length == audio.frameTicks {
+		// Only a sample that covers a gap may be shortened. A part of audio is independent, so it
+		// may be short instead.
+		lag = 0
+	}
+	if overflows(c.part.audioTicks+c.audioQueue.length, length, target, lag) {
 		if err := c.endAudioOnly(false); err != nil {
 			return err
 		}

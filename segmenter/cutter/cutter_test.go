@@ -454,6 +454,41 @@ func TestAudioJitter(t *testing.T) {
 	}
 }
 
+// TestAudioKeepsItsDurations uses Opus's frame sizes, which do not all fill a part.
+func TestAudioKeepsItsDurations(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 6))
+	var a []media.Unit
+	var want []int64
+	for dts := int64(0); dts < 20*48000; {
+		duration := []int64{120, 480, 960, 2880, 5760}[rng.IntN(5)]
+		a = append(a, media.Unit{
+			Track: audioID, DTS: dts, PTS: dts, Duration: duration, Key: true,
+			Payload: payload(audioID, len(a), 20), Arrival: date.Add(media.TicksToDuration(dts, 48000)),
+		})
+		want = append(want, duration)
+		dts += duration
+	}
+	for name, r := range map[string]run{
+		"with video":  both(video(planFrames(30, 20, 2), 30), a),
+		"video stops": both(video(planFrames(30, 5, 2), 30), a),
+		"audio only":  {media.Begin{Tracks: []media.Track{audioTrack(48000)}}, a},
+	} {
+		at := media.Position{PartTarget: 210 * time.Millisecond, AudioPartTarget: 1050 * time.Millisecond}
+		var got []int64
+		for _, e := range cut(t, at, r).events {
+			if c := e.chunk; c != nil && c.Track == audioID {
+				f, _ := readChunk(c.Data)
+				for _, s := range f.samples {
+					got = append(got, s.duration)
+				}
+			}
+		}
+		if holes := cutAndCheck(t, at, r).holes; holes > 0 || !slices.Equal(got, want) {
+			t.Errorf("%s: %d holes and durations of %v, want %v", name, holes, got, want)
+		}
+	}
+}
+
 // TestAudioRaces checks that buffering is bounded when the audio clock runs ahead of the video.
 func TestAudioRaces(t *testing.T) {
 	a := audio(48000, 0, 300)
@@ -476,7 +511,7 @@ func TestAudioRaces(t *testing.T) {
 	}
 }
 
-// TestAudioGaps pauses audio for 0.15 s, which is too short for normalize to insert silence.
+// TestAudioGaps pauses audio for 0.15 s, without the silence that normalize would insert.
 func TestAudioGaps(t *testing.T) {
 	a := slices.DeleteFunc(audio(48000, 0, 30), func(u media.Unit) bool { return u.DTS%96000 < 7200 && u.DTS > 48000 })
 	cutAndCheck(t, media.Position{}, both(video(planFrames(30, 30, 2), 30), a)).checkExact(t)

@@ -13,7 +13,8 @@
 // the encoder's clock and an estimated duration. Its sample starts at the written clock and ends
 // when the next unit is expected. One sample therefore absorbs any rounding error or lateness,
 // errors do not accumulate, and a unit can be written without waiting for the next unit. Decode
-// times are contiguous, except at very low frame rates.
+// times are contiguous, except at very low frame rates. Audio units that are contiguous keep their
+// exact durations, because players play audio frames back to back.
 //
 // After a discontinuity, the new run continues from the furthest written clock, so decode times
 // never decrease within an epoch. Begin.NotBefore carries the clock over from the previous epoch.
@@ -23,7 +24,7 @@
 // In a stream with video, a part is a sequence of video frames and the audio for the same period. A
 // part is closed as soon as the next frame is not expected to fit. No part or sample is longer than
 // the part target. A part is shorter than 85 % of the target only at the end of a segment or run,
-// or if the encoder was more than 0.5 s late.
+// if the encoder was more than 0.5 s late, or if it holds only audio and the next frame does not fit.
 //
 // To keep parts full, a written clock may lag the encoder's clock by up to 0.5 s. No gap between
 // the frames of a run is longer than that, so variable frame rates still give full parts. After a
