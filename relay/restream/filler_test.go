@@ -67,8 +67,9 @@ func TestVideoResumesAtKeyframe(t *testing.T) {
 			}
 		}
 	}
-	if got, want := string(slices.Compact(frames)), "AbACdCFg"; got != want || last[rtmp.Audio] != 19000 || last[rtmp.Video] != 19000 {
-		t.Errorf("sent %q until %v ms, want %q until 19000", got, last, want)
+	// The stall is 8 ms longer than a whole number of silent frames.
+	if got, want := string(slices.Compact(frames)), "AbACdCFg"; got != want || last[rtmp.Audio] != 18992 || last[rtmp.Video] != 19000 {
+		t.Errorf("sent %q until %v ms, want %q until 18992 and 19000", got, last, want)
 	}
 }
 

@@ -50,6 +50,10 @@ type muxer struct {
 	frameTime    time.Duration // their total duration, without pauses
 	buf          []byte
 
+	// See joinAudio.
+	audioJoined bool
+	audioShift  time.Duration // added to the audio's timestamps, on top of shift
+
 	// See fill.
 	filling  bool
 	frozen   *still // made from keyframe when it is needed
@@ -71,6 +75,7 @@ func (m *muxer) write(item live.Item) error {
 	c := item.Chunk
 	if item.Restart || m.filling {
 		m.start, m.shift, m.filling = m.end, m.end-c.Start(), false
+		m.audioJoined = false
 	}
 	if item.Restart {
 		if m.frameCount > 0 { // the rate may change, so the old mean counts as one frame
@@ -106,7 +111,11 @@ func (m *muxer) write(item live.Item) error {
 			continue // audio from before the run's first keyframe
 		}
 		if track == m.audio {
-			m.audioEnd = end
+			if err := m.joinAudio(dts); err != nil {
+				return err
+			}
+			dts += m.audioShift
+			m.audioEnd = end + m.audioShift
 		} else {
 			m.videoEnd = max(m.videoEnd, end+pts-dts)
 			if c.Independent {
@@ -118,6 +127,20 @@ func (m *muxer) write(item live.Item) error {
 		}
 	}
 	return m.advance(end)
+}
+
+// joinAudio makes the first audio frame after a restart, which is due at dts, start where the earlier
+// audio ends. Players play audio frames back to back, so gaps would add up. Silence fills the gap to
+// the nearest frame, and the run's audio moves by the remainder.
+func (m *muxer) joinAudio(dts time.Duration) error {
+	if m.audioJoined {
+		return nil
+	}
+	t := m.audio
+	halfFrame := media.TicksToDuration(t.Codec.FrameTicks(t.Timescale), t.Timescale) / 2
+	err := m.writeSilence(dts + halfFrame)
+	m.audioJoined, m.audioShift = true, m.audioEnd-dts
+	return err
 }
 
 func (m *muxer) writeFrame(t *muxTrack, isKey bool, dts, pts time.Duration, payload []byte) error {
@@ -160,12 +183,12 @@ func (m *muxer) writeHeaders(init *media.Init) error {
 		if !ok {
 			return fmt.Errorf("RTMP cannot carry %s", t.Codec.Name())
 		}
-		track := m.audio
+		track, at := m.audio, m.audioEnd
 		if t.Kind() == media.Video {
-			track = m.video
+			track, at = m.video, m.start
 		}
 		track.Track, track.flvFormat = t, format
-		if err := m.writeConfig(track, t.Codec, m.start); err != nil {
+		if err := m.writeConfig(track, t.Codec, at); err != nil {
 			return err
 		}
 	}
