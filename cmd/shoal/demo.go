@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"shoal/internal/app/demo"
+	"shoal/internal/demo"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/obs"
 )

@@ -5,8 +5,8 @@ import (
 	"os"
 	"time"
 
-	"shoal/internal/app/doctor"
-	"shoal/internal/app/netconfig"
+	"shoal/internal/admin/doctor"
+	"shoal/internal/admin/netconfig"
 )
 
 var doctorCommand = command{

@@ -12,8 +12,8 @@ import (
 	"syscall"
 
 	"shoal/firmware/board/watchdog"
+	"shoal/internal/admin/doctor"
 	"shoal/internal/app"
-	"shoal/internal/app/doctor"
 	"shoal/internal/config"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/damage"

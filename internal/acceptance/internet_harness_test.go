@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/app/netconfig/internet"
+	"shoal/internal/admin/netconfig/internet"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/dnshost"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/app/netconfig/internet"
+	"shoal/internal/admin/netconfig/internet"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/dnshost"
 	"shoal/internal/testkit/node"

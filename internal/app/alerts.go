@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"shoal/federation/notices"
-	"shoal/internal/app/alerts"
+	"shoal/internal/admin/alerts"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/live/deadair"

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"shoal/federation/webhooks"
-	"shoal/internal/app/alerts"
-	"shoal/internal/app/heartbeat"
+	"shoal/internal/admin/alerts"
+	"shoal/internal/admin/heartbeat"
 	"shoal/internal/catalog/apitokens"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/event/controllink"

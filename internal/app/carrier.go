@@ -10,7 +10,7 @@ import (
 	"shoal/cluster/transport"
 	"shoal/firmware/update/rollout"
 	"shoal/ingest/ladder"
-	"shoal/internal/app/streammon"
+	"shoal/internal/admin/streammon"
 	"shoal/internal/network/carrier"
 	"shoal/internal/network/forward"
 	"shoal/internal/network/uplink"

@@ -11,7 +11,7 @@ import (
 	"shoal/federation/notices"
 	"shoal/federation/webhooks"
 	"shoal/firmware/update/rollout"
-	"shoal/internal/app/streammon"
+	"shoal/internal/admin/streammon"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/apitokens"
 	"shoal/internal/catalog/attendance"

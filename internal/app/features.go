@@ -12,7 +12,7 @@ import (
 	"shoal/ingest/fallback"
 	"shoal/ingest/pull"
 	"shoal/ingest/station"
-	"shoal/internal/app/streammon"
+	"shoal/internal/admin/streammon"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/tracks"
 	"shoal/internal/event/crew"

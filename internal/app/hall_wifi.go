@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"shoal/internal/app/hallwifi"
+	"shoal/internal/admin/hallwifi"
 	"shoal/internal/network/nodes"
 	"shoal/internal/web"
 )

@@ -10,7 +10,7 @@ import (
 	"shoal/federation/rest"
 	"shoal/firmware/machine"
 	"shoal/firmware/portal"
-	"shoal/internal/app/netconfig/internet"
+	"shoal/internal/admin/netconfig/internet"
 	"shoal/internal/network/carrier"
 	"shoal/internal/network/httpd"
 	"shoal/internal/network/listen"

@@ -7,7 +7,7 @@ import (
 
 	"shoal/cluster/floating"
 	"shoal/federation/follows"
-	"shoal/internal/app/netconfig/internet"
+	"shoal/internal/admin/netconfig/internet"
 	"shoal/internal/network/acme"
 	"shoal/internal/sys/retry"
 )

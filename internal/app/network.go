@@ -6,8 +6,8 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/rest"
 	"shoal/firmware/machine"
-	"shoal/internal/app/netconfig"
-	"shoal/internal/app/netconfig/internet"
+	"shoal/internal/admin/netconfig"
+	"shoal/internal/admin/netconfig/internet"
 )
 
 // attachNetworkSettings lets administrators change the node's network settings from the browser.

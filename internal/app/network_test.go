@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/admin/netconfig"
 	"shoal/internal/app/apptest"
-	"shoal/internal/app/netconfig"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
 )

@@ -21,8 +21,8 @@ import (
 	"time"
 
 	"shoal/cluster/backup"
-	"shoal/internal/app/alerts"
-	"shoal/internal/app/netconfig"
+	"shoal/internal/admin/alerts"
+	"shoal/internal/admin/netconfig"
 	"shoal/internal/config"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/damage"

@@ -14,7 +14,7 @@ import (
 	"shoal/firmware/board/metrics"
 	"shoal/firmware/firstboot"
 	"shoal/firmware/update/rollout"
-	"shoal/internal/app/recovery"
+	"shoal/internal/admin/recovery"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
 	"shoal/internal/storage/lifecycle"

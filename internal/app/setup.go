@@ -12,7 +12,7 @@ import (
 	"shoal/cluster"
 	"shoal/cluster/agent"
 	"shoal/federation/rest"
-	"shoal/internal/app/recovery"
+	"shoal/internal/admin/recovery"
 	"shoal/internal/catalog"
 	"shoal/internal/config"
 	"shoal/internal/live/broadcast"

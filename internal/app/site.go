@@ -6,7 +6,7 @@ import (
 
 	"shoal/federation/cards"
 	"shoal/federation/rest"
-	"shoal/internal/app/netconfig"
+	"shoal/internal/admin/netconfig"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/branding"
 	"shoal/internal/catalog/playlists"

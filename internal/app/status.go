@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"shoal/firmware/machine"
+	"shoal/internal/admin/streammon"
 	"shoal/internal/api/appliance"
-	"shoal/internal/app/streammon"
 	"shoal/internal/catalog"
 	"shoal/internal/live/deadair"
 	"shoal/internal/media"

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"shoal/cluster/members"
-	"shoal/internal/app/bucketconfig"
+	"shoal/internal/admin/bucketconfig"
 	"shoal/internal/live"
 	"shoal/internal/network/forward"
 	"shoal/internal/network/uplink"

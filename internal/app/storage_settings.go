@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"shoal/firmware/machine"
-	"shoal/internal/app/bucketconfig"
+	"shoal/internal/admin/bucketconfig"
 	"shoal/internal/catalog"
 )
 

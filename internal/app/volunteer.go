@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	setupfile "shoal/firmware/provision"
-	"shoal/internal/app/netconfig"
+	"shoal/internal/admin/netconfig"
 	"shoal/internal/config"
 	"shoal/internal/network/carrier"
 	"shoal/internal/network/httpd"

@@ -28,7 +28,7 @@ var deleters = map[string][]string{
 var fileRemovers = []string{
 	"cluster/backup/prepare.go",       // unpacked backups and the replaced state
 	"cluster/backup/restore.go",       // unpacked backups
-	"internal/app/recovery",           // backups and their temporary files
+	"internal/admin/recovery",         // backups and their temporary files
 	"internal/app/talks_postponed.go", // an empty directory, before a rename
 	"internal/storage/blob", "internal/storage/lifecycle",
 	// These remove only files outside the recordings.

@@ -14,6 +14,9 @@ var parts = []string{"ingest", "segmenter", "relay", "tracker", "cluster", "fede
 // leaves are packages of shared types inside parts, which any package may import.
 var leaves = []string{"tracker/wire", "cluster/state"}
 
+// top lists, from the lowest up, the folders that may import the parts and the configuration.
+var top = []string{"internal/admin", "internal/app", "internal/demo", "cmd"}
+
 // only restricts packages to the listed Shoal imports.
 var only = map[string][]string{
 	"internal/media":      {},
@@ -39,6 +42,11 @@ func part(path string) string {
 	return ""
 }
 
+// rank returns the position of a path's folder in top, starting at 1, or 0 for any other path.
+func rank(path string) int {
+	return 1 + slices.IndexFunc(top, func(folder string) bool { return under(path, folder) })
+}
+
 // importViolation returns why one package may not import another, or "" if it may. Paths are
 // relative to the module, and inTest selects the rules for _test.go files.
 func importViolation(from, to string, inTest bool) string {
@@ -48,17 +56,17 @@ func importViolation(from, to string, inTest bool) string {
 	if under(to, "internal/bench") && !under(from, "internal/bench") {
 		return "the benchmarks are a program, not a library"
 	}
-	if under(to, "internal/app") {
-		if inTest || under(from, "cmd") || under(from, "internal/app") || under(from, "internal/testkit") {
+	if rank(to) > 0 && !under(to, "cmd") {
+		if inTest || rank(from) >= rank(to) || under(from, "internal/testkit") {
 			return ""
 		}
-		return "only commands and tests may import internal/app"
+		return "only tests may import against the order " + strings.Join(top, ", ")
 	}
 	if !inTest && breaksLayers(from, to) {
 		return "a layer may import only its own folder, lower layers and cluster/state"
 	}
 	// internal/bench is a program, too: it fills a node's state before it measures it.
-	if (under(from, "cmd") || under(from, "internal/app") || from == "internal/bench") && !under(to, "internal/testkit") {
+	if (rank(from) > 0 || from == "internal/bench") && !under(to, "internal/testkit") {
 		return ""
 	}
 	if list, ok := only[from]; ok && !inTest && !slices.Contains(list, to) {
@@ -159,7 +167,17 @@ func TestImportRules(t *testing.T) {
 		{"internal/network/httpd", "internal/api", false, true},
 		{"internal/app", "relay/hls", true, true},
 		{"internal/app", "internal/testkit/node", false, true},
-		{"internal/app/doctor", "internal/bench/load", false, false},
+		{"internal/admin/doctor", "internal/bench/load", false, false},
+		{"internal/admin/doctor", "relay/hls", true, true},
+		{"internal/admin/doctor", "internal/config", true, true},
+		{"internal/admin/doctor", "internal/admin/alerts", true, true},
+		{"internal/admin/doctor", "internal/app", false, true},
+		{"internal/app", "internal/admin/alerts", true, true},
+		{"internal/live/broadcast", "internal/admin/alerts", false, true},
+		{"relay/hls", "internal/admin/alerts", false, true},
+		{"internal/demo", "internal/app", true, true},
+		{"internal/app", "internal/demo", false, true},
+		{"cmd/shoal", "internal/demo", true, true},
 		{"internal/web", "internal/app", false, true},
 		{"relay/hls", "internal/app", false, true},
 		{"cmd/shoal", "internal/app", true, true},

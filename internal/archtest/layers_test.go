@@ -28,7 +28,7 @@ var layers = map[string]int{
 var partners = map[string]string{"catalog": "api", "api": "catalog", "live": "event", "event": "live"}
 
 // aboveLayers lists the remaining folders of internal/, which no layer may import.
-var aboveLayers = []string{"app", "config", "web", "testkit", "acceptance", "archtest", "bench", "tools"}
+var aboveLayers = []string{"admin", "app", "demo", "config", "web", "testkit", "acceptance", "archtest", "bench", "tools"}
 
 // internalFolder returns the folder of internal/ that contains a package, or "".
 func internalFolder(path string) string {

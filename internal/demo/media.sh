@@ -63,7 +63,7 @@ talk() {
 	run -i "$1.flv" -frames:v 1 -s 850x480 -q:v 4 "$1.jpg"
 }
 
-sed 's/#06303c/#0d9488/; s/#5fe0d0/#fff/' ../../../web/ui/style/icon.svg >"$work/logo.svg"
+sed 's/#06303c/#0d9488/; s/#5fe0d0/#fff/' ../../web/ui/style/icon.svg >"$work/logo.svg"
 run -width 128 -height 128 -i "$work/logo.svg" logo.png
 
 fish 96 '#ffb048'

@@ -16,7 +16,7 @@ import (
 	"shoal/cluster/backup"
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
-	"shoal/internal/app/recovery/restrictions"
+	"shoal/internal/admin/recovery/restrictions"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/siteconfig"

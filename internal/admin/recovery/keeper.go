@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/internal/app/recovery/restrictions"
+	"shoal/internal/admin/recovery/restrictions"
 	"shoal/internal/sys/retry"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/app/alerts"
+	"shoal/internal/admin/alerts"
 	"shoal/internal/config"
 	"shoal/internal/network/control"
 )

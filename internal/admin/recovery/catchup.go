@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"shoal/internal/app/recovery/restrictions"
+	"shoal/internal/admin/recovery/restrictions"
 	"shoal/internal/sys/atomicfile"
 )
 

@@ -11,7 +11,7 @@ import (
 	"shoal/cluster/agent"
 	"shoal/firmware/board"
 	"shoal/ingest/limit"
-	"shoal/internal/app/netconfig/internet"
+	"shoal/internal/admin/netconfig/internet"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/library"
 	"shoal/internal/catalog/offline"
