@@ -83,6 +83,9 @@ func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), n
 		uneven = normalizer.Stats().Runs > 1
 		return err
 	})
+	if err == nil {
+		err = normalizer.Drain()
+	}
 	if videoStalled := normalizer.Stats().Video.Units > 0 && audioTime-videoTime > maxVideoGap; err == nil && (uneven || videoStalled) {
 		err = &UnevenError{End: max(videoTime, audioTime)}
 	}

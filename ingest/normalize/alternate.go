@@ -29,8 +29,9 @@ type alternateTrack struct {
 }
 
 // handleAlternate handles a packet of a track other than the first of its kind. Such a packet can
-// never end the session or change the clock of the primary tracks.
-func (n *Normalizer) handleAlternate(p ingest.Packet) {
+// never end the session or change the clock of the primary tracks. correction is subtracted from
+// its timestamp.
+func (n *Normalizer) handleAlternate(p ingest.Packet, correction int64) {
 	sink, ok := n.sink.(AlternateSink)
 	if !ok || p.Kind != media.Video {
 		return
@@ -58,6 +59,7 @@ func (n *Normalizer) handleAlternate(p ingest.Packet) {
 	if n.hasPacket {
 		millis = n.lastTime + int64(int32(millis-n.lastTime)) // see unwrapTime
 	}
+	millis -= correction
 	alt.estimator.add(millis - alt.time)
 	alt.time = millis
 	sink.Alternate(alt.track, media.Unit{

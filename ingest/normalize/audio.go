@@ -1,7 +1,6 @@
 package normalize
 
 import (
-	"cmp"
 	"time"
 
 	"shoal/internal/media"
@@ -13,15 +12,8 @@ const (
 	minSilenceThreshold = 200
 	// silenceMarginMillis is added to the observed audio lag to get the silence threshold.
 	silenceMarginMillis = 100
-	// driftTolerance is how far, in ms, an audio timestamp may deviate from the mean drift without
-	// counting as a gap. It covers the rounding of both the frame's timestamp and the track's
-	// anchor to 1 ms, plus a margin.
-	driftTolerance = 3
 	// maxAudioLeadMillis is how far ahead of video audio may resume after a pause, in ms.
 	maxAudioLeadMillis = 250
-	// driftFrames is the time constant over which the drift of audio against the encoder's clock is
-	// averaged.
-	driftFrames = 32
 	// lagWindowMillis is the interval, in ms of video, at which silenceThreshold is reset from the
 	// observed lag.
 	lagWindowMillis = 10_000
@@ -30,30 +22,20 @@ const (
 )
 
 // audioTrack is the state of the audio track.
-//
-// RTMP rounds timestamps to milliseconds, but a 1,024-sample frame at 44.1 kHz lasts 23.22 ms.
-// While input timestamps match the accumulated frame durations within driftTolerance, the
-// accumulated time is used, so that frames are contiguous to the sample. If the mean error exceeds
-// 1.5 ms, which rounding cannot explain, each frame starts one sample earlier or later. That
-// corrects up to 0.1% of drift.
-//
-// A timestamp that is suddenly later by more than driftTolerance is a gap, which is preserved. An
-// early frame is placed at the accumulated time, because frames cannot overlap. Up to two frames of
-// overlap are accepted and corrected like drift.
 type audioTrack struct {
 	codec media.Codec // current parameters
+	clock audioClock
 
 	// Per-run state. Times are in ticks of the run's audio timescale.
 	started    bool
-	end        int64 // where the next frame is expected
-	dts        int64 // decode time of the last unit
-	frameTicks int64 // duration of a frame
-	drift      int64 // mean of input time minus accumulated time, times driftFrames
-	inSilence  bool  // the last unit was inserted silence
-	lastTime   int64 // time of the last frame on the encoder's clock, in milliseconds
+	end        int64    // where the next frame starts
+	frameTicks int64    // duration of a frame
+	inSilence  bool     // the last unit was inserted silence
+	lastTime   int64    // time of the last frame on the encoder's clock, in milliseconds
+	undecided  []sample // frames that wait for later ones; see emitAudio
 
 	// Per-session state.
-	arrival            time.Time // arrival time of the last unit
+	arrival            time.Time // arrival time of the last frame
 	changePendingSince time.Time // arrival of the first frame needing a run with other parameters
 	shift              int64     // offset from the encoder's audio clock to its video clock, in ms
 	held               queue     // frames waiting for video to jump to their clock
@@ -63,7 +45,8 @@ type audioTrack struct {
 }
 
 func (a *audioTrack) beginRun(c media.Codec, rate uint32) {
-	a.started, a.end, a.dts, a.drift, a.inSilence, a.lastTime = false, 0, 0, 0, false, 0
+	a.started, a.end, a.inSilence, a.lastTime = false, 0, false, 0
+	a.clock.beginRun()
 	a.changePendingSince = time.Time{}
 	a.frameTicks = 0
 	if c != nil {
@@ -135,7 +118,7 @@ const (
 
 // timestampOffset returns how many milliseconds later than expected a frame's timestamp is.
 func (n *Normalizer) timestampOffset(s *sample) int64 {
-	return s.time - n.run.origin - n.audio.end*1000/int64(n.run.audioRate)
+	return s.time - n.run.origin - n.audio.receivedEnd()*1000/int64(n.run.audioRate)
 }
 
 // classifyAudio compares a frame's timestamp with the audio and video positions. If the run has
@@ -148,9 +131,7 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 		// Audio may resume this far back into silence or an empty track.
 		minAheadMillis = -maxTrackSkewMillis
 	}
-	// Allow two frames of overlap. Encoders that timestamp frames on arrival jitter this much, and
-	// it averages out.
-	overlapLimitMillis := -2 * max(a.frameTicks, s.samples) * 1000 / int64(n.run.audioRate)
+	overlapLimitMillis := int64(-maxJitterMillis)
 	if a.inSilence {
 		overlapLimitMillis = -a.frameTicks * 500 / int64(n.run.audioRate)
 	}
@@ -173,50 +154,4 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 		return audioOverlaps
 	}
 	return audioNext
-}
-
-// emitAudio emits a frame that continues the track.
-func (n *Normalizer) emitAudio(s *sample) error {
-	a, rate := &n.audio, int64(n.run.audioRate)
-	inputTicks := ((s.time-n.run.origin)*rate + 500) / 1000
-	gap := inputTicks - a.end
-	if n.run.audio.Silence() != nil && (gap*1000 >= minSilenceThreshold*rate || a.inSilence && gap >= a.frameTicks/2) {
-		// Round to whole frames. The remainder, at most half a frame, counts as drift.
-		if err := n.appendSilence((gap+a.frameTicks/2)/a.frameTicks, s.arrival); err != nil {
-			return err
-		}
-	}
-	// Choose the decode time. See audioTrack for the rules.
-	dts := a.end
-	switch deviation := inputTicks - a.end; {
-	case !a.started:
-		dts = inputTicks
-	case a.inSilence:
-		a.drift = deviation * driftFrames
-	// The frame is later than drift can explain, so preserve the gap.
-	case (deviation-max(a.drift/driftFrames, 0))*1000 > driftTolerance*rate:
-		dts, a.drift = inputTicks, 0
-	default:
-		// Update the mean drift. If it exceeds 1.5 ms, correct it by one sample.
-		a.drift += deviation - a.drift/driftFrames
-		if limit := rate * 3 / 2000 * driftFrames; a.drift > limit {
-			dts++
-			a.drift -= driftFrames
-		} else if a.drift < -limit && a.frameTicks > 1 {
-			dts--
-			a.drift += driftFrames
-		}
-	}
-	if a.started && dts <= a.dts {
-		dts = a.dts + 1
-		n.countClamped(media.Audio)
-	}
-	a.started, a.inSilence = true, false
-	duration := cmp.Or(s.samples, a.frameTicks)
-	a.dts, a.end, a.lastTime, a.arrival = dts, dts+duration, s.time, s.arrival
-	n.trackAudioLag(s)
-	if err := n.emit(s, AudioTrack, dts, dts, duration); err != nil {
-		return err
-	}
-	return n.repeatIfVideoPaused(s)
 }

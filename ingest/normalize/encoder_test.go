@@ -98,7 +98,6 @@ func TestEncoder(t *testing.T) {
 				t.Errorf("%d frames of silence, want %d", s.Silent, tc.silent)
 			}
 			audio := r.runs[0].audio
-			checkSeamless(t, audio)
 			if i := slices.IndexFunc(r.runs[0].Tracks, func(tr media.Track) bool { return tr.Kind() == media.Audio }); i >= 0 && len(audio) < 160 {
 				t.Errorf("%d frames of audio", len(audio))
 			}

@@ -80,6 +80,9 @@ type sample struct {
 	payload  []byte
 	arrival  time.Time
 	delay    time.Duration // see ingest.Packet.Delay
+
+	correction int64 // the audioClock.correction that was subtracted from time
+	filler     bool  // see media.Unit.Filler
 }
 
 // independent reports whether decoding can start at s.
@@ -102,7 +105,7 @@ func (n *Normalizer) Announce(a ingest.Announcement) { n.announced = a }
 // from the sink and ends the session.
 func (n *Normalizer) Packet(p ingest.Packet) error {
 	if p.Track != 0 {
-		n.handleAlternate(p)
+		n.handleAlternate(p, n.audio.clock.correction)
 		return nil
 	}
 	if p.End {
@@ -115,6 +118,13 @@ func (n *Normalizer) Packet(p ingest.Packet) error {
 		return nil
 	}
 	return n.reframe(p, t)
+}
+
+// Transcoded is like Packet, for an additional video track that was made from the normalizer's own
+// output. Its timestamps are already corrected for drift.
+func (n *Normalizer) Transcoded(p ingest.Packet) error {
+	n.handleAlternate(p, 0)
+	return nil
 }
 
 // handleAccessUnit handles a packet that holds one access unit in the MP4 sample format.
@@ -145,9 +155,10 @@ func (n *Normalizer) handleAccessUnit(p ingest.Packet, millis int64) error {
 		}
 		return nil
 	}
+	correction := n.audio.clock.correction
 	return n.handleSample(sample{
-		kind: p.Kind, codec: codec, time: millis, offset: p.Offset, key: access.Key, recovery: access.Recovery,
-		samples: access.Samples, payload: access.Payload, arrival: p.Arrival, delay: p.Delay,
+		kind: p.Kind, codec: codec, time: millis - correction, offset: p.Offset, key: access.Key, recovery: access.Recovery,
+		samples: access.Samples, payload: access.Payload, arrival: p.Arrival, delay: p.Delay, correction: correction,
 	})
 }
 

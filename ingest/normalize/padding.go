@@ -8,8 +8,11 @@ import "time"
 const runOverlapMargin = 100 * ticksPerMilli
 
 // Flush pads the current run's tracks to equal length, so that another run can follow without a
-// hole in either track. Call it when the encoder is lost. It does nothing without Config.FillGaps.
+// hole in either track. Call it when the encoder is lost. Without Config.FillGaps it only calls Drain.
 func (n *Normalizer) Flush() error {
+	if err := n.Drain(); err != nil {
+		return err
+	}
 	a, v, fill := &n.audio, &n.video, &n.fill
 	if !n.cfg.FillGaps || !v.started {
 		return nil
@@ -26,7 +29,7 @@ func (n *Normalizer) Flush() error {
 		extend(fill.lastPTS + v.duration + runOverlapMargin)
 	}
 	fill.reorderDelay = 0
-	if a.started && n.run.audio.Silence() != nil {
+	if a.started {
 		rate := int64(n.run.audioRate)
 		extend(a.end * videoTimescale / rate)
 		// Leave room for at least one more video frame after the silence is sent. Otherwise the
@@ -45,7 +48,7 @@ func (n *Normalizer) Flush() error {
 // ended earlier, browsers would stall at the gap.
 func (n *Normalizer) padAudio(end int64) error {
 	a := &n.audio
-	if !a.started || n.run.audio.Silence() == nil {
+	if !a.started {
 		return nil
 	}
 	rate := int64(n.run.audioRate)
@@ -61,7 +64,7 @@ func (n *Normalizer) followsRun() bool { return n.cfg.Resumed || n.stats.Runs > 
 // get the keyframe and then a jump in the audio timestamps, and would drop video up to the next
 // keyframe.
 func (n *Normalizer) padStart(arrival time.Time) error {
-	if !n.cfg.FillGaps || !n.followsRun() || n.audio.started || n.run.audio == nil || n.run.audio.Silence() == nil {
+	if !n.cfg.FillGaps || !n.followsRun() || n.audio.started || n.run.audio == nil {
 		return nil
 	}
 	return n.appendSilence(1, arrival)

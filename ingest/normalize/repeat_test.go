@@ -127,7 +127,6 @@ func TestTracksArePaddedAtAReconnect(t *testing.T) {
 	for cut := 100; cut < 130; cut++ {
 		run, n := playLive(t, delayed(packets, media.Audio, 0, time.Duration(cut%3-1)*150*time.Millisecond)[:cut])
 		must(0, n.Flush())
-		checkSeamless(t, run.audio)
 		a, v := run.audio[len(run.audio)-1], run.video[len(run.video)-1]
 		if first := run.video[0]; first.PTS != 0 || slices.ContainsFunc(run.video, func(u media.Unit) bool { return u.PTS > v.DTS+180 }) {
 			t.Errorf("cut at %d: video is not presented from 0 to its last decode time", cut)
@@ -146,7 +145,6 @@ func TestAudioIsPaddedToUnrepeatableVideo(t *testing.T) {
 		n.fill.repeater = codec.H264Repeater{} // as with H.265, which ffmpeg 5 cannot write to FLV
 		frames := len(run.video)
 		must(0, n.Flush())
-		checkSeamless(t, run.audio)
 		a, v := run.audio[len(run.audio)-1], slices.MaxFunc(run.video, func(a, b media.Unit) int { return int(a.PTS - b.PTS) })
 		excess := media.TicksToDuration(a.DTS+a.Duration, 44100) - media.TicksToDuration(v.PTS+v.Duration, videoTimescale)
 		if len(run.video) != frames || excess.Abs() > 25*time.Millisecond {

@@ -86,6 +86,6 @@ func (n *Normalizer) emit(s *sample, track uint32, dts, pts, duration int64) err
 	n.cfg.Metrics.countUnit(s.kind)
 	return n.sink.Unit(media.Unit{
 		Track: track, DTS: dts, PTS: pts, Duration: duration, Key: s.key, Recovery: s.recovery,
-		Payload: s.payload, Arrival: s.arrival,
+		Filler: s.filler, Payload: s.payload, Arrival: s.arrival,
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 )
 
 // insertSilence inserts silent audio before a video frame that leads audio by more than
@@ -11,12 +12,15 @@ import (
 // silenceThreshold before the video frame, which leaves room for slightly late audio frames.
 func (n *Normalizer) insertSilence(s *sample) error {
 	a := &n.audio
-	if n.run.audio == nil || n.run.audio.Silence() == nil {
+	if n.run.audio == nil {
 		return nil
 	}
 	until := (s.time - n.run.origin - a.silenceThreshold) * int64(n.run.audioRate) / 1000
-	if until <= a.end {
+	if until <= a.receivedEnd() {
 		return nil
+	}
+	if err := n.Drain(); err != nil {
+		return err
 	}
 	// Except at the start of a run, video advances by at most jumpThresholdMillis plus one frame,
 	// so few frames are needed.
@@ -26,20 +30,46 @@ func (n *Normalizer) insertSilence(s *sample) error {
 // appendSilence appends silent frames to the audio track. Callers never request more than the
 // maximum skew between tracks.
 func (n *Normalizer) appendSilence(frames int64, arrival time.Time) error {
-	a := &n.audio
 	for range frames {
-		s := sample{kind: media.Audio, key: true, payload: n.run.audio.Silence(), arrival: arrival}
-		dts := a.end
-		a.started, a.inSilence = true, true
-		a.dts, a.end, a.drift = dts, dts+a.frameTicks, 0
-		a.lastTime = n.run.origin + a.end*1000/int64(n.run.audioRate)
-		n.stats.Silent++
-		n.cfg.Metrics.countSilence()
-		if err := n.emit(&s, AudioTrack, dts, dts, a.frameTicks); err != nil {
+		if err := n.appendFiller(n.run.audio.Silence(), n.audio.frameTicks, arrival); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// fillGap fills a gap of the given ticks before a frame, rounded to whole silent frames. The
+// remainder counts as drift.
+func (n *Normalizer) fillGap(gap int64, next *sample) error {
+	payload, duration := n.silenceBefore(next)
+	for range (gap + duration/2) / duration {
+		if err := n.appendFiller(payload, duration, next.arrival); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// silenceBefore returns the silent frame that fills a gap before s, and its duration in ticks. Opus
+// packets can be shorter than the usual silent frame, which would then overfill a lost packet.
+func (n *Normalizer) silenceBefore(s *sample) (payload []byte, duration int64) {
+	if opus, ok := n.run.audio.(*codec.Opus); ok {
+		return opus.SilenceWithin(s.samples)
+	}
+	return n.run.audio.Silence(), n.audio.frameTicks
+}
+
+// appendFiller appends one silent frame.
+func (n *Normalizer) appendFiller(payload []byte, duration int64, arrival time.Time) error {
+	a := &n.audio
+	dts := a.end
+	a.end += duration
+	a.started, a.inSilence = true, true
+	a.lastTime = n.run.origin + a.end*1000/int64(n.run.audioRate)
+	n.stats.Silent++
+	n.cfg.Metrics.countSilence()
+	s := sample{kind: media.Audio, key: true, filler: true, payload: payload, arrival: arrival}
+	return n.emit(&s, AudioTrack, dts, dts, duration)
 }
 
 // handleLateAudio handles an audio frame whose time was already filled with silence or precedes the

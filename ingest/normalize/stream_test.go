@@ -197,6 +197,11 @@ func (r *recorder) Unit(u media.Unit) error {
 	if n := len(*units); n > 0 && u.DTS <= (*units)[n-1].DTS {
 		r.t.Fatalf("track %d goes from %d to %d", u.Track, (*units)[n-1].DTS, u.DTS)
 	}
+	if n := len(run.audio); n > 0 && u.Track == AudioTrack {
+		if last := &run.audio[n-1]; u.DTS != last.DTS+last.Duration {
+			r.t.Fatalf("an audio frame starts at %d, but the previous one ends at %d", u.DTS, last.DTS+last.Duration)
+		}
+	}
 	if d := u.PTS - u.DTS; d > 10*videoTimescale || d < -10*videoTimescale {
 		r.t.Fatalf("a frame has a composition offset of %d ticks", d)
 	}
@@ -225,6 +230,9 @@ func play(t testing.TB, a *ingest.Announcement, ps []ingest.Packet) (*recorder, 
 			t.Fatal(err)
 		}
 	}
+	if err := n.Drain(); err != nil {
+		t.Fatal(err)
+	}
 	return r, n
 }
 
@@ -238,16 +246,6 @@ func count[T any](s []T, f func(*T) bool) (n int) {
 		}
 	}
 	return n
-}
-
-// checkSeamless fails unless audio units are contiguous, within one tick.
-func checkSeamless(t *testing.T, units []media.Unit) {
-	t.Helper()
-	for i := 1; i < len(units); i++ {
-		if step := units[i].DTS - units[i-1].DTS; step < 1023 || step > 1025 {
-			t.Fatalf("audio unit %d starts %d ticks after the previous unit", i, step)
-		}
-	}
 }
 
 // maxSyncError returns the largest difference, in milliseconds, between a unit's time and the time

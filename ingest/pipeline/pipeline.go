@@ -49,15 +49,17 @@ func (s session) Packet(p ingest.Packet) error {
 		return nil
 	}
 	err := s.Normalizer.Packet(p)
-	s.tap.Drain(s.Normalizer.Packet)
+	s.tap.Drain(s.Transcoded)
 	return err
 }
 
 // Close ends the session. If the encoder may reconnect, it first pads the tracks to equal length.
 func (s session) Close(d broadcast.DisconnectReason) {
-	s.tap.Close(s.Normalizer.Packet)
+	s.tap.Close(s.Transcoded)
 	if d != broadcast.CleanStop || s.StaysOpen() {
 		s.Feed.Flush(s.Normalizer.Flush)
+	} else {
+		s.Feed.Flush(s.Normalizer.Drain)
 	}
 	s.Feed.Close(d)
 }

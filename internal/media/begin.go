@@ -16,8 +16,9 @@ type Begin struct {
 	// NotBefore is the earliest decode time of the run's chunks. It lets the run continue the
 	// timeline of an earlier epoch.
 	NotBefore time.Duration
-	// Origin is the run's time zero on the encoder's clock. The frames of additional video tracks
-	// keep the encoder's timestamps, because they may arrive after their run has ended.
+	// Origin is the run's time zero on the encoder's clock, corrected for the audio's drift. The
+	// frames of additional video tracks stay on that clock, because they may arrive after their run
+	// has ended.
 	Origin time.Duration
 }
 

@@ -40,7 +40,7 @@ type Codec interface {
 	FrameTicks(timescale uint32) int64
 	// Access parses one access unit in the MP4 sample format of the codec.
 	Access(data []byte) (ParsedUnit, error)
-	// Silence returns one silent frame, or nil for video and if none is known.
+	// Silence returns one silent frame, or nil for video.
 	Silence() []byte
 }
 

@@ -11,6 +11,7 @@ type Unit struct {
 	Key      bool   // see ParsedUnit.Key
 	Recovery bool   // see ParsedUnit.Recovery
 	Repeat   bool   // inserted by the server to show the previous frame again
+	Filler   bool   // silence that the server inserted where the encoder sent no audio
 	// Unrecorded is set if the unit belongs to a talk that must not be recorded.
 	Unrecorded bool
 	Payload    []byte // in the codec's MP4 sample format; immutable once emitted

@@ -117,7 +117,7 @@ func TestSilenceDecodes(t *testing.T) {
 			const frames = 12
 			var out, stderr bytes.Buffer
 			cmd := exec.CommandContext(t.Context(), ffmpeg, "-nostdin", "-v", "error", "-xerror", "-f", "mp4", "-i", "pipe:0", "-f", "s16le", "-c:a", "pcm_s16le", "pipe:1")
-			cmd.Stdin = bytes.NewReader(fragment(t, c, frames))
+			cmd.Stdin = bytes.NewReader(fragment(t, c, c.SampleRate(), &fmp4.Sample{Duration: 1024, Payload: c.Silence()}, frames))
 			cmd.Stdout, cmd.Stderr = &out, &stderr
 			if err := cmd.Run(); err != nil || stderr.Len() > 0 {
 				t.Fatalf("ffmpeg: %v, %s", err, &stderr)
@@ -135,17 +135,17 @@ func TestSilenceDecodes(t *testing.T) {
 	}
 }
 
-// fragment is a fragmented MP4 of frames of silence.
-func fragment(t *testing.T, c *AAC, frames int) []byte {
+// fragment is a fragmented MP4 that repeats one frame.
+func fragment(t *testing.T, c media.Codec, rate int, frame *fmp4.Sample, frames int) []byte {
 	t.Helper()
 	var b seekBuffer
-	init := fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 1, TimeScale: uint32(c.SampleRate()), Codec: c.SampleEntry()}}}
+	init := fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 1, TimeScale: uint32(rate), Codec: c.SampleEntry()}}}
 	if err := init.Marshal(&b); err != nil {
 		t.Fatal(err)
 	}
 	track := &fmp4.PartTrack{ID: 1}
 	for range frames {
-		track.Samples = append(track.Samples, &fmp4.Sample{Duration: 1024, Payload: c.Silence()})
+		track.Samples = append(track.Samples, frame)
 	}
 	var p seekBuffer
 	part := fmp4.Part{Tracks: []*fmp4.PartTrack{track}}

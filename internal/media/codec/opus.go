@@ -12,6 +12,8 @@ import (
 
 const (
 	opusRate = 48000
+	// A frame lasts at least 2.5 ms.
+	minOpusSamples = opusRate / 400
 	// A packet holds at most 120 ms (RFC 6716, section 3.2.5), in 48 frames of 1,275 bytes.
 	maxOpusSamples = 120 * opusRate / 1000
 	maxOpusPacket  = 64 << 10
@@ -91,6 +93,18 @@ func (c *Opus) Access(data []byte) (media.ParsedUnit, error) {
 
 // Silence returns 20 ms of silence. The caller must not modify it.
 func (c *Opus) Silence() []byte { return c.silence }
+
+// SilenceWithin returns the longest silent frame of at most the given number of samples, and its
+// number of samples. Frames last 2.5, 5, 10 or 20 ms. The caller must not modify the frame.
+func (c *Opus) SilenceWithin(limit int64) (frame []byte, samples int64) {
+	frame, samples = c.silence, c.FrameTicks(opusRate)
+	for samples > max(limit, minOpusSamples) {
+		// The next lower configuration has half the duration (RFC 6716, section 3.1).
+		frame = []byte{frame[0] - 1<<3, frame[1], frame[2]}
+		samples /= 2
+	}
+	return frame, samples
+}
 
 // SampleRate returns 48,000, the clock rate of every Opus stream.
 func (c *Opus) SampleRate() int { return opusRate }

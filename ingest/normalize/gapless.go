@@ -1,0 +1,168 @@
+package normalize
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"shoal/internal/media"
+)
+
+// maxJitterMillis is the largest deviation of an audio timestamp that may be jitter. Anything larger
+// is a gap or an overlap at once.
+const maxJitterMillis = 200
+
+// emitAudio handles a frame that continues the track. Browsers play audio frames back to back
+// whatever their timestamps, so each frame must start where the previous one ends. Gaps are
+// therefore filled with silence, overlapping frames are dropped, and drift moves the video (see
+// audioClock).
+//
+// One timestamp cannot tell a short gap or overlap from jitter, so such a frame waits until later
+// frames decide.
+func (n *Normalizer) emitAudio(s *sample) error {
+	a := &n.audio
+	a.arrival = s.arrival
+	a.undecided = append(a.undecided, *s)
+	return n.emitDecided(false)
+}
+
+// Drain emits the audio frames that wait for later ones. Call it or Flush after the last packet.
+func (n *Normalizer) Drain() error { return n.emitDecided(true) }
+
+// emitDecided emits or drops the undecided frames, up to the first one that must wait. If final is
+// set, none waits.
+func (n *Normalizer) emitDecided(final bool) error {
+	a := &n.audio
+	for len(a.undecided) > 0 {
+		timing := n.timingOf(a.undecided, final)
+		if timing == timingUndecided {
+			return nil
+		}
+		s := a.undecided[0]
+		a.undecided = slices.Delete(a.undecided, 0, 1)
+		if err := n.placeAudio(&s, timing); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// audioTiming is how a frame's timestamp relates to the end of the track.
+type audioTiming uint8
+
+const (
+	timingUndecided  audioTiming = iota
+	timingFirst                  // the frame starts the track
+	timingContiguous             // apart from jitter and drift
+	timingGap
+	timingOverlap
+)
+
+// timingOf returns the timing of the first of the given frames.
+func (n *Normalizer) timingOf(frames []sample, final bool) audioTiming {
+	a := &n.audio
+	lead, duration := n.lead(&frames[0]), n.audioMillis(a.duration(&frames[0]))
+	switch {
+	case a.inSilence || lead-a.clock.mean >= maxJitterMillis:
+		return timingGap
+	case !a.started:
+		return timingFirst
+	case !a.clock.isStep(lead, duration):
+		return timingContiguous
+	}
+	elapsed := duration
+	for i := 1; i < len(frames); i++ {
+		later := n.lead(&frames[i]) - elapsed
+		if i == 1 && a.clock.isCatchingUp(lead, later, duration) {
+			return timingContiguous
+		}
+		if !a.clock.confirms(lead, later) {
+			return timingContiguous
+		}
+		elapsed += n.audioMillis(a.duration(&frames[i]))
+	}
+	switch {
+	case !final && len(frames) <= a.clock.confirmations():
+		return timingUndecided
+	case lead > a.clock.mean:
+		return timingGap
+	}
+	return timingOverlap
+}
+
+func (n *Normalizer) placeAudio(s *sample, timing audioTiming) error {
+	a := &n.audio
+	gap := n.audioTicks(n.lead(s) - a.clock.mean)
+	switch timing {
+	case timingContiguous:
+		return n.appendInSync(s)
+	case timingOverlap:
+		n.drop(media.Audio, DropCovered)
+		return nil
+	case timingFirst:
+		a.end = max(gap, 0)
+	case timingGap:
+		if err := n.fillGap(gap, s); err != nil {
+			return err
+		}
+	}
+	return n.appendAudio(s)
+}
+
+// appendInSync appends a frame. If moving the video is too slow to keep the tracks together, it
+// inserts silence before the frame, or drops it.
+func (n *Normalizer) appendInSync(s *sample) error {
+	a := &n.audio
+	if !a.clock.isBehind(n.audioMillis(max(a.duration(s), a.frameTicks))) {
+		return n.appendAudio(s)
+	}
+	if a.clock.syncError() < 0 {
+		a.clock.shift(n.audioMillis(a.duration(s)))
+		n.drop(media.Audio, DropCovered)
+		return nil
+	}
+	a.clock.shift(-n.audioMillis(a.frameTicks))
+	if err := n.fillGap(a.frameTicks, s); err != nil {
+		return err
+	}
+	return n.appendAudio(s)
+}
+
+// appendAudio emits a frame at the end of the track.
+func (n *Normalizer) appendAudio(s *sample) error {
+	a := &n.audio
+	dts, duration := a.end, a.duration(s)
+	a.clock.observe(n.lead(s), n.audioMillis(duration))
+	a.started, a.inSilence = true, false
+	a.end, a.lastTime = dts+duration, s.time
+	n.trackAudioLag(s)
+	if err := n.emit(s, AudioTrack, dts, dts, duration); err != nil {
+		return err
+	}
+	return n.repeatIfVideoPaused(s)
+}
+
+// lead returns the lead (see audioClock) that a frame has if it is appended now.
+func (n *Normalizer) lead(s *sample) float64 {
+	return float64(s.time+s.correction-n.run.origin) - n.audioMillis(n.audio.end)
+}
+
+// receivedEnd returns where the track would end with the undecided frames, in ticks.
+func (a *audioTrack) receivedEnd() int64 {
+	end := a.end
+	for i := range a.undecided {
+		end += a.duration(&a.undecided[i])
+	}
+	return end
+}
+
+// duration returns the duration of a frame, in ticks.
+func (a *audioTrack) duration(s *sample) int64 { return cmp.Or(s.samples, a.frameTicks) }
+
+func (n *Normalizer) audioMillis(ticks int64) float64 {
+	return float64(ticks) * 1000 / float64(n.run.audioRate)
+}
+
+func (n *Normalizer) audioTicks(millis float64) int64 {
+	return int64(math.Round(millis * float64(n.run.audioRate) / 1000))
+}
