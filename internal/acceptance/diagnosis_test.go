@@ -30,6 +30,15 @@ func atRate(name, rate string) publishFunc {
 	}
 }
 
+// audioDropouts removes 0.1 s of audio in each period of the first two minutes.
+func audioDropouts(period time.Duration) []encoder.Transform {
+	var drops []encoder.Transform
+	for from := period; from < 2*time.Minute; from += period {
+		drops = append(drops, encoder.Drop(encoder.Audio, encoder.Interval{From: from, To: from + 100*time.Millisecond}))
+	}
+	return drops
+}
+
 // TestDiagnosis publishes one healthy stream and several with one defect each. The studio must
 // report that defect and raise no other warning.
 func TestDiagnosis(t *testing.T) {
@@ -45,6 +54,7 @@ func TestDiagnosis(t *testing.T) {
 		{"without-audio", oneTrack("25", encoder.Video), []string{"no_audio"}, nil},
 		{"without-video", oneTrack("25", encoder.Audio), []string{"no_video"}, nil},
 		{"frames-are-missing", looped("25", encoder.DropRandomFrames(0.5, 1, encoder.Always)), []string{"frames_missing", "frame_rate_variable"}, []string{"frames_missing", "frame_rate_variable"}},
+		{"audio-drops-out", looped("25", audioDropouts(2*time.Second)...), []string{"audio_dropouts"}, nil},
 		{"clock-slow", atRate("25", "0.9"), []string{"clock_slow"}, nil},
 		{"clock-fast", atRate("25", "1.1"), []string{"clock_fast"}, nil},
 		{"keeps-reconnecting", reconnecting("25", 6*time.Second, time.Second), []string{"encoder_reconnecting"}, nil},

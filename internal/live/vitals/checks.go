@@ -22,6 +22,9 @@ const (
 	// silentFrameBytes is a threshold for the mean size of audio frames, in bytes. With any
 	// encoder, only silence produces smaller frames.
 	silentFrameBytes = 16
+	// Audio dropouts are reported if dropoutSeconds of the last dropoutSpan seconds have one. A
+	// single incident, or the seam of a looped file, has fewer.
+	dropoutSeconds, dropoutSpan = 4, 30
 	// longSilence is how long silence is taken for a pause. After that it is a warning.
 	longSilence = 30 * time.Second
 )
@@ -47,6 +50,7 @@ func (m *Monitor) evaluateSecond() {
 	m.checkKeyframes(longest)
 	m.checkFrames()
 	m.checkTracks()
+	m.checkDropouts()
 	m.checkClock()
 	m.checkBitRate()
 }
@@ -126,6 +130,12 @@ func (m *Monitor) checkTracks() {
 	c := &m.conditions[audioSilent]
 	isLong := m.delivery.DeadAir || c.active && m.secondEnd()-c.since >= longSilence-quietSpan*time.Second
 	m.evaluate(audioSilent, !audioAbsent && (silent || m.delivery.DeadAir), boolToFloat(isLong))
+}
+
+func (m *Monitor) checkDropouts() {
+	t := m.seconds.sum(min(dropoutSpan, m.connectedSeconds()))
+	missing := min(percent(t.fillerFrames, t.audioFrames), 100)
+	m.evaluate(audioDropouts, t.audioGapSeconds >= dropoutSeconds, float64(t.audioGaps), missing)
 }
 
 func (m *Monitor) checkClock() {

@@ -222,6 +222,13 @@ func TestFindings(t *testing.T) {
 			code: NoAudio, severity: Warning, from: between{63, 66}, to: between{92, 98}, values: map[string]between{"track": {1, 1}},
 		},
 		{
+			name: "0.1 s of audio is missing every 4 s", seq: defaultStream.packets(), do: []encoder.Transform{change(func(p *encoder.Packet) bool {
+				return p.Type != encoder.Audio || !in.Contains(p.Due) || p.Time%4000 >= 100
+			})},
+			code: AudioDropouts, severity: Warning, from: between{72, 74}, to: between{112, 120},
+			values: map[string]between{"count": {4, 4}, "percent": {1, 2}},
+		},
+		{
 			name: "a microphone that is muted", seq: with(func(s *stream) { s.mute = true }),
 			code: AudioSilent, severity: Info, from: between{6, 7},
 		},

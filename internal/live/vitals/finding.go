@@ -37,6 +37,8 @@ const (
 	// track: 0 if there is no audio track, 1 if it has stopped
 	NoAudio     = "no_audio"
 	AudioSilent = "audio_silent" // long: 1 if it has lasted too long for a pause
+	// count: gaps in the last 30 s; percent: of the audio in that time
+	AudioDropouts = "audio_dropouts"
 	// percent: of elapsed time; seconds: how far behind
 	ClockSlow        = "clock_slow"
 	ClockFast        = "clock_fast"          // percent: of elapsed time; seconds: how far ahead
@@ -96,6 +98,7 @@ const (
 	noVideo
 	noAudio
 	audioSilent
+	audioDropouts
 	clockSlow
 	clockFast
 	bitRateOverLimit
@@ -157,6 +160,7 @@ var rules = [ruleCount]rule{
 			return Warning
 		},
 	},
+	audioDropouts:    {code: AudioDropouts, raiseAfter: 1, clearAfter: 10, values: []string{"count", "percent"}, severity: always(Warning)},
 	clockSlow:        {ClockSlow, 5, 10, []string{"percent", "seconds"}, always(Warning)},
 	clockFast:        {ClockFast, 5, 10, []string{"percent", "seconds"}, always(Warning)},
 	bitRateOverLimit: {BitRateOverLimit, 3, 5, []string{"actual", "limit"}, always(Error)},

@@ -81,20 +81,28 @@ func (in *fakeIngest) packet(p encoder.Packet) {
 	}
 	ms := max(p.Time-in.origin, 0)
 	if p.Type == encoder.Audio {
+		if ms-in.end*1000/rate <= 500 {
+			in.fillUntil(ms-10, at)
+		}
 		in.m.Unit(&media.Unit{Track: 2, DTS: in.end, PTS: in.end, Key: true, Payload: p.Data[2:], Arrival: at}, at)
-		in.end = max(in.end, ms*rate/1000) + 1024
+		in.end += 1024
 		return
 	}
 	if in.audio {
-		for (ms-200)*rate/1000 > in.end {
-			in.m.Unit(&media.Unit{Track: 2, DTS: in.end, PTS: in.end, Key: true, Payload: in.aac.Silence(), Arrival: at}, at)
-			in.end += 1024
-		}
+		in.fillUntil(ms-200, at)
 	}
 	offset := int64(int32(uint32(p.Data[2])<<24|uint32(p.Data[3])<<16|uint32(p.Data[4])<<8) >> 8)
 	in.m.Unit(&media.Unit{
 		Track: 1, DTS: ms * 90, PTS: (ms + offset) * 90, Key: p.IsKeyframe(), Payload: p.Data[5:], Arrival: at,
 	}, at)
+}
+
+// fillUntil extends the audio with silence.
+func (in *fakeIngest) fillUntil(ms int64, at time.Time) {
+	for ms*rate/1000 > in.end {
+		in.m.Unit(&media.Unit{Track: 2, DTS: in.end, PTS: in.end, Key: true, Filler: true, Payload: in.aac.Silence(), Arrival: at}, at)
+		in.end += 1024
+	}
 }
 
 // timeline holds the findings for each second.

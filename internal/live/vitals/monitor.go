@@ -64,6 +64,8 @@ type runState struct {
 	video, audio  media.Track // the ID is 0 if there is no such track
 	videoExpected bool        // the encoder announced video
 	silence       []byte      // the silent audio frame that ingest inserts
+	hasRealAudio  bool        // the encoder has sent an audio frame
+	fillerFrames  int         // silent frames inserted since the last real one
 
 	recovering  bool  // the last keyframe was not an IDR frame
 	recoveryPTS int64 // presentation time of that keyframe
@@ -177,13 +179,28 @@ func (m *Monitor) Unit(u *media.Unit, at time.Time) {
 		m.observeVideo(u, s)
 		m.recordLead(u.DTS, r.video.Timescale, s)
 	case r.audio.ID:
-		addSaturating(&s.audioFrames, 1)
-		s.audioBytes += uint32(len(u.Payload))
-		if len(r.silence) > 0 && bytes.Equal(u.Payload, r.silence) {
-			addSaturating(&s.silentFrames, 1)
-		}
+		m.observeAudio(u, s)
 		m.recordLead(u.DTS, r.audio.Timescale, s)
 	}
+}
+
+func (m *Monitor) observeAudio(u *media.Unit, s *secondStats) {
+	r := &m.run
+	addSaturating(&s.audioFrames, 1)
+	s.audioBytes += uint32(len(u.Payload))
+	if len(r.silence) > 0 && bytes.Equal(u.Payload, r.silence) {
+		addSaturating(&s.silentFrames, 1)
+	}
+	if u.Filler {
+		r.fillerFrames++
+		return
+	}
+	// Silence before the first real frame only aligns the start of the tracks.
+	if r.hasRealAudio && r.fillerFrames > 0 {
+		addSaturating(&s.audioGaps, 1)
+		addSaturating(&s.fillerFrames, r.fillerFrames)
+	}
+	r.hasRealAudio, r.fillerFrames = true, 0
 }
 
 func (m *Monitor) observeVideo(u *media.Unit, s *secondStats) {

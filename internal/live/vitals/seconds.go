@@ -19,6 +19,8 @@ type secondStats struct {
 	keyframes     uint16
 	audioFrames   uint16 // audio frames, including silence
 	silentFrames  uint16 // silent frames that ingest inserted
+	audioGaps     uint16 // gaps in the encoder's audio that ended in this second
+	fillerFrames  uint16 // silent frames that filled those gaps
 	missingFrames uint16 // missing video frames, estimated from the frame intervals
 	irregular     uint16 // frame intervals that differ from the usual one
 	nonMultiple   uint16 // irregular intervals that are not multiples of the usual one
@@ -62,6 +64,11 @@ func (s *secondRing) sum(n int64) (t totals) {
 		if x.missingFrames > 0 {
 			t.lossySeconds++
 		}
+		t.audioGaps += int(x.audioGaps)
+		t.fillerFrames += int(x.fillerFrames)
+		if x.audioGaps > 0 {
+			t.audioGapSeconds++
+		}
 	}
 	return t
 }
@@ -73,6 +80,9 @@ type totals struct {
 	// lossySeconds counts the seconds with missing frames.
 	lossySeconds  int
 	reorderMillis int // the maximum
+
+	audioGaps, fillerFrames int
+	audioGapSeconds         int // seconds with audio gaps
 }
 
 // maxLead returns the maximum lead of the n seconds that begin at the given second, or noLead if

@@ -33,6 +33,7 @@ var findingTexts = []findingText{
 	{AudioMissing, nil, "The encoder announced audio, but no audio is arriving. Check its audio source and restart it."},
 	{AudioMismatch, nil, "The source announced {format} audio, but sends RTP payload type {type}, which cannot be used. Set it to AAC or G.711."},
 	{AudioSilent, nil, "The audio is silent. Check whether the microphone or mixer is muted."},
+	{AudioDropouts, nil, "The audio dropped out {count} times in the last 30 s ({percent} is missing), and viewers hear gaps. If the encoder is overloaded, close other programs or use a faster preset. Otherwise use a wired connection, and check the sound card."},
 	{ClockSlow, nil, "The stream is arriving {percent} slower than real time ({seconds} behind), so playback keeps buffering. The encoder or network cannot keep up: use a faster preset, a lower resolution or a lower bit rate, and close other programs."},
 	{ClockFast, nil, "The stream is arriving {percent} faster than real time ({seconds} ahead), so latency is growing. If you are streaming a file, send it in real time (ffmpeg: -re). Otherwise restart the encoder."},
 	{BitRateOverLimit, nil, "The bit rate is {actual}, above the limit of {limit}. The stream will be disconnected if this continues. Lower the encoder's bit rate."},
