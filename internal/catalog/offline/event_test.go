@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -279,6 +281,34 @@ func TestEntriesArePreviewedOnce(t *testing.T) {
 	v.wantMedia("without quorum", v.Catalog, "public 10, public 10", first, second)
 	if n := countedApplies.Load() - before; n != 1 {
 		t.Errorf("the first entry was applied %d times", n)
+	}
+}
+
+func TestReadersNeverRewindThePreview(t *testing.T) {
+	v := newCountedEvent(t)
+	ctx, stop := context.WithCancel(t.Context())
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	defer stop()
+	for range 4 {
+		readers.Go(func() {
+			for ctx.Err() == nil {
+				if err := v.queue.Read(t.Context(), func(state.Querier) error { return nil }); err != nil {
+					t.Error(err)
+					return
+				}
+				runtime.Gosched()
+			}
+		})
+	}
+	const entries = 30
+	before := countedApplies.Load()
+	for range entries {
+		_, err := v.queue.Propose(t.Context(), counted{})
+		v.must(err)
+	}
+	if n := countedApplies.Load() - before; n != entries {
+		t.Errorf("%d entries were applied %d times", entries, n)
 	}
 }
 

@@ -41,8 +41,9 @@ type Store struct {
 	path  string
 	log   *slog.Logger
 
-	writeMu sync.Mutex // held during an update, including its write
-	pending atomic.Pointer[changes]
+	changeMu sync.Mutex // held while pending is replaced
+	saveMu   sync.Mutex // held while the file is written
+	pending  atomic.Pointer[changes]
 }
 
 // Broadcasts knows what the catalog cannot learn without quorum; broadcast.Lives implements it.
@@ -98,8 +99,14 @@ func (c *changes) hasCommands() bool { return len(c.Batch.Commands)+len(c.Copies
 // update applies a change and saves it. If the disk is full, the change lasts until the
 // next restart.
 func (s *Store) update(change func(*changes)) {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
+	s.publish(change)
+	s.savePending()
+}
+
+// publish applies a change in memory.
+func (s *Store) publish(change func(*changes)) {
+	s.changeMu.Lock()
+	defer s.changeMu.Unlock()
 	old := s.pending.Load()
 	next := &changes{
 		Logins:      slices.Clone(old.Logins),
@@ -111,7 +118,12 @@ func (s *Store) update(change func(*changes)) {
 	change(next)
 	next.preview = next.Batch.oldestForm()
 	s.pending.Store(next)
-	if err := s.save(next); err != nil {
+}
+
+func (s *Store) savePending() {
+	s.saveMu.Lock()
+	defer s.saveMu.Unlock()
+	if err := s.save(s.pending.Load()); err != nil {
 		s.log.Warn("failed to save changes made without quorum", "error", err)
 	}
 }

@@ -61,6 +61,10 @@ type Queue struct {
 	committing chan struct{} // held during a commit
 	gate       gate
 	sent       sentCopies
+
+	// previewMu makes choosing a version of the queue and previewing it one step. A preview can only
+	// grow, so a reader with an older version would make the node apply the whole queue again.
+	previewMu sync.Mutex
 }
 
 // OpenWithQueue is like Open, for a catalog that reads and writes through a Queue.
@@ -86,11 +90,12 @@ func (q *Queue) Index() uint64 { return q.Node.Index() + q.store.pending.Load().
 
 // Read implements state.Reader.
 func (q *Queue) Read(ctx context.Context, f func(state.Querier) error) error {
-	pending := q.store.pending.Load()
-	if len(pending.Batch.Commands) == 0 {
+	if len(q.entries()) == 0 {
 		return q.Node.Read(ctx, f)
 	}
-	return q.Node.Preview(pending.preview, func(db state.Querier, _ any, _ error) error { return f(db) })
+	q.previewMu.Lock()
+	defer q.previewMu.Unlock()
+	return q.Node.Preview(q.store.pending.Load().preview, func(db state.Querier, _ any, _ error) error { return f(db) })
 }
 
 // AcceptsSessions reports whether broadcasts can begin, roll over and end without quorum.
@@ -162,7 +167,7 @@ func (q *Queue) proposeInOrder(ctx context.Context, c state.Command) (any, error
 }
 
 // add queues a command if it succeeds on this node, and returns its result.
-func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (value any, err error) {
+func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (any, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	e, err := q.newEntry(c)
@@ -190,12 +195,28 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (v
 	} else {
 		e.Seq, next.Queue = 1, rand.Text()
 	}
-	earlier := slices.Clip(next.Commands)
-	next.Commands = append(earlier, e)
+	next.Commands = append(slices.Clip(next.Commands), e)
 	if !fits(next.Commands, r) {
 		return nil, errNeedsQuorum
 	}
-	withdrawn := false
+	value, withdrawn, err := q.extend(ctx, next, r, before)
+	if err != nil {
+		return nil, err
+	}
+	q.store.savePending()
+	if withdrawn {
+		q.gate.resetAll()
+	}
+	return value, nil
+}
+
+// extend makes next the queue in memory, if its last entry succeeds. It returns that entry's result,
+// and whether it has withdrawn anything. before is the state that the entry was added to.
+func (q *Queue) extend(ctx context.Context, next batch, r rule, before snapshot) (value any, withdrawn bool, err error) {
+	q.previewMu.Lock()
+	defer q.previewMu.Unlock()
+	last := len(next.Commands) - 1
+	e := next.Commands[last]
 	err = q.Node.Preview(next.oldestForm(), func(db state.Querier, result any, failure error) (err error) {
 		if value, err = lastResult(result, failure, r); err != nil {
 			return err
@@ -207,13 +228,11 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (v
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	q.store.update(func(c *changes) { c.Batch.Queue, c.Batch.Commands = next.Queue, append(earlier, e) })
-	if withdrawn {
-		q.gate.resetAll()
-	}
-	return value, nil
+	commands := append(next.Commands[:last:last], e)
+	q.store.publish(func(c *changes) { c.Batch.Queue, c.Batch.Commands = next.Queue, commands })
+	return value, withdrawn, nil
 }
 
 func (q *Queue) newEntry(c state.Command) (e entry, err error) {
