@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
-	"fmt"
 )
 
 // bootTag starts ui/boot.ts, which is every page's only inline script.
@@ -17,13 +16,9 @@ const bootTag = `<script id="boot"`
 func (h *Handler) UsePush(path func(ctx context.Context, ref string) string) { h.pushPath = path }
 
 // bootSource returns the Content-Security-Policy source that allows a page's boot script.
-func bootSource(f *file) (string, error) {
-	page, err := readDecompressed(f.name)
-	if err != nil {
-		return "", fmt.Errorf("read %s: %w", f.name, err)
-	}
+func bootSource(page []byte) string {
 	_, script, _ := bytes.Cut(page, []byte(bootTag+">"))
 	script, _, _ = bytes.Cut(script, []byte("</script>"))
 	sum := sha256.Sum256(script)
-	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'", nil
+	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }

@@ -1,17 +1,16 @@
-// Builds the pages: ui (TypeScript, CSS, HTML, words) becomes dist, which the binary embeds.
+// Builds the pages: ui (TypeScript, CSS, HTML, words) becomes dist/bundle.bin, which the binary embeds.
 //
-//   node build.mjs           writes dist
-//   node build.mjs --check   builds in memory and fails if dist is not the same
+//   node build.mjs           writes the bundle
+//   node build.mjs --check   builds in memory and fails if the bundle is not the same
 //
-// The same source and the same package-lock.json give the same content, on any machine. Files are compared unpacked,
-// because zlib's output differs between processors.
+// The same source and the same package-lock.json give the same content, on any machine.
 import { build } from "esbuild";
 import { createHash } from "node:crypto";
-import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { gunzipSync, gzipSync } from "node:zlib";
 import { adminNavigation, adminPages } from "./admin.mjs";
+import { placeholder, readArchive, writeArchive } from "./archive.mjs";
 import { playerCore } from "./player.mjs";
 import { buildPlugins } from "./plugins.mjs";
 import { readLanguages, textsOf, translationScript } from "./translations.mjs";
@@ -113,7 +112,7 @@ function importsOf(page, inputs) {
 }
 
 /**
- * Adds the translation scripts to files, and returns a function that lists those a page needs. Each language has two, so that
+ * Adds the translation scripts to files, and returns their paths by language and how many a page needs. Each language has two, so that
  * viewers do not load the texts of the studio and Admin.
  */
 function addTranslations(files, inputs) {
@@ -124,10 +123,10 @@ function addTranslations(files, inputs) {
   const paths = { en: [] };
   for (const language of languages.slice(1)) {
     const scripts = groups.map((areas) => translationScript(language, areas));
-    for (const { path, content } of scripts) files.set(path, Buffer.from(content));
+    for (const [i, { path, content }] of scripts.entries()) files.push({ path, content: Buffer.from(content), id: `locales/${language.code}/${i}` });
     paths[language.code] = scripts.map(({ path }) => `/${path}`);
   }
-  return (page, code) => paths[code].slice(0, areasOf(page).every((a) => viewer.has(a)) ? 1 : 2);
+  return { paths, countFor: (page) => (areasOf(page).every((a) => viewer.has(a)) ? 1 : 2) };
 }
 
 /** Fails for a page that shows words without bringing them in: they would be missing when another language is chosen. */
@@ -150,35 +149,55 @@ async function checkWords(inputs) {
 
 const escapeHTML = (text) => text.replace(/&/g, "&amp;").replace(/</g, "&lt;").replace(/"/g, "&quot;");
 
-/** Puts partial files, addresses and words into a page. */
-async function page(name, lang, words, assetOf, scriptsOf) {
+/** Returns a page's template, which serves all languages, and adds the keys of its words to used. */
+async function page(name, used, assetOf, scriptsOf) {
   let html = await markup(name);
   html = html.replace("<!-- boot -->", () => `<script id="boot">${boot.outputFiles[0].text.trim()}</script>`);
   html = html.replace(/<!-- script (\S+) -->/, (_, entry) => scriptsOf(entry));
   html = html.replace("{{icon}}", icon);
-  html = html.replaceAll("{{lang}}", lang).replace(/\{\{asset:([^}]+)\}\}/g, (_, entry) => assetOf(entry));
+  html = html.replaceAll("{{lang}}", placeholder("@lang")).replace(/\{\{asset:([^}]+)\}\}/g, (_, entry) => assetOf(entry));
   const word = (key) => {
-    if (!Object.hasOwn(words, key)) throw new Error(`${name}.html: locales/${lang}.json has no "${key}"`);
-    return escapeHTML(words[key]);
+    if (!Object.hasOwn(english, key)) throw new Error(`${name}.html: locales/en has no "${key}"`);
+    used.add(key);
+    return placeholder(key);
   };
   html = html.replace(/(<([a-z0-9]+)[^>]*? data-t="([^"]+)"[^>]*>)(<\/\2>)/g, (_, open, tag, key, close) => open + word(key) + close);
   return html.replace(/ data-t-label="([^"]+)"/g, (all, key) => `${all} aria-label="${word(key)}"`);
 }
 
+/** Returns what the server puts into the pages' templates for a language. */
+function pageTexts(language, used, scripts) {
+  const words = { ...english, ...textsOf(language) };
+  const tags = scripts.map((src) => `<script type="module" src="${src}"></script>\n`);
+  const texts = { "@lang": language.code, "@translations1": tags.slice(0, 1).join(""), "@translations2": tags.join("") };
+  for (const key of [...used].sort()) texts[key] = escapeHTML(words[key]);
+  return { path: `texts/${language.code}.json`, content: Buffer.from(JSON.stringify(texts)) };
+}
+
+/** Describes one of esbuild's files for writeArchive. Each source file is in one output, so it can serve as the ID. */
+function assetFile(output, metafile) {
+  const path = relative(dist, output.path);
+  const { entryPoint, inputs, imports } = metafile.outputs[`dist/${path}`];
+  const sources = Object.keys(inputs).sort();
+  const isLibrary = imports.length === 0 && sources.every((source) => source.startsWith("node_modules/"));
+  const id = entryPoint ? `entry/${entryPoint}` : (sources[0] ?? "esbuild/runtime");
+  return { path, content: Buffer.from(output.contents), id, gzip: isLibrary || path.endsWith(".mp4") };
+}
+
 async function make() {
   const { outputFiles, metafile } = await bundle();
-  const files = new Map(outputFiles.map((f) => [relative(dist, f.path), Buffer.from(f.contents)]));
+  const files = outputFiles.map((output) => assetFile(output, metafile));
   const outputs = Object.entries(metafile.outputs).map(([path, o]) => ({ ...o, path: path.replace(/^dist\//, "") }));
   const outputOf = (entry) => {
     const found = outputs.find((o) => o.entryPoint === entry && !o.path.endsWith(".map"));
     if (!found) throw new Error(`nothing was built from ${entry}`);
     return found;
   };
-  for (const [name, content] of await buildPlugins(here, browsers)) files.set(name, content);
+  for (const [path, content] of await buildPlugins(here, browsers)) files.push({ path, content });
   await checkWords(metafile.inputs);
   const notices = await thirdParty(metafile.inputs);
   const noticesName = `assets/third-party-${createHash("sha256").update(notices).digest("hex").slice(0, 8).toUpperCase()}.txt`;
-  files.set(noticesName, Buffer.from(notices));
+  files.push({ path: noticesName, content: Buffer.from(notices), id: "licences/all", gzip: true });
 
   const assetOf = (entry) => "/" + (entry === "third-party.txt" ? noticesName : outputOf(entry).path);
   const scriptsOf = (entry) => {
@@ -189,52 +208,32 @@ async function make() {
     const src = hasCode ? `/${main.path}` : shared.shift();
     return [`<script type="module" src="${src}"></script>`, ...shared.map((s) => `<link rel="modulepreload" href="${s}">`)].join("\n");
   };
-  const translationsOf = addTranslations(files, metafile.inputs);
+  const translations = addTranslations(files, metafile.inputs);
+  const used = new Set();
   for (const p of pages) {
-    const menu = Object.fromEntries(languages.map(({ code, name, notice }) => [code, { name, notice, scripts: translationsOf(p, code) }]));
+    const count = translations.countFor(p);
+    const menu = Object.fromEntries(languages.map(({ code, name, notice }) => [code, { name, notice, scripts: translations.paths[code].slice(0, count) }]));
     const meta = `<meta name="languages" content="${escapeHTML(JSON.stringify(menu))}">`;
-    for (const language of languages) {
-      // Module scripts run in order, so the page starts with its translations loaded.
-      const translations = menu[language.code].scripts.map((src) => `<script type="module" src="${src}"></script>`);
-      const scripts = (entry) => [meta, ...translations, scriptsOf(entry)].join("\n");
-      const words = { ...english, ...textsOf(language) };
-      files.set(`${language.code}/${p}.html`, Buffer.from(await page(p, language.code, words, assetOf, scripts)));
-    }
+    // Module scripts run in order, so the page starts with its translations loaded.
+    const scripts = (entry) => `${meta}\n${placeholder(`@translations${count}`)}${scriptsOf(entry)}`;
+    files.push({ path: `pages/${p}.html`, content: Buffer.from(await page(p, used, assetOf, scripts)) });
   }
+  for (const language of languages) files.push(pageTexts(language, used, translations.paths[language.code]));
   return files;
 }
 
-async function existing() {
-  const files = new Map();
-  for (const entry of await readdir(dist, { recursive: true, withFileTypes: true }).catch(() => [])) {
-    if (!entry.isFile()) continue;
-    const path = join(entry.parentPath ?? entry.path, entry.name);
-    files.set(relative(dist, path).replace(/\.gz$/, ""), gunzipSync(await readFile(path)));
-  }
-  return files;
-}
-
-function differences(built, there) {
-  const names = new Set([...built.keys(), ...there.keys()]);
-  return [...names].filter((n) => !built.get(n)?.equals(there.get(n) ?? Buffer.alloc(0))).sort();
-}
-
-const built = await make();
-const differ = differences(built, await existing());
-if (process.argv.includes("--check")) {
-  if (differ.length > 0) {
-    console.error(`dist is out of date: ${differ.join(", ")}\nRun "npm ci && npm run build" in internal/web and commit dist.`);
-    process.exit(1);
-  }
-  console.log(`dist is up to date: ${built.size} files`);
-} else if (differ.length > 0) {
+const archivePath = join(dist, "bundle.bin");
+const existing = await readFile(archivePath).catch(() => Buffer.alloc(0));
+const earlier = readArchive(existing);
+const built = writeArchive(await make(), earlier);
+if (built.equals(existing)) {
+  console.log(`dist is up to date: ${earlier.size} files`);
+} else if (process.argv.includes("--check")) {
+  console.error('dist is out of date. Run "make web" and commit internal/web/dist.');
+  process.exit(1);
+} else {
   await rm(dist, { recursive: true, force: true });
-  for (const [name, content] of built) {
-    const path = join(dist, `${name}.gz`);
-    await mkdir(dirname(path), { recursive: true });
-    await writeFile(path, gzipSync(content, { level: 9 }));
-  }
-  for (const [name, content] of [...built].sort()) {
-    console.log(`${String(content.length).padStart(8)} ${String(gzipSync(content, { level: 9 }).length).padStart(7)}  ${name}`);
-  }
+  await mkdir(dist);
+  await writeFile(archivePath, built);
+  console.log(`wrote dist/bundle.bin: ${built.length} bytes`);
 }

@@ -3,11 +3,11 @@ package web
 import (
 	"bytes"
 	"crypto/sha256"
-	"embed"
-	"encoding/hex"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
-	"io/fs"
+	"maps"
 	"net"
 	"net/http"
 	"path"
@@ -22,28 +22,35 @@ import (
 	"shoal/internal/sys/memo"
 )
 
-//go:embed dist
-var dist embed.FS
-
 // bundle indexes the embedded files.
 type bundle struct {
 	languages  []string         // available languages, the default first
 	pages      map[string]*file // by language and name: "fr/watch"
 	assets     map[string]*file // by name with hash: "watch-4F2A91CC.js"
+	plugins    []*file          // the output of plugins.mjs
 	bootSource string
 	rendered   memo.Cache[pageKey, *renderedPage]
 }
 
-// file is one embedded file, gzip-compressed.
+// file is an asset, a page in one language, or a file of the plugin runtime.
 type file struct {
-	name        string // path in the bundle
-	contentType string // Content-Type
-	etag        string
-	// content returns the compressed bytes. They are copied from the binary on first use.
-	content func() ([]byte, error)
+	*entry
+	assetNames map[string]string                 // by ID
+	texts      func() (map[string]string, error) // nil unless the file is a page
+
+	once    sync.Once // guards the fields below
+	encoded encodedFile
+	err     error
 }
 
-// pageNames are the pages that each language must have.
+// encodedFile is a file that is ready to be sent.
+type encodedFile struct {
+	contentType string
+	gzipped     []byte
+	etag        string // only for pages
+}
+
+// pageNames are the pages that the bundle must have.
 var pageNames = []string{
 	"home", "watch", "embed", "channel", "search", "about", "notfound", "login", "setup",
 	"searchindex", "searchadmin",
@@ -63,81 +70,127 @@ var contentTypes = map[string]string{
 	".txt":  "text/plain; charset=utf-8",
 }
 
-func openBundle(fsys fs.FS) (*bundle, error) {
-	b := &bundle{languages: []string{"en"}, pages: map[string]*file{}, assets: map[string]*file{}}
-	b.rendered = memo.New[pageKey, *renderedPage](cachedPages)
-	buf := make([]byte, 32<<10) // shared by hundreds of files
-	err := fs.WalkDir(fsys, "dist", func(name string, d fs.DirEntry, err error) error {
-		if name == pluginDir {
-			return fs.SkipDir
-		}
-		if err != nil || d.IsDir() {
-			return err
-		}
-		f, err := openFile(fsys, name, buf)
-		if err != nil {
-			return err
-		}
-		dir, base := path.Split(strings.TrimSuffix(strings.TrimPrefix(name, "dist/"), ".gz"))
-		if dir == "assets/" {
-			b.assets[base] = f
-		} else {
-			b.pages[dir+strings.TrimSuffix(base, ".html")] = f
-			if lang := strings.TrimSuffix(dir, "/"); !slices.Contains(b.languages, lang) {
-				b.languages = append(b.languages, lang)
-			}
-		}
-		return nil
-	})
+// openBundle indexes an archive. It leaves all work on a file's content to the file's first use.
+func openBundle(archive []byte) (*bundle, error) {
+	b, err := indexBundle(archive)
 	if err != nil {
-		return nil, fmt.Errorf("read web UI bundle: %w", err)
+		return nil, fmt.Errorf("read web UI bundle (run \"make web\"): %w", err)
 	}
-	for _, lang := range b.languages {
-		for _, p := range pageNames {
-			if b.pages[lang+"/"+p] == nil {
-				return nil, fmt.Errorf("web UI bundle is missing %s/%s.html: run \"npm ci && npm run build\" in internal/web", lang, p)
-			}
-		}
-	}
-	b.bootSource, err = bootSource(b.pages["en/home"])
-	return b, err
+	return b, nil
 }
 
-func openFile(fsys fs.FS, name string, buf []byte) (*file, error) {
-	plain, ok := strings.CutSuffix(name, ".gz")
-	contentType := contentTypes[path.Ext(plain)]
-	if !ok || contentType == "" {
-		return nil, fmt.Errorf("unexpected file %s in web UI bundle: run \"npm ci && npm run build\" in internal/web", name)
-	}
-	src, err := fsys.Open(name)
+func indexBundle(archive []byte) (*bundle, error) {
+	entries, err := readArchive(archive)
 	if err != nil {
 		return nil, err
 	}
-	defer src.Close()
-	sum := sha256.New()
-	if _, err := io.CopyBuffer(sum, src, buf); err != nil {
+	b := &bundle{
+		languages: []string{"en"},
+		pages:     map[string]*file{},
+		assets:    map[string]*file{},
+		rendered:  memo.New[pageKey, *renderedPage](cachedPages),
+	}
+	assetNames := map[string]string{}
+	templates := map[string]*entry{}
+	texts := map[string]func() (map[string]string, error){}
+	for i := range entries {
+		e := &entries[i]
+		dir, name, _ := strings.Cut(e.path, "/")
+		switch {
+		case dir == "assets" && contentTypes[path.Ext(name)] != "":
+			assetNames[e.id] = name
+			b.assets[name] = &file{entry: e, assetNames: assetNames}
+		case dir == "pages":
+			templates[strings.TrimSuffix(name, ".html")] = e
+		case dir == "texts":
+			texts[strings.TrimSuffix(name, ".json")] = sync.OnceValues(e.parseTexts)
+		case dir == "plugins":
+			b.plugins = append(b.plugins, &file{entry: e})
+		default:
+			return nil, fmt.Errorf("unexpected file %s", e.path)
+		}
+	}
+	for _, lang := range slices.Sorted(maps.Keys(texts)) {
+		if !slices.Contains(b.languages, lang) {
+			b.languages = append(b.languages, lang)
+		}
+		for name, template := range templates {
+			b.pages[lang+"/"+name] = &file{entry: template, assetNames: assetNames, texts: texts[lang]}
+		}
+	}
+	for _, name := range pageNames {
+		if b.pages["en/"+name] == nil {
+			return nil, fmt.Errorf("missing page %s", name)
+		}
+	}
+	b.bootSource = bootSource(templates["home"].data)
+	return b, nil
+}
+
+// ThirdPartyNotices returns the licences of the libraries that the web UI includes.
+func ThirdPartyNotices() ([]byte, error) {
+	b, err := openBundle(dist)
+	if err != nil {
 		return nil, err
 	}
-	etag := `W/"` + hex.EncodeToString(sum.Sum(nil)[:12]) + `"` // weak: the same for both encodings
-	content := sync.OnceValues(func() ([]byte, error) { return fs.ReadFile(fsys, name) })
-	return &file{name: name, contentType: contentType, etag: etag, content: content}, nil
+	for name, f := range b.assets {
+		if strings.HasPrefix(name, "third-party-") {
+			return f.plain()
+		}
+	}
+	return nil, errors.New("web UI bundle has no third-party notices")
+}
+
+func (e *entry) parseTexts() (map[string]string, error) {
+	var texts map[string]string
+	err := json.Unmarshal(e.data, &texts)
+	return texts, err
+}
+
+// plain returns the file's content in a new slice.
+func (f *file) plain() ([]byte, error) {
+	if f.gzipped {
+		return decompress(f.data)
+	}
+	if f.texts == nil {
+		return expand(f.data, f.assetNames)
+	}
+	texts, err := f.texts()
+	if err != nil {
+		return nil, err
+	}
+	return expand(f.data, texts, f.assetNames)
+}
+
+// encode compresses the file once. The requests of a crowd wait for the first one's result.
+func (f *file) encode() (*encodedFile, error) {
+	f.once.Do(func() {
+		f.encoded.contentType = contentTypes[path.Ext(f.path)]
+		if f.gzipped {
+			f.encoded.gzipped = f.data
+			return
+		}
+		var plain []byte
+		plain, f.err = f.plain()
+		f.encoded.gzipped = compress(plain)
+		if f.texts != nil {
+			f.encoded.etag = fmt.Sprintf(`W/"%.12x"`, sha256.Sum256(plain)) // weak: the same for both encodings
+		}
+	})
+	return &f.encoded, f.err
 }
 
 // send writes the file as the response. The file stays compressed if the client accepts gzip, as
 // all browsers do. Otherwise send decompresses it.
-func (f *file) send(w http.ResponseWriter, r *http.Request, status int) error {
-	content, err := f.content()
-	if err != nil {
-		return err
-	}
+func (f *encodedFile) send(w http.ResponseWriter, r *http.Request, status int) error {
 	header := w.Header()
 	header.Add("Vary", "Accept-Encoding")
 	header.Set("Content-Type", f.contentType)
 	if acceptsGzip(r.Header.Get("Accept-Encoding")) {
 		header.Set("Content-Encoding", "gzip")
-		return writeResponse(w, r, status, net.Buffers{content})
+		return writeResponse(w, r, status, net.Buffers{f.gzipped})
 	}
-	unpacked, err := gzip.NewReader(bytes.NewReader(content))
+	unpacked, err := gzip.NewReader(bytes.NewReader(f.gzipped))
 	if err != nil {
 		return err
 	}

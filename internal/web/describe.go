@@ -18,8 +18,7 @@ func (h *Handler) UseMetadata(head func(r *http.Request, kind Kind, ref string) 
 func (h *Handler) sendCustomized(w http.ResponseWriter, r *http.Request, f *file, c customization, state []byte, status int) {
 	page, err := h.files.render(f, c)
 	if err != nil {
-		h.log.ErrorContext(r.Context(), "failed to add page metadata", "page", f.name, "error", err)
-		h.send(w, r, f, status)
+		h.bundleError(w, r, err)
 		return
 	}
 	header := w.Header()
@@ -37,7 +36,7 @@ func (h *Handler) sendCustomized(w http.ResponseWriter, r *http.Request, f *file
 			return
 		}
 	}
-	header.Set("Content-Type", f.contentType)
+	header.Set("Content-Type", contentTypes[".html"])
 	encode := page.plain
 	if acceptsGzip(r.Header.Get("Accept-Encoding")) {
 		header.Set("Content-Encoding", "gzip")

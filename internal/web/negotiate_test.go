@@ -5,7 +5,6 @@ package web
 import (
 	"slices"
 	"testing"
-	"testing/fstest"
 )
 
 func TestPreferred(t *testing.T) {
@@ -60,19 +59,4 @@ func FuzzParseAccept(f *testing.F) {
 			}
 		}
 	})
-}
-
-// TestIncompleteBundle checks that a broken bundle fails at startup rather than on a viewer's
-// request.
-func TestIncompleteBundle(t *testing.T) {
-	for name, files := range map[string]fstest.MapFS{
-		"nothing":        {"dist/en/home.html.gz": {}},
-		"not compressed": {"dist/en/home.html": {}},
-		"unknown kind":   {"dist/assets/x.exe.gz": {}},
-		"no folder":      {},
-	} {
-		if _, err := openBundle(files); err == nil {
-			t.Errorf("%s: no error", name)
-		}
-	}
 }

@@ -65,18 +65,23 @@ func (h *Handler) servePage(w http.ResponseWriter, r *http.Request, name string,
 		h.sendCustomized(w, r, f, c, nil, status)
 		return
 	}
+	page, err := f.encode()
+	if err != nil {
+		h.bundleError(w, r, err)
+		return
+	}
 	header := w.Header()
 	if status == http.StatusOK {
-		header.Set("ETag", f.etag)
+		header.Set("ETag", page.etag)
 		// Do not send a 304 in a cluster. The browser would keep its old Content-Security-Policy,
 		// which may lack the current nodes.
-		if etagMatches(r.Header.Get("If-None-Match"), f.etag) && len(h.serverURLs(r)) == 0 {
+		if etagMatches(r.Header.Get("If-None-Match"), page.etag) && len(h.serverURLs(r)) == 0 {
 			header.Add("Vary", "Accept-Encoding")
 			w.WriteHeader(http.StatusNotModified)
 			return
 		}
 	}
-	h.send(w, r, f, status)
+	h.send(w, r, page, status)
 }
 
 // asset serves a file with a content hash in its name, which can be cached forever.
@@ -86,12 +91,23 @@ func (h *Handler) asset(w http.ResponseWriter, r *http.Request) {
 		h.servePage(w, r, "notfound", http.StatusNotFound)
 		return
 	}
+	asset, err := f.encode()
+	if err != nil {
+		h.bundleError(w, r, err)
+		return
+	}
 	w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
-	h.send(w, r, f, http.StatusOK)
+	h.send(w, r, asset, http.StatusOK)
 }
 
-func (h *Handler) send(w http.ResponseWriter, r *http.Request, f *file, status int) {
+func (h *Handler) send(w http.ResponseWriter, r *http.Request, f *encodedFile, status int) {
 	if err := f.send(w, r, status); err != nil {
 		h.log.DebugContext(r.Context(), "failed to write response", "path", r.URL.Path, "error", err)
 	}
+}
+
+// bundleError reports a file that the web UI's build has left unusable.
+func (h *Handler) bundleError(w http.ResponseWriter, r *http.Request, err error) {
+	h.log.ErrorContext(r.Context(), "failed to read web UI bundle", "route", r.Pattern, "error", err)
+	http.Error(w, "Internal server error.", http.StatusInternalServerError)
 }

@@ -6,20 +6,12 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
-	"io"
-	"io/fs"
 	"net/http"
-	"path"
 	"slices"
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/klauspost/compress/gzip"
 )
-
-// pluginDir holds the output of plugins.mjs.
-const pluginDir = "dist/plugins"
 
 // AllowsTheme reports whether the page at a path may load a theme. The admin, login, setup and
 // welcome pages never load a theme, so that an administrator can always remove a broken theme.
@@ -37,14 +29,15 @@ type pluginFile struct {
 // mountPlugins serves the plugin runtime and the bundled plugin. Each file is built on first use.
 func (h *Handler) mountPlugins() {
 	for name, build := range map[string]func() (pluginFile, error){
-		"frame": buildFrame, "host.css": buildHostStyle, "annotations.zip": buildAnnotations,
+		"frame":           h.files.buildFrame,
+		"host.css":        h.files.buildHostStyle,
+		"annotations.zip": h.files.buildAnnotations,
 	} {
 		load := sync.OnceValues(build)
 		h.mux.HandleFunc("GET /plugins/"+name, func(w http.ResponseWriter, r *http.Request) {
 			f, err := load()
 			if err != nil {
-				h.log.ErrorContext(r.Context(), "failed to read web UI bundle", "file", name, "error", err)
-				http.Error(w, "Internal server error.", http.StatusInternalServerError)
+				h.bundleError(w, r, err)
 				return
 			}
 			if f.policy != "" {
@@ -61,8 +54,8 @@ func (h *Handler) mountPlugins() {
 // buildFrame returns the document that runs one plugin. Its policy gives it an opaque origin and no
 // network access, and the plugin's worker inherits both. The script is inline, because allowing
 // 'self' would let a plugin send requests to the node.
-func buildFrame() (pluginFile, error) {
-	script, err := readDecompressed(pluginDir + "/frame.js.gz")
+func (b *bundle) buildFrame() (pluginFile, error) {
+	script, err := b.readPlugin("frame.js")
 	sum := sha256.Sum256(script)
 	return pluginFile{
 		contentType: contentTypes[".html"],
@@ -72,26 +65,26 @@ func buildFrame() (pluginFile, error) {
 	}, err
 }
 
-func buildHostStyle() (pluginFile, error) {
-	css, err := readDecompressed(pluginDir + "/host.css.gz")
+func (b *bundle) buildHostStyle() (pluginFile, error) {
+	css, err := b.readPlugin("host.css")
 	return pluginFile{contentType: contentTypes[".css"], content: css}, err
 }
 
 // buildAnnotations zips the bundled annotations plugin, which is then installed like any other
 // archive.
-func buildAnnotations() (pluginFile, error) {
-	names, err := fs.Glob(dist, pluginDir+"/annotations/*.gz")
-	if err != nil {
-		return pluginFile{}, err
-	}
+func (b *bundle) buildAnnotations() (pluginFile, error) {
 	var archive bytes.Buffer
 	z := zip.NewWriter(&archive)
-	for _, name := range names {
-		content, err := readDecompressed(name)
+	for _, f := range b.plugins {
+		name := strings.TrimPrefix(f.path, "plugins/")
+		if !strings.HasPrefix(name, "annotations/") {
+			continue
+		}
+		content, err := f.plain()
 		if err != nil {
 			return pluginFile{}, err
 		}
-		w, err := z.Create("annotations/" + strings.TrimSuffix(path.Base(name), ".gz"))
+		w, err := z.Create(name)
 		if err != nil {
 			return pluginFile{}, err
 		}
@@ -99,18 +92,16 @@ func buildAnnotations() (pluginFile, error) {
 			return pluginFile{}, err
 		}
 	}
-	err = z.Close()
+	err := z.Close()
 	return pluginFile{contentType: "application/zip", content: archive.Bytes()}, err
 }
 
-func readDecompressed(name string) ([]byte, error) {
-	packed, err := dist.ReadFile(name)
-	if err != nil {
-		return nil, err
+// readPlugin returns the content of a file that plugins.mjs has built.
+func (b *bundle) readPlugin(name string) ([]byte, error) {
+	for _, f := range b.plugins {
+		if f.path == "plugins/"+name {
+			return f.plain()
+		}
 	}
-	r, err := gzip.NewReader(bytes.NewReader(packed))
-	if err != nil {
-		return nil, err
-	}
-	return io.ReadAll(r)
+	return nil, fmt.Errorf("missing file plugins/%s", name)
 }

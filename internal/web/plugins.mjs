@@ -1,10 +1,10 @@
-// Builds dist/plugins: the sandbox's script, the style sheet of panels and overlays, and the bundled
-// annotations plugin. plugins.go serves them.
+// Builds the bundle's plugins folder: the sandbox's script, the style sheet of panels and overlays, and
+// the bundled annotations plugin. plugins.go serves them.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { build } from "esbuild";
 
-/** Returns the files by their path in dist. */
+/** Returns the files by their path in the bundle. */
 export async function buildPlugins(here, browsers) {
   const dir = join(here, "ui/plugins");
   const bundle = async (entry, options) => {

@@ -38,7 +38,7 @@ type renderedPage struct {
 // render applies a customization to a page, unless the result is cached.
 func (b *bundle) render(f *file, c customization) (*renderedPage, error) {
 	return memo.Load(b.rendered, 0, pageKey{file: f, customization: c}, func() (*renderedPage, error) {
-		page, err := readDecompressed(f.name)
+		page, err := f.plain()
 		if err != nil {
 			return nil, err
 		}

@@ -1,7 +1,7 @@
 // Package web serves the web UI: the home, watch, embed, channel, account and login pages, the
 // studio, a user's videos and the admin pages, in several languages. The TypeScript source is in
-// ui. The binary embeds the precompressed bundle in dist. "npm run build" generates the bundle, and
-// "npm run check" compares it with the source.
+// ui. The binary embeds the bundle in dist. "make web" generates the bundle, and "make lint-web"
+// compares it with the source.
 //
 // Pages contain no secrets. They load their data from the API in federation/rest, which checks
 // access, and a player's page includes the API's first replies to a guest. Pages load nothing from

@@ -4,7 +4,6 @@ package main
 
 import (
 	"bytes"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +15,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"shoal/internal/web"
 )
 
 func main() {
@@ -55,7 +56,7 @@ func generate(root string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	pages, err := pageNotices(root)
+	pages, err := web.ThirdPartyNotices()
 	if err != nil {
 		return nil, err
 	}
@@ -180,29 +181,4 @@ func groupByLicence(mods []licensedModule) []licenceGroup {
 		groups[i].names = append(groups[i].names, names...)
 	}
 	return groups
-}
-
-// pageNotices returns the third-party notices that the web UI's build generated.
-func pageNotices(root string) ([]byte, error) {
-	names, err := filepath.Glob(filepath.Join(root, "internal", "web", "dist", "assets", "third-party-*.txt.gz"))
-	if err != nil {
-		return nil, fmt.Errorf("find the web UI's notices: %w", err)
-	}
-	if len(names) != 1 {
-		return nil, fmt.Errorf("find the web UI's notices: found %d files, want one; run make web", len(names))
-	}
-	f, err := os.Open(names[0])
-	if err != nil {
-		return nil, fmt.Errorf("read the web UI's notices: %w", err)
-	}
-	defer f.Close()
-	z, err := gzip.NewReader(f)
-	if err != nil {
-		return nil, fmt.Errorf("read the web UI's notices: %w", err)
-	}
-	text, err := io.ReadAll(z)
-	if err != nil {
-		return nil, fmt.Errorf("read the web UI's notices: %w", err)
-	}
-	return text, nil
 }
