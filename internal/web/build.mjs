@@ -13,7 +13,7 @@ import { adminNavigation, adminPages } from "./admin.mjs";
 import { placeholder, readArchive, writeArchive } from "./archive.mjs";
 import { playerCore } from "./player.mjs";
 import { buildPlugins } from "./plugins.mjs";
-import { readLanguages, textsOf, translationScript } from "./translations.mjs";
+import { readLanguages, textsOf, translationScript, writeKeyType } from "./translations.mjs";
 
 const here = dirname(fileURLToPath(import.meta.url));
 const dist = join(here, "dist");
@@ -222,6 +222,7 @@ async function make() {
   return files;
 }
 
+await writeKeyType(join(here, "ui/locales"));
 const archivePath = join(dist, "bundle.bin");
 const existing = await readFile(archivePath).catch(() => Buffer.alloc(0));
 const earlier = readArchive(existing);

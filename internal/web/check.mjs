@@ -8,8 +8,9 @@
 // why that is safe in a comment: `// compat: Interface.member reason`. Naming an interface covers
 // all its members.
 import { createRequire } from "node:module";
-import { dirname, relative } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { writeKeyType } from "./translations.mjs";
 
 const require = createRequire(import.meta.url);
 const ts = require("typescript");
@@ -43,6 +44,7 @@ for (const [owner, members] of Object.entries(interfaces)) {
 // Type queries are slow, so only these names are looked up.
 const suspects = new Set([...gaps.keys()].map((api) => api.replace(/^.*\.|_static$/g, "")));
 
+await writeKeyType(join(here, "ui/locales"));
 const config = ts.parseJsonConfigFileContent(require("./tsconfig.json"), ts.sys, here);
 const files = process.argv.length > 2 ? process.argv.slice(2) : config.fileNames;
 const options = { ...config.options, allowJs: true, skipLibCheck: true };
