@@ -257,6 +257,11 @@ func (n *Node) Preview(c state.Command, f func(q state.Querier, value any, failu
 // Index implements state.Reader.
 func (n *Node) Index() uint64 { return n.machine.Index() }
 
+// NotifyChanges implements state.Notifier.
+func (n *Node) NotifyChanges(ctx context.Context, c chan<- struct{}) bool {
+	return n.machine.NotifyChanges(ctx, c)
+}
+
 // Hash returns the checksum of the state and the log index at which it was computed. All nodes have
 // the same checksum at the same index; see package fsm.
 func (n *Node) Hash(ctx context.Context) (hash string, index uint64, err error) {

@@ -174,7 +174,7 @@ func (a *Agent) updatePeers(ctx context.Context) {
 
 // trackMembers watches the membership, announces this node's record and renews its certificate.
 func (a *Agent) trackMembers(ctx context.Context) error {
-	tick := retry.Tick(membershipPollInterval)
+	tick := retry.NewTicker(membershipPollInterval)
 	var lastIndex uint64
 	var lastAnnounce, lastAddressCheck time.Time
 	addresses := a.addresses()
@@ -214,7 +214,7 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 			}
 		}
 		select {
-		case <-tick:
+		case <-tick.Next():
 		case <-a.node.Changed():
 		case <-ctx.Done():
 			a.updatePeers(context.WithoutCancel(ctx))

@@ -59,7 +59,7 @@ func New(c Cluster, replaceAfter time.Duration, log *slog.Logger) *Pilot {
 // Run adjusts the cluster until ctx ends. It is idle while the node is not the leader.
 func (p *Pilot) Run(ctx context.Context) error {
 	var checkedIndex uint64
-	tick := retry.Tick(stepInterval)
+	tick := retry.NewTicker(stepInterval)
 	for {
 		changed := p.cluster.Changed()
 		if !p.cluster.Leads() {
@@ -73,7 +73,7 @@ func (p *Pilot) Run(ctx context.Context) error {
 		}
 		checkedIndex = p.step(ctx, checkedIndex)
 		select {
-		case <-tick:
+		case <-tick.Next():
 		case <-changed:
 		case <-ctx.Done():
 			return nil

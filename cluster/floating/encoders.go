@@ -39,10 +39,12 @@ type encoderResetter struct {
 // run calls step periodically while this node holds the address, until ctx ends.
 func (s *encoderResetter) run(ctx context.Context) {
 	s.loadStored = siteconfig.Cached[[]encoderConn](s.manager.settings, encodersSetting)
-	for tick := time.Tick(sampleInterval); ; {
+	var tick <-chan time.Time // nil until this node first takes the address
+	for {
 		select {
 		case <-s.manager.acquired:
 			s.remaining = map[encoderConn]int{}
+			tick = time.Tick(sampleInterval)
 		case <-tick:
 		case <-ctx.Done():
 			return

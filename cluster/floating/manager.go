@@ -104,14 +104,25 @@ func (m *Manager) apply(stored *storedSetting) {
 func (m *Manager) Run(ctx context.Context, n Node) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	repeat := func(interval time.Duration, step func()) {
-		for range retry.Poll(ctx, interval) {
-			step()
+	settingChanged := make(chan struct{}, 1)
+	wg.Go(func() {
+		siteconfig.Watch(ctx, m.settings, settingName, func(stored *storedSetting) {
+			m.apply(stored)
+			retry.Wake(settingChanged)
+		})
+	})
+	wg.Go(func() {
+		hasAddress := func() bool { return m.Setting().Address.IsValid() }
+		m.sampleNode(n)
+		for range retry.WhileBusy(ctx, sampleInterval, hasAddress, settingChanged) {
+			m.sampleNode(n)
 		}
-	}
-	wg.Go(func() { siteconfig.Watch(ctx, m.settings, settingName, m.apply) })
-	wg.Go(func() { repeat(sampleInterval, func() { m.sampleNode(n) }) })
-	wg.Go(func() { repeat(syncInterval, func() { m.replicateConfig(ctx) }) })
+	})
+	wg.Go(func() {
+		for range retry.Poll(ctx, syncInterval) {
+			m.replicateConfig(ctx)
+		}
+	})
 	wg.Go(func() { (&encoderResetter{manager: m, node: n}).run(ctx) })
 	return m.Keeper.Run(ctx)
 }

@@ -129,7 +129,7 @@ func (m *Machine) tryBatch(entries []entry, results []any) error {
 	b := &batch{m: m, w: m.w, stateSummary: *m.current.Load()}
 	err := b.run(entries, results)
 	if err == nil {
-		m.current.Store(&b.stateSummary)
+		m.setCurrent(&b.stateSummary)
 		for _, cp := range b.checkpoints {
 			m.recent.add(cp)
 		}
@@ -144,7 +144,7 @@ func (m *Machine) tryBatch(entries []entry, results []any) error {
 			return fmt.Errorf("%v; reload state after the failure: %v", err, loadErr)
 		}
 		if current.applied == b.applied {
-			m.current.Store(current)
+			m.setCurrent(current)
 			return b.stopErr
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/sys/atomicfile"
+	"shoal/internal/sys/retry"
 )
 
 // maxReaders is the maximum number of concurrent read transactions; further transactions wait. Each
@@ -49,10 +50,12 @@ type Machine struct {
 	migrating atomic.Bool // the current batch changes the schema
 
 	current atomic.Pointer[stateSummary] // as of the last commit; set while holding writeMu
+	changes retry.Wakers                 // woken after current is set
 
 	// poolMu is read-locked to use the pool, and write-locked to replace or close it.
 	poolMu sync.RWMutex
 	pool   *sql.DB
+	tables *tableCache // replaced with the pool
 	closed bool
 
 	closing   chan struct{}
@@ -72,6 +75,7 @@ type stateSummary struct {
 var (
 	_ raft.BatchingFSM = (*Machine)(nil)
 	_ state.Reader     = (*Machine)(nil)
+	_ state.Notifier   = (*Machine)(nil)
 )
 
 // Open opens or creates the database at path and verifies all of it; see the package comment. It
@@ -126,11 +130,17 @@ func (m *Machine) connect() error {
 		_ = w.close()
 		return err
 	}
-	m.current.Store(current)
+	m.setCurrent(current)
 	m.recent = recentHashes{}
 	m.recent.add(current.checkpoint)
 	m.pool = openPool(maxReaders, newDriver(), dsn(m.path, readerPragmas, exclusiveVFS))
+	m.tables = &tableCache{finalVersions: state.Versions{Schemas: m.reg.Versions().Schemas}}
 	return nil
+}
+
+func (m *Machine) setCurrent(s *stateSummary) {
+	m.current.Store(s)
+	m.changes.Wake()
 }
 
 // create initializes an empty database in one transaction.
@@ -200,6 +210,12 @@ func (m *Machine) Time() time.Time {
 
 // Index implements state.Reader. It is the same as Applied.
 func (m *Machine) Index() uint64 { return m.Applied() }
+
+// NotifyChanges implements state.Notifier.
+func (m *Machine) NotifyChanges(ctx context.Context, c chan<- struct{}) bool {
+	m.changes.Add(ctx, c)
+	return true
+}
 
 // Versions returns the active versions. The caller must not modify the result.
 func (m *Machine) Versions() state.Versions { return m.current.Load().versions }

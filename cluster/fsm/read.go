@@ -23,7 +23,7 @@ func (m *Machine) Read(ctx context.Context, f func(state.Querier) error) error {
 		return fmt.Errorf("read database: %w", err)
 	}
 	defer tx.Rollback() //nolint:errcheck // it only reads
-	if err := f(tx); err != nil {
+	if err := f(m.tables.wrap(tx, m.Versions())); err != nil {
 		if isCorrupt(err) {
 			m.stop(damagedError(m.path, err.Error()))
 		}

@@ -5,9 +5,17 @@ import (
 	"fmt"
 )
 
+// tableCache is a Querier that can answer HasTable without a query.
+type tableCache interface {
+	HasTable(ctx context.Context, name string) (bool, error)
+}
+
 // HasTable reports whether a table exists. During a rolling upgrade, a new table appears only once
 // all nodes support it.
 func HasTable(ctx context.Context, q Querier, name string) (exists bool, err error) {
+	if cache, ok := q.(tableCache); ok {
+		return cache.HasTable(ctx, name)
+	}
 	if err := q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?)`, name).Scan(&exists); err != nil {
 		return false, fmt.Errorf("look up table %s: %w", name, err)
 	}
@@ -38,6 +46,10 @@ func (r tableReader) Read(ctx context.Context, f func(Querier) error) error {
 		}
 		return f(q)
 	})
+}
+
+func (r tableReader) NotifyChanges(ctx context.Context, c chan<- struct{}) bool {
+	return NotifyChanges(ctx, r.Reader, c)
 }
 
 // RequireTable is like Tx.RequireTable, for use outside a command.

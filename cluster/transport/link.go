@@ -209,7 +209,7 @@ func (l *link) readControl() error {
 // (see SetSoft) has changed, it sends that state in place of the heartbeat. It also tells the peer
 // when packet loss limits the connection.
 func (l *link) sendHeartbeats() {
-	tick := retry.Tick(heartbeatInterval)
+	tick := retry.NewTicker(heartbeatInterval)
 	var sentVersion uint64
 	var monitor carrier.Monitor
 	for {
@@ -237,7 +237,7 @@ func (l *link) sendHeartbeats() {
 			}
 		}
 		select {
-		case <-tick:
+		case <-tick.Next():
 		case <-l.conn.Context().Done():
 			return
 		}

@@ -23,6 +23,7 @@ import (
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
 	"shoal/internal/network/fetch"
+	"shoal/internal/sys/retry"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -36,6 +37,7 @@ type fixture struct {
 	firstWrite chan struct{} // signals the first write
 	once       sync.Once
 	changes    atomic.Uint64
+	wakers     retry.Wakers
 
 	mu          sync.Mutex
 	last        int64
@@ -70,6 +72,17 @@ func (w *fixture) Propose(ctx context.Context, c state.Command) (any, error) {
 // Index implements state.Reader.
 func (w *fixture) Index() uint64 { return w.State.Index() + w.changes.Load() }
 
+// NotifyChanges implements state.Notifier.
+func (w *fixture) NotifyChanges(ctx context.Context, c chan<- struct{}) bool {
+	w.wakers.Add(ctx, c)
+	return w.State.NotifyChanges(ctx, c)
+}
+
+func (w *fixture) countChange() {
+	w.changes.Add(1)
+	w.wakers.Wake()
+}
+
 // change records a public change to a video.
 func (w *fixture) change(video string, gone bool) int64 {
 	w.mu.Lock()
@@ -87,7 +100,7 @@ func (w *fixture) change(video string, gone bool) int64 {
 	n.Seq, n.Gone = w.last, gone
 	w.news[video] = n
 	w.mu.Unlock()
-	w.changes.Add(1)
+	w.countChange()
 	return n.Seq
 }
 
@@ -97,14 +110,14 @@ func (w *fixture) follow(inboxes ...string) {
 		w.audience = append(w.audience, follows.Receiver{Inbox: inbox, Host: activitypub.HostOf(inbox), Locals: []string{"venue"}})
 	}
 	w.mu.Unlock()
-	w.changes.Add(1)
+	w.countChange()
 }
 
 func (w *fixture) unfollow(inbox string) {
 	w.mu.Lock()
 	w.audience = slices.DeleteFunc(slices.Clone(w.audience), func(r follows.Receiver) bool { return r.Inbox == inbox })
 	w.mu.Unlock()
-	w.changes.Add(1)
+	w.countChange()
 }
 
 func (w *fixture) Audience(context.Context) ([]follows.Receiver, error) {

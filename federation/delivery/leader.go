@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// pollInterval is the interval for polling for state changes and due retries. An idle poll is
-	// cheap.
+	// pollInterval is the interval for polling for state changes and due retries. Polling pauses
+	// while there is nothing to deliver.
 	pollInterval = 250 * time.Millisecond
 	// checkpointInterval is the minimum interval between checkpoints, which limits SD card wear.
 	checkpointInterval = 2 * time.Second
@@ -50,6 +50,7 @@ type leader struct {
 	listingDuration time.Duration // how long that listing took
 	pollFailed      bool          // the last poll failed
 	waitingForClock bool          // deliveries are pending, but the system clock is not set
+	hasWork         bool          // the last poll found a waiting or failing inbox
 	lastCheckpoint  time.Time
 
 	streamsCheckedAt time.Time // when findStreams last ran
@@ -79,7 +80,7 @@ func (d *Delivery) lead(ctx context.Context) {
 	if d.o.Actor != nil {
 		l.tasks.Go(func() { l.runKeyCleanup(ctx) })
 	}
-	tick := retry.Tick(pollInterval)
+	tick, stateChanges := retry.NewTicker(pollInterval), state.Changes(ctx, d.o.Facts)
 	for ticked := true; ; {
 		changed := d.o.Leader.Changed()
 		if ctx.Err() != nil || !d.o.Leader.Leads() {
@@ -91,14 +92,30 @@ func (d *Delivery) lead(ctx context.Context) {
 		l.maybeCheckpoint(ctx)
 		l.startWorkers(ctx)
 		ticked = false
+		var nextPoll <-chan time.Time
+		var resume <-chan struct{}
+		if stateChanges != nil && l.isIdle() {
+			resume = stateChanges
+		} else {
+			nextPoll = tick.Next()
+		}
 		select {
-		case <-tick:
+		case <-nextPoll:
 			ticked = true
+		case <-resume:
+			tick.Skip()
 		case <-l.wake:
 		case <-changed:
 		case <-ctx.Done():
 		}
 	}
+}
+
+// isIdle reports whether there is nothing to do until the state changes or a task finishes.
+func (l *leader) isIdle() bool {
+	isCurrent := l.loaded && !l.pollFailed && l.index == l.o.Facts.Index()
+	uncommittedSince, _ := l.scheduler.uncommittedSince()
+	return isCurrent && !l.hasWork && uncommittedSince.IsZero()
 }
 
 // poll polls the state, queues the hosts that have work and updates the metrics.
@@ -110,6 +127,7 @@ func (l *leader) poll(ctx context.Context) {
 		}
 	}
 	waiting, failing := l.scheduler.enqueueDue(l.o.Now())
+	l.hasWork = waiting+failing > 0
 	l.metrics.waiting.Set(float64(waiting))
 	l.metrics.failing.Set(float64(failing))
 	// Warn once about an unset clock, and only if it is holding up a delivery.
@@ -208,15 +226,8 @@ func (l *leader) startWorkers(ctx context.Context) {
 			if unhealthy {
 				l.unhealthyWorkers--
 			}
-			l.wakeUp()
+			retry.Wake(l.wake)
 		})
-	}
-}
-
-func (l *leader) wakeUp() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
 	}
 }
 
@@ -281,7 +292,7 @@ func (l *leader) maybeCheckpoint(ctx context.Context) {
 			l.o.Log.Warn("failed to save delivery progress; retrying", "error", err)
 		}
 		l.checkpointing, l.checkpointFailed = false, err != nil
-		l.wakeUp()
+		retry.Wake(l.wake)
 	})
 }
 

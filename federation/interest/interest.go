@@ -110,7 +110,7 @@ type leader struct {
 // lead reconciles follows until the node loses leadership or ctx ends.
 func (s *Syncer) lead(ctx context.Context) {
 	l := &leader{Syncer: s, lastResend: map[int64]time.Time{}, backoffs: map[string]backoff{}}
-	tick := retry.Tick(pollInterval)
+	tick := retry.NewTicker(pollInterval)
 	var lastIndex uint64
 	var nextCheck time.Time // when to reconcile even without a change
 	var notBefore time.Time // earliest time of the next pass; see planningDutyDivisor
@@ -133,7 +133,7 @@ func (s *Syncer) lead(ctx context.Context) {
 			nextCheck, notBefore = s.o.Now().Add(minBackoff), time.Now().Add(planningDutyDivisor*planningTime)
 		}
 		select {
-		case <-tick:
+		case <-tick.Next():
 		case <-changed:
 		case <-ctx.Done():
 		}

@@ -35,6 +35,9 @@ func (w *nodeWatcher) load(ctx context.Context) (err error) {
 	return err
 }
 
+// isActive reports whether check has anything to do.
+func (w *nodeWatcher) isActive() bool { return w.subscribed || len(w.lost) > 0 }
+
 // check records the nodes that have been offline for lostTimeout as lost, and clears the record of
 // a node once it is back or has left the cluster.
 func (w *nodeWatcher) check(ctx context.Context, now time.Time) (err error) {

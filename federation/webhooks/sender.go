@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/sys/retry"
 )
 
@@ -51,7 +52,11 @@ func (s *Sender) Run(ctx context.Context) error {
 		nextDeliveries []message // the next delivery of each webhook
 		index          uint64    // the state's log index when the next deliveries were read
 	)
-	for range retry.Every(ctx, pollInterval) {
+	isBusy := func() bool {
+		// A change of leader does not change the index, so other nodes keep polling.
+		return !s.Cluster.Leads() || s.Store.reader.Index() != index || len(nextDeliveries) > 0 || watcher.isActive()
+	}
+	for range retry.WhileBusy(ctx, pollInterval, isBusy, state.Changes(ctx, s.Store.reader)) {
 		if !s.Cluster.Leads() {
 			clear(watcher.offlineSince)
 			continue

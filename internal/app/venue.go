@@ -61,3 +61,7 @@ func (w queuedWrites) Propose(ctx context.Context, c state.Command) (any, error)
 
 // Index also grows with the queue, so that feeds drop a video that was withdrawn without quorum.
 func (w queuedWrites) Index() uint64 { return w.queue.Index() }
+
+func (w queuedWrites) NotifyChanges(ctx context.Context, c chan<- struct{}) bool {
+	return w.queue.NotifyChanges(ctx, c)
+}

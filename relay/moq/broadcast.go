@@ -76,14 +76,14 @@ func (b *broadcast) watch() error {
 // runTimers drives the pacer's timer, and periodically checks each session for stalls and lost
 // access.
 func (b *broadcast) runTimers() {
-	check := retry.Tick(checkInterval)
+	check := retry.NewTicker(checkInterval)
 	for {
 		select {
 		case <-b.ctx.Done():
 			return
 		case <-b.pacer.timer.C:
 			b.pacer.tickOnTimer()
-		case <-check:
+		case <-check.Next():
 			public := b.isPublic()
 			for _, s := range b.pacer.sessions() {
 				s.checkStall()
@@ -175,7 +175,7 @@ func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 		previous []byte
 	)
 	// Poll, because no event signals that an alternate has started or ended, or that video is withheld.
-	alternatesTick := retry.Tick(checkInterval / 2)
+	alternatesTick := retry.NewTicker(checkInterval / 2)
 	for {
 		init, changed := b.timeline.current()
 		if tracks := listTracks(b.stream, init); !slices.Equal(tracks, listed) {
@@ -193,7 +193,7 @@ func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 		}
 		select {
 		case <-changed:
-		case <-alternatesTick:
+		case <-alternatesTick.Next():
 		case <-ctx.Done():
 			return
 		}

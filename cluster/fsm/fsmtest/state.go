@@ -95,6 +95,11 @@ func (s *State) Read(ctx context.Context, f func(state.Querier) error) error {
 // Index implements state.Reader.
 func (s *State) Index() uint64 { return s.machine.Index() }
 
+// NotifyChanges implements state.Notifier.
+func (s *State) NotifyChanges(ctx context.Context, c chan<- struct{}) bool {
+	return s.machine.NotifyChanges(ctx, c)
+}
+
 // Machine returns the underlying state machine.
 func (s *State) Machine() *fsm.Machine { return s.machine }
 

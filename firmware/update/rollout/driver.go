@@ -9,6 +9,7 @@ import (
 
 	"shoal/firmware/helper"
 	"shoal/firmware/update"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -39,18 +40,19 @@ type driver struct {
 }
 
 func (d *driver) run(ctx context.Context) {
+	idle := retry.NewTicker(idlePollInterval)
 	for {
 		err := d.poll(ctx)
 		if err != nil && ctx.Err() == nil && err.Error() != d.lastError {
 			d.lastError = err.Error()
 			d.opts.Log.Warn("update step failed; retrying", "error", err)
 		}
-		interval := idlePollInterval
+		nextPoll := idle.Next()
 		if d.plan.State == Running {
-			interval = activePollInterval
+			nextPoll = time.After(activePollInterval)
 		}
 		select {
-		case <-time.After(interval):
+		case <-nextPoll:
 		case <-d.wake:
 		case <-ctx.Done():
 			return

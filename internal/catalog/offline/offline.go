@@ -44,6 +44,7 @@ type Store struct {
 	changeMu sync.Mutex // held while pending is replaced
 	saveMu   sync.Mutex // held while the file is written
 	pending  atomic.Pointer[changes]
+	updates  retry.Wakers
 }
 
 // Broadcasts knows what the catalog cannot learn without quorum; broadcast.Lives implements it.
@@ -118,6 +119,7 @@ func (s *Store) publish(change func(*changes)) {
 	change(next)
 	next.preview = next.Batch.oldestForm()
 	s.pending.Store(next)
+	s.updates.Wake()
 }
 
 func (s *Store) savePending() {
@@ -158,7 +160,13 @@ type Cluster interface {
 func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string) bool) error {
 	// The cluster may have ended this node's broadcasts while the node was off or cut off.
 	wasAway := s.Queues()
-	for range retry.Every(ctx, commitInterval) {
+	var wake <-chan struct{}
+	if s.queue != nil && s.queue.Peers != nil {
+		wake = state.Changes(ctx, s.queue)
+	}
+	// A node that has peers can start to queue changes at any time.
+	isBusy := func() bool { return wasAway || s.Pending() || s.Queues() || len(s.queue.Peers()) > 0 }
+	for range retry.WhileBusy(ctx, commitInterval, isBusy, wake) {
 		if s.Queues() && s.Broadcasts != nil && s.queue.Node.Isolated() {
 			wasAway = true
 			s.queue.setRunning(s.Broadcasts.LocalBroadcasts())

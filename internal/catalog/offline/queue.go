@@ -88,6 +88,12 @@ func (q *Queue) entries() []entry { return q.store.pending.Load().Batch.Commands
 // Index implements state.Reader.
 func (q *Queue) Index() uint64 { return q.Node.Index() + q.store.pending.Load().updateCount }
 
+// NotifyChanges implements state.Notifier.
+func (q *Queue) NotifyChanges(ctx context.Context, c chan<- struct{}) bool {
+	q.store.updates.Add(ctx, c)
+	return state.NotifyChanges(ctx, q.Node, c)
+}
+
 // Read implements state.Reader.
 func (q *Queue) Read(ctx context.Context, f func(state.Querier) error) error {
 	if len(q.entries()) == 0 {

@@ -81,12 +81,12 @@ func (w *Watcher) NotifyClockSet() {
 
 // Run watches until ctx ends.
 func (w *Watcher) Run(ctx context.Context) error {
-	tick := retry.Tick(pollInterval)
+	tick := retry.NewTicker(pollInterval)
 	w.leading = w.cluster.Leads() && w.cluster.Consistent(ctx) == nil
 	for {
 		w.check(ctx)
 		select {
-		case <-tick:
+		case <-tick.Next():
 		case <-w.clockSet:
 			w.rewindUntil = time.Now().Add(rewindWindow)
 		case <-ctx.Done():

@@ -233,7 +233,7 @@ func (fs *Feeds) read(ctx context.Context, id media.LiveID, query url.Values, hi
 		return errUnavailable
 	}
 	defer fs.leave(id, f)
-	recheck := retry.Tick(recheckInterval)
+	recheck := retry.NewTicker(recheckInterval)
 	var sent update
 	var sentAt time.Time
 	for next := int64(0); ; history = maxLines {
@@ -263,7 +263,7 @@ func (fs *Feeds) read(ctx context.Context, id media.LiveID, query url.Values, hi
 		select {
 		case <-changed:
 			_ = retry.Sleep(ctx, writeInterval-time.Since(sentAt))
-		case <-recheck:
+		case <-recheck.Next():
 		case <-ctx.Done():
 			return nil
 		case <-f.ctx.Done():

@@ -62,13 +62,13 @@ func (s *Service) runSaver(ctx context.Context) {
 	sv := &saver{Service: s, settled: map[journalID]sources{}, carried: map[journalID]int64{}, refused: map[journalID]time.Time{}}
 	defer func() { sv.report(s.journals.flush()) }()
 	var sweptAt time.Time
-	for flush := retry.Tick(flushInterval); ; {
+	for flush := retry.NewTicker(flushInterval); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.saveNow:
 			sweptAt = time.Time{}
-		case <-flush:
+		case <-flush.Next():
 		}
 		if err := s.journals.flush(); time.Since(sweptAt) >= sweepInterval {
 			sweptAt = time.Now()

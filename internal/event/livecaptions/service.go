@@ -136,7 +136,7 @@ func (s *Service) Run(ctx context.Context) error {
 	defer s.Close()
 	tasks.Go(func() { s.runSaver(ctx) })
 	decoders := map[*live.Stream]*decoder{}
-	for idle := retry.Tick(idleInterval); ; {
+	for idle := retry.NewTicker(idleInterval); ; {
 		s.decodeEmbedded(ctx, decoders)
 		var soon <-chan time.Time
 		if holding := s.updateStreams(); holding || len(decoders) > 0 {
@@ -148,7 +148,7 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		case <-s.wake:
 		case <-soon:
-		case <-idle:
+		case <-idle.Next():
 		}
 	}
 }

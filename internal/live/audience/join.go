@@ -35,9 +35,9 @@ func (a *Audience) Join(video string, t Transport, from netip.Addr) (release fun
 
 func (a *Audience) generateHeartbeats(stop <-chan struct{}, stopped chan<- struct{}) {
 	defer close(stopped)
-	for tick := retry.Tick(HeartbeatInterval); ; {
+	for tick := retry.NewTicker(HeartbeatInterval); ; {
 		select {
-		case <-tick:
+		case <-tick.Next():
 		case <-stop:
 			return
 		}

@@ -34,7 +34,7 @@ func (l *Lives) Run(ctx context.Context) error {
 	}
 	w := watcher{Lives: l}
 	for delay := time.Duration(0); retry.Sleep(ctx, delay) == nil; {
-		delay = checkInterval
+		delay = time.Until(time.Now().Truncate(checkInterval).Add(checkInterval)) // wake with the other loops
 		w.commitJournalAsync(time.Now())
 		if c := l.cluster(); c != nil {
 			delay = w.poll(ctx, c, time.Now())

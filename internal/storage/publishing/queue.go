@@ -101,11 +101,11 @@ func (q *Queue) Run(ctx context.Context) error {
 	var plan schedule
 	var running []runningTask
 	finished := make(chan task)
-	for tick := retry.Tick(pollInterval); ; {
+	for tick := retry.NewTicker(pollInterval); ; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick:
+		case <-tick.Next():
 		case t := <-finished:
 			running = slices.DeleteFunc(running, func(r runningTask) bool { return r.task == t })
 		}

@@ -59,7 +59,7 @@ type passInputs struct {
 
 // Run reconciles this node's replicas until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
-	tick := retry.Tick(pollInterval)
+	tick := retry.NewTicker(pollInterval)
 	for {
 		more, err := m.reconcile(ctx)
 		if ctx.Err() != nil {
@@ -76,7 +76,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-m.wake:
-		case <-tick:
+		case <-tick.Next():
 		}
 	}
 }

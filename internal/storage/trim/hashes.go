@@ -36,12 +36,12 @@ type hashedVersion struct {
 // are computed in advance because PeerTube's player waits for all of them.
 func (s *Store) PrepareHashes(ctx context.Context, files Files, log *slog.Logger) error {
 	hashed := map[string]hashedVersion{}
-	tick := retry.Tick(hashInterval)
+	tick := retry.NewTicker(hashInterval)
 	for scannedIndex := uint64(0); ; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick:
+		case <-tick.Next():
 		}
 		if index := s.reader.Index(); index != scannedIndex {
 			scannedIndex = index

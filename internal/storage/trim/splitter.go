@@ -68,7 +68,7 @@ func (e *splitError) Unwrap() error { return e.error }
 // Run splits replays and moves cuts until ctx ends.
 func (s *Splitter) Run(ctx context.Context) error {
 	s.checked, s.failed = map[string]checkedVersion{}, map[string]failedCheck{}
-	tick := retry.Tick(scanInterval)
+	tick := retry.NewTicker(scanInterval)
 	for scannedIndex := uint64(0); ; {
 		select {
 		case <-ctx.Done():
@@ -83,7 +83,7 @@ func (s *Splitter) Run(ctx context.Context) error {
 				s.Log.Warn("failed to move the cut between two replays", "video", m.later.video.UUID, "error", err)
 			}
 			continue
-		case <-tick:
+		case <-tick.Next():
 		}
 		for session := range s.failed {
 			s.check(ctx, session)

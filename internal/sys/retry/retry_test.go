@@ -34,16 +34,67 @@ func TestLoops(t *testing.T) {
 }
 
 func TestTicksShareGrid(t *testing.T) {
-	for interval, want := range map[time.Duration]time.Duration{time.Second: time.Second + Grid, Grid / 2: Grid/2 + time.Millisecond} {
+	const ms = time.Millisecond
+	for interval, want := range map[time.Duration][]time.Duration{
+		time.Second: {1500 * ms, 2250 * ms, 3000 * ms, 4000 * ms},
+		3 * Grid:    {1250 * ms, 2000 * ms, 2750 * ms},
+		2 * Grid:    {1000 * ms, 1500 * ms, 2000 * ms},
+		Grid / 2:    {376 * ms, 501 * ms, 626 * ms},
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			start := time.Now() // on the grid
-			time.Sleep(time.Millisecond)
-			tick := Tick(interval)
-			if first, second := (<-tick).Sub(start), (<-tick).Sub(start); first != want || second != want+interval {
-				t.Errorf("every %v: ticks at %v and %v, want the first at %v", interval, first, second, want)
+			start := time.Now() // a whole second
+			time.Sleep(Grid + ms)
+			tick := NewTicker(interval)
+			var got []time.Duration
+			for range want {
+				<-tick.Next()
+				got = append(got, time.Since(start))
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("every %v: ticks at %v, want %v", interval, got, want)
 			}
 		})
 	}
+}
+
+func TestTickerKeepsOneMissedTick(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start, tick := time.Now(), NewTicker(time.Second)
+		tick.Next() // a wait that another event ends
+		var got []float64
+		for _, busy := range []time.Duration{3500 * time.Millisecond, 0, 2500 * time.Millisecond, 0} {
+			time.Sleep(busy)
+			<-tick.Next()
+			got = append(got, time.Since(start).Seconds())
+		}
+		if want := []float64{3.5, 4, 6.5, 7}; !slices.Equal(got, want) {
+			t.Errorf("ticks at %v, want %v", got, want)
+		}
+	})
+}
+
+func TestWhileBusy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var wakers Wakers
+		wake := make(chan struct{}, 1)
+		wakers.Add(ctx, wake)
+		time.AfterFunc(10500*time.Millisecond, wakers.Wake)
+		var got []float64
+		start := time.Now()
+		for range WhileBusy(ctx, time.Second, func() bool { return len(got) < 2 }, wake) {
+			got = append(got, time.Since(start).Seconds())
+		}
+		if want := []float64{1, 2, 11}; !slices.Equal(got, want) {
+			t.Errorf("ran at %v, want %v", got, want)
+		}
+		synctest.Wait()
+		wakers.Wake()
+		if len(wake) > 0 {
+			t.Error("a channel was woken after its context had ended")
+		}
+	})
 }
 
 func TestBackoff(t *testing.T) {

@@ -77,6 +77,7 @@ type Pool struct {
 	sent     prometheus.Counter
 	rejected *prometheus.CounterVec
 	running  sync.WaitGroup
+	added    chan struct{} // wakes Run when a relay connects
 
 	// Owned by Run.
 	recruitedAt map[link.Join]time.Time // when each swarm last got a relay
@@ -96,6 +97,7 @@ func New(o Options) *Pool {
 	p := &Pool{
 		opts: o, setting: siteconfig.Cached[setting](o.Settings, settingName),
 		recruitedAt: map[link.Join]time.Time{}, sessions: map[string]*session{}, problems: map[string]string{},
+		added:    make(chan struct{}, 1),
 		sent:     f.Counter("shoal_relays_sent_bytes_total", "Bytes sent to volunteers' relays."),
 		rejected: f.CounterVec("shoal_relays_rejected_total", "Relay connections that this node closed, by reason.", "reason"),
 	}
@@ -125,7 +127,8 @@ func (p *Pool) TLS(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 
 // Run supervises the relays until ctx ends, and then disconnects them.
 func (p *Pool) Run(ctx context.Context) error {
-	for range retry.Every(ctx, reviewInterval) {
+	hasRelays := func() bool { return len(p.list()) > 0 }
+	for range retry.WhileBusy(ctx, reviewInterval, hasRelays, p.added) {
 		if sessions := p.list(); len(sessions) > 0 {
 			p.review(ctx, sessions)
 		}
@@ -195,6 +198,7 @@ func (p *Pool) add(s *session) (previous *session, ok bool) {
 	}
 	p.running.Add(1)
 	previous, p.sessions[s.id] = p.sessions[s.id], s
+	retry.Wake(p.added)
 	return previous, true
 }
 

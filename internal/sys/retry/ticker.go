@@ -1,0 +1,121 @@
+package retry
+
+import (
+	"context"
+	"iter"
+	"time"
+)
+
+// Grid is the period to which a Ticker aligns its ticks. Loops whose intervals are multiples of Grid
+// wake at the same moments. That saves CPU time, because waking an idle process costs more than most
+// polls do.
+const Grid = 250 * time.Millisecond
+
+// Ticker is like time.Ticker, but if its interval is a multiple of Grid, its ticks fall on multiples
+// of Grid on the wall clock. The first tick is less than Grid late. The next ones come up to Grid
+// early, until they fall on whole seconds, or on half seconds, as far as the interval allows.
+//
+// A Ticker needs no stopping. It is not safe for concurrent use.
+type Ticker struct {
+	interval time.Duration
+	timer    *time.Timer
+	due      time.Time
+	waitedAt time.Time // when Next was last called
+}
+
+// NewTicker returns a Ticker with a positive interval.
+func NewTicker(interval time.Duration) *Ticker {
+	now := time.Now()
+	due := now.Add(interval)
+	if offset := due.Sub(due.Truncate(Grid)); offset > 0 && interval%Grid == 0 {
+		due = due.Add(Grid - offset)
+	}
+	return &Ticker{interval: interval, timer: time.NewTimer(due.Sub(now)), due: due}
+}
+
+// Next returns a channel that receives the next tick. It must be called again for each wait.
+func (t *Ticker) Next() <-chan time.Time {
+	if wasReceived := !t.timer.Stop(); wasReceived {
+		t.advance(t.waitedAt)
+	}
+	t.waitedAt = time.Now()
+	t.timer.Reset(time.Until(t.due))
+	return t.timer.C
+}
+
+// Skip drops a tick that is already due.
+func (t *Ticker) Skip() {
+	now := time.Now()
+	if !t.due.After(now) {
+		t.advance(now)
+		t.timer.Reset(time.Until(t.due))
+	}
+}
+
+// advance moves to the following tick, and on to the first one after the given time.
+func (t *Ticker) advance(after time.Time) {
+	missed := max(after.Sub(t.due), 0) / t.interval
+	t.due = t.due.Add((missed + 1) * t.interval)
+	if t.interval%Grid != 0 {
+		return
+	}
+	// Read the wall clock again, because it may have been set.
+	now := time.Now()
+	aligned := now.Add(t.due.Sub(now)).Round(Grid)
+	if !aligned.Equal(aligned.Truncate(alignment(t.interval))) {
+		aligned = aligned.Add(-Grid)
+	}
+	t.due = now.Add(aligned.Sub(now))
+}
+
+// alignment returns the longest period of up to a second that divides a multiple of Grid.
+func alignment(interval time.Duration) time.Duration {
+	period := time.Second
+	for interval%period != 0 {
+		period /= 2
+	}
+	return period
+}
+
+// Every returns an iterator that yields at each tick of a Ticker until ctx ends. If an iteration is
+// slow, the missed ticks are skipped.
+func Every(ctx context.Context, interval time.Duration) iter.Seq[struct{}] {
+	return WhileBusy(ctx, interval, nil, nil)
+}
+
+// Poll is like Every, but also yields once immediately, even if ctx has ended.
+func Poll(ctx context.Context, interval time.Duration) iter.Seq[struct{}] {
+	return func(yield func(struct{}) bool) {
+		tick := NewTicker(interval)
+		for more := yield(struct{}{}); more; {
+			more = tick.wait(ctx) && yield(struct{}{})
+		}
+	}
+}
+
+// WhileBusy is like Every, but if isBusy returns false after an iteration, it skips the ticks until
+// wake receives a value. With a nil channel it skips nothing.
+func WhileBusy(ctx context.Context, interval time.Duration, isBusy func() bool, wake <-chan struct{}) iter.Seq[struct{}] {
+	return func(yield func(struct{}) bool) {
+		tick := NewTicker(interval)
+		for tick.wait(ctx) && yield(struct{}{}) {
+			if wake == nil || isBusy() {
+				continue
+			}
+			select {
+			case <-wake:
+				tick.Skip()
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+// wait waits for the next tick. It returns false if ctx has ended.
+func (t *Ticker) wait(ctx context.Context) bool {
+	select {
+	case <-t.Next():
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
