@@ -22,6 +22,8 @@ type batcher struct {
 	conn   *listen.ReplyConn
 	unused sync.Pool // of *batch
 
+	// mu is held while sending, so that no packet overtakes a batch. The socket allows only one
+	// write at a time anyway.
 	mu      sync.Mutex
 	open    map[netip.AddrPort]*batch
 	flusher *time.Timer // runs while a batch is open
@@ -42,6 +44,8 @@ func newBatcher(conn *listen.ReplyConn) *batcher {
 }
 
 func (b *batcher) write(packet []byte, to netip.AddrPort) (err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	complete, added := b.add(packet, to)
 	if complete != nil {
 		b.send(complete, to)
@@ -54,8 +58,6 @@ func (b *batcher) write(packet []byte, to netip.AddrPort) (err error) {
 
 // add appends a packet to its peer's batch if it fits, and returns the batch if that must be sent.
 func (b *batcher) add(packet []byte, to netip.AddrPort) (complete *batch, added bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	current := b.open[to]
 	if current == nil {
 		if len(packet) < fullPacketSize {
@@ -84,12 +86,11 @@ func (b *batcher) add(packet []byte, to netip.AddrPort) (complete *batch, added 
 
 func (b *batcher) flush() {
 	b.mu.Lock()
-	open := b.open
-	b.open = map[netip.AddrPort]*batch{}
-	b.mu.Unlock()
-	for to, waiting := range open {
+	defer b.mu.Unlock()
+	for to, waiting := range b.open {
 		b.send(waiting, to)
 	}
+	clear(b.open)
 }
 
 // send treats an error as packet loss.

@@ -12,7 +12,7 @@ import (
 	"shoal/internal/network/listen"
 )
 
-func TestBatchesKeepPacketBoundaries(t *testing.T) {
+func TestBatchesKeepPacketsAndTheirOrder(t *testing.T) {
 	t.Parallel()
 	conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
@@ -23,21 +23,19 @@ func TestBatchesKeepPacketBoundaries(t *testing.T) {
 	for range 20 { // more than a batch, and the rest has to wait for the timer
 		sizes = append(sizes, 1228)
 	}
-	b, missing := newBatcher(listen.NewReplyConn(conn)), map[string]bool{}
+	b := newBatcher(listen.NewReplyConn(conn))
 	for i, size := range sizes {
-		packet := bytes.Repeat([]byte{byte(i)}, size)
-		missing[string(packet)] = true
-		if err := b.write(packet, conn.LocalAddr().(*net.UDPAddr).AddrPort()); err != nil {
+		if err := b.write(bytes.Repeat([]byte{byte(i)}, size), conn.LocalAddr().(*net.UDPAddr).AddrPort()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(time.Minute))
-	for buf := make([]byte, maxBatchSize); len(missing) > 0; {
+	buf := make([]byte, maxBatchSize)
+	for i, size := range sizes {
 		n, err := conn.Read(buf)
-		if err != nil || !missing[string(buf[:n])] {
-			t.Fatalf("got %d unexpected bytes and error %v, with %d packets missing", n, err, len(missing))
+		if err != nil || !bytes.Equal(buf[:n], bytes.Repeat([]byte{byte(i)}, size)) {
+			t.Fatalf("got %d bytes of packet %d and error %v, want %d bytes of packet %d", n, buf[0], err, size, i)
 		}
-		delete(missing, string(buf[:n]))
 	}
 }
 

@@ -25,6 +25,7 @@ const (
 // stunConn answers STUN binding requests (RFC 8489) and passes all other packets to its reader.
 type stunConn struct {
 	*listen.ReplyConn
+	batches           *batcher
 	seed              maphash.Seed
 	limiters          [stunLimiters]*rate.Limiter
 	answered, limited prometheus.Counter
@@ -37,7 +38,7 @@ var _ ice.AddrPortReaderWriter = (*stunConn)(nil)
 func newSTUNConn(udp *listen.ReplyConn, reg prometheus.Registerer) *stunConn {
 	requests := obs.Must(reg).CounterVec("shoal_webrtc_stun_requests_total", "STUN binding requests, by result.", "result")
 	c := &stunConn{
-		ReplyConn: udp, seed: maphash.MakeSeed(),
+		ReplyConn: udp, batches: newBatcher(udp), seed: maphash.MakeSeed(),
 		answered: requests.WithLabelValues("answered"), limited: requests.WithLabelValues("limited"),
 	}
 	for i := range c.limiters {
@@ -69,7 +70,7 @@ func (c *stunConn) ReadFromAddrPort(b []byte) (int, netip.AddrPort, error) {
 }
 
 func (c *stunConn) WriteToAddrPort(b []byte, to netip.AddrPort) (int, error) {
-	return c.WriteToUDPAddrPort(b, to)
+	return len(b), c.batches.write(b, to)
 }
 
 // allow reports whether a response to ip is within the rate limit. The limit applies per IPv4
