@@ -41,6 +41,8 @@ type feed struct {
 	cancel context.CancelFunc
 	refs   int // guarded by server.mu
 
+	listenerFrames chan listenerFrame
+
 	// Owned by run.
 	init        *media.Init
 	offset      time.Duration // offset from the stream's clock to the feed's
@@ -55,7 +57,7 @@ type feed struct {
 }
 
 func newFeed(s *Server, stream *live.Stream) *feed {
-	f := &feed{server: s, stream: stream}
+	f := &feed{server: s, stream: stream, listenerFrames: make(chan listenerFrame, listenerQueueFrames)}
 	f.ctx, f.cancel = context.WithCancel(s.ctx)
 	return f
 }
@@ -67,6 +69,9 @@ type feedGate struct{ relay.WindowGate }
 func (feedGate) Admit(media.LiveID, string) relay.Verdict { return relay.Open }
 
 func (f *feed) run() {
+	var listeners sync.WaitGroup
+	defer listeners.Wait()
+	listeners.Go(func() { serveListeners(f.ctx, f.listenerFrames, sendToListeners) })
 	err := f.runInner()
 	f.cancel()
 	f.stopAudio()
@@ -166,8 +171,8 @@ func (f *feed) stopAudio() {
 	}
 }
 
-// publish queues a frame for the sessions with video, and sends it to the others. It disconnects a
-// session whose queue is full.
+// publish queues a frame for each session with video, and once for all others. It disconnects a
+// session whose own queue is full.
 func (f *feed) publish(fr *frame) {
 	f.mu.Lock()
 	if fr.kind == media.Video {
@@ -186,7 +191,18 @@ func (f *feed) publish(fr *frame) {
 		}
 	}
 	if fr.kind == media.Audio {
-		sendToListeners(sessions, fr)
+		f.queueForListeners(sessions, fr)
+	}
+}
+
+func (f *feed) queueForListeners(sessions []*session, fr *frame) {
+	listeners := countListeners(sessions)
+	if listeners == 0 {
+		return
+	}
+	select {
+	case f.listenerFrames <- listenerFrame{frame: fr, sessions: sessions, isCrowd: listeners >= minCrowd}:
+	case <-f.ctx.Done():
 	}
 }
 

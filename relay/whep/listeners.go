@@ -1,6 +1,7 @@
 package whep
 
 import (
+	"context"
 	"runtime"
 	"slices"
 	"sync"
@@ -12,7 +13,64 @@ const (
 	listenerReportInterval = 5 * time.Second
 	// minListenersPerWriter is the number of listeners that justifies another goroutine.
 	minListenersPerWriter = 100
+	// minCrowd is the number of listeners from which their packets are joined. A packet costs about
+	// the same whatever its size, but joining adds latency.
+	minCrowd = 20
+	// joinTimeout is how long a packet waits to be joined if the source pauses.
+	joinTimeout = maxJoinDelay + 10*time.Millisecond
+	// listenerQueueFrames is the capacity of a feed's queue for its listeners, about a second.
+	listenerQueueFrames = 64
 )
+
+// listenerFrame is an audio frame with the sessions that were connected when it arrived.
+type listenerFrame struct {
+	*frame
+	sessions []*session
+	isCrowd  bool
+}
+
+// countListeners returns the number of sessions without video.
+func countListeners(sessions []*session) (n int) {
+	for _, sess := range sessions {
+		if !sess.kinds.video {
+			n++
+		}
+	}
+	return n
+}
+
+// serveListeners passes frames to send until ctx ends, and joins those for a crowd. A joined packet
+// goes to the sessions of its first frame, so that nobody hears audio from before they connected.
+func serveListeners(ctx context.Context, frames <-chan listenerFrame, send func([]*session, *frame)) {
+	var waiting joiner
+	var sessions []*session
+	timeout := time.NewTimer(joinTimeout)
+	defer timeout.Stop()
+	flush := func() {
+		timeout.Stop()
+		if !waiting.isEmpty() {
+			send(sessions, waiting.take())
+		}
+	}
+	for {
+		select {
+		case fr := <-frames:
+			if !waiting.accepts(fr.frame) {
+				flush()
+				sessions = fr.sessions
+				timeout.Reset(joinTimeout)
+			}
+			waiting.add(fr.frame)
+			if !fr.isCrowd || waiting.isFull() {
+				flush()
+			}
+		case <-timeout.C:
+			flush()
+		case <-ctx.Done():
+			return
+		}
+	}
+}
 
 // sendToListeners sends an audio frame to the sessions without video. They have no queue, because
 // waking a goroutine for each small packet is costly. A slow listener cannot block a write. Calls
