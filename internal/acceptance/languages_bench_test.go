@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/proc"
 	"shoal/internal/testkit/browser"
@@ -49,20 +47,26 @@ func startInterpreted(t *testing.T) (h *site, uuid, key string) {
 		t.Skip("runs in make bench")
 	}
 	h = newSite(t, whepOptions())
-	uuid = h.node.ID("stage")
-	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "25 small").Loop()})
-	h.awaitPlayable(uuid)
-	return h, uuid, h.setLanguage(uuid, "fr")
+	uuid, key = h.publishInterpreted()
+	return h, uuid, key
 }
 
+func (h *site) publishInterpreted() (uuid, key string) {
+	uuid = h.node.ID("stage")
+	runPublisher(h.T, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(h.T, "25 small").Loop()})
+	h.awaitPlayable(uuid)
+	return uuid, h.setLanguage(uuid, "fr")
+}
+
+// clickPeriod is not a multiple of a packet's duration.
+const clickPeriod = 1007 * time.Millisecond
+
 // TestLanguageLatency measures from the microphone on the interpreter's page to the audio output of
-// a listener's page.
+// a listener's page, first alone and then in a crowd.
 func TestLanguageLatency(t *testing.T) {
 	h, uuid, key := startInterpreted(t)
-	// The period is not a multiple of a packet's duration. The noise keeps the jitter buffer from
-	// taking the time between clicks for a pause in speech.
-	const period = 1007 * time.Millisecond
-	b := browser.Start(t, microphoneFlags(t, "0.7*lt(t,0.03)*sin(2*PI*1000*t)+0.04*(random(0)-0.5)", period.Seconds())...)
+	// The noise keeps the jitter buffer from taking the time between clicks for a pause in speech.
+	b := browser.Start(t, microphoneFlags(t, "0.7*lt(t,0.03)*sin(2*PI*1000*t)+0.04*(random(0)-0.5)", clickPeriod.Seconds())...)
 	interpreter, guest := b.Open(t, smallWindow), b.Open(t, smallWindow)
 	interpreter.AddInitScript(recordClicks)
 	guest.AddInitScript(recordClicks)
@@ -72,31 +76,58 @@ func TestLanguageLatency(t *testing.T) {
 	awaitVisibleText(guest, "#status", "listening live")
 	guest.Do(`void recordClicks(transceiver.receiver.track, false)`)
 	interpreter.Do(`void recordClicks(transceiver.sender.track, true)`)
-	h.sleep(*whepDuration)
-	sent := browser.Eval[[]float64](interpreter, `clicks`)
-	h.sleep(period)
-	heard := browser.Eval[[]float64](guest, `clicks`)
-	stats := browser.Eval[struct{ Output, Buffer, Concealed, Size float64 }](guest, `pc.getStats().then((report) => {
+	alone := measureVoice(h, interpreter, guest)
+	testenv.Within(t, "microphone to listener (median)", alone, 150*time.Millisecond)
+
+	dialCrowd(h, h.node.URL(h.awaitInterpreter(uuid, "").WHEPURL), listenerCrowd, whepclient.Options{NoVideo: true, Discard: true})
+	h.sleep(5 * time.Second) // the jitter buffer adapts
+	testenv.Within(t, "the latency added in a crowd", measureVoice(h, interpreter, guest)-alone, 40*time.Millisecond)
+}
+
+// audioStats holds a receiver's counters. Delays are sums over all samples, in ms.
+type audioStats struct {
+	OutputDelay, Played, BufferDelay, Emitted, Concealed, Samples, Bytes, Packets, Lost float64
+}
+
+func readAudioStats(guest *browser.Page) audioStats {
+	return browser.Eval[audioStats](guest, `pc.getStats().then((report) => {
 		const [out, rtp] = ["media-playout", "inbound-rtp"].map((type) => [...report.values()].find((s) => s.type === type));
 		return {
-			Output: 1000 * out.totalPlayoutDelay / out.totalSamplesCount, Buffer: 1000 * rtp.jitterBufferDelay / rtp.jitterBufferEmittedCount,
-			Concealed: 100 * rtp.concealedSamples / rtp.totalSamplesReceived, Size: rtp.bytesReceived / rtp.packetsReceived,
+			OutputDelay: 1000 * out.totalPlayoutDelay, Played: out.totalSamplesCount,
+			BufferDelay: 1000 * rtp.jitterBufferDelay, Emitted: rtp.jitterBufferEmittedCount,
+			Concealed: rtp.concealedSamples, Samples: rtp.totalSamplesReceived,
+			Bytes: rtp.bytesReceived, Packets: rtp.packetsReceived, Lost: rtp.packetsLost + rtp.packetsDiscarded,
 		};
 	})`)
+}
+
+// measureVoice returns the median latency of the interpreter's clicks, all of which must be heard.
+func measureVoice(h *site, interpreter, guest *browser.Page) time.Duration {
+	before := readAudioStats(guest)
+	interpreter.Do(`clicks = clicks.slice(-1)`) // recordClicks compares with the last one
+	h.sleep(*whepDuration)
+	sent := browser.Eval[[]float64](interpreter, `clicks.slice(1)`)
+	h.sleep(clickPeriod)
+	heard, after := browser.Eval[[]float64](guest, `clicks`), readAudioStats(guest)
+	output := (after.OutputDelay - before.OutputDelay) / (after.Played - before.Played)
 	var delays []time.Duration
 	for _, at := range sent {
-		if i, _ := slices.BinarySearch(heard, at); i < len(heard) && heard[i]-at < float64(period.Milliseconds()) {
-			delays = append(delays, time.Duration(heard[i]-at+stats.Output)*time.Millisecond)
+		if i, _ := slices.BinarySearch(heard, at); i < len(heard) && heard[i]-at < float64(clickPeriod.Milliseconds()) {
+			delays = append(delays, time.Duration(heard[i]-at+output)*time.Millisecond)
 		}
 	}
-	t.Logf("heard %d of %d clicks after %v; output buffer %.0f ms, jitter buffer %.0f ms, %.2f %% concealed, %.0f bytes per packet",
-		len(delays), len(sent), delays, stats.Output, stats.Buffer, stats.Concealed, stats.Size)
-	if len(delays) < len(sent) || len(sent) < int(*whepDuration/period)-1 {
-		t.Fatal("clicks are missing")
+	h.Logf("heard %d of %d clicks after %v; output buffer %.0f ms, jitter buffer %.0f ms, %.2f %% concealed, %.0f bytes per packet",
+		len(delays), len(sent), delays, output, (after.BufferDelay-before.BufferDelay)/(after.Emitted-before.Emitted),
+		100*(after.Concealed-before.Concealed)/(after.Samples-before.Samples), (after.Bytes-before.Bytes)/(after.Packets-before.Packets))
+	if len(delays) < len(sent) || len(sent) < int(*whepDuration/clickPeriod)-2 {
+		h.Fatal("clicks are missing")
+	}
+	if lost := after.Lost - before.Lost; lost > 0 {
+		h.Errorf("%.0f packets were lost or discarded", lost)
 	}
 	slices.Sort(delays)
-	t.Logf("p95 %v", paint.Percentile(delays, 95))
-	testenv.Within(t, "microphone to listener (median)", paint.Percentile(delays, 50), 150*time.Millisecond)
+	h.Logf("median %v, p95 %v", paint.Percentile(delays, 50), paint.Percentile(delays, 95))
+	return paint.Percentile(delays, 50)
 }
 
 // speechPacketSize is the size of 20 ms at the bit rate of the interpreter's page.
@@ -143,33 +174,24 @@ func TestLanguageCost(t *testing.T) {
 
 // measureHall returns the percentage of a core that a server needs for 300 listeners.
 func measureHall(h *site, server string, pid int, url string, sent *atomic.Int64) float64 {
-	const rtpHeaderSize = 12
-	before, clients := anonMemory(h.T, pid), make([]*whepclient.Client, 300)
-	var group errgroup.Group
-	group.SetLimit(4)
-	for i := range clients {
-		group.Go(func() (err error) {
-			clients[i], err = whepclient.Dial(h.Context(), url, whepclient.Options{NoVideo: true, Discard: true})
-			return err
-		})
-	}
-	fatalIf(h.T, group.Wait())
+	const samplesPerFrame = 960
+	before := anonMemory(h.T, pid)
+	clients := dialCrowd(h, url, 300, whepclient.Options{NoVideo: true, Discard: true})
 	for _, c := range clients {
 		defer c.Close()
-		h.waitFor("audio arrives", func() bool { return c.Audio.Bytes.Load() > 0 })
 	}
 	h.sleep(2 * time.Second)
 	for _, c := range clients {
-		c.Audio.Bytes.Store(0)
+		c.Audio.Samples.Store(0)
 	}
 	start, sampler := sent.Load(), proc.Start(pid)
 	h.sleep(*whepDuration)
 	cpu, want := 100*sampler.Stop().Cores(), sent.Load()-start
 	fewest := want
 	for _, c := range clients {
-		fewest = min(fewest, c.Audio.Bytes.Load()/(rtpHeaderSize+speechPacketSize))
+		fewest = min(fewest, c.Audio.Samples.Load()/samplesPerFrame)
 	}
-	h.Logf("%s: %.1f %% of a core, %.0f MB more memory; every listener got at least %d of %d packets",
+	h.Logf("%s: %.1f %% of a core, %.0f MB more memory; every listener got at least %d of %d frames",
 		server, cpu, (anonMemory(h.T, pid)-before)/1e6, fewest, want)
 	if fewest < want*99/100 {
 		h.Errorf("%s lost packets", server)

@@ -6,11 +6,16 @@ package acceptance
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/opus"
+	"github.com/pion/rtp"
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/node"
@@ -74,6 +79,36 @@ func (h *site) awaitAudio(c *whepclient.Client) {
 	h.Helper()
 	before := len(c.Audio.Packets())
 	h.waitFor("audio arrives", func() bool { return len(c.Audio.Packets()) > before+10 })
+}
+
+// listenerCrowd is the number of listeners from which a node joins their packets.
+const listenerCrowd = 20
+
+// TestListenerCrowd follows one listener while a crowd arrives and leaves.
+func TestListenerCrowd(t *testing.T) {
+	parallel(t, 5*time.Second)
+	h := newSite(t, whepOptions())
+	uuid, key := h.publishInterpreted()
+	runPublisher(t, &encoder.Publisher{URL: h.node.Server() + "/" + key, Source: speechSource(t, new(atomic.Int64))})
+	channel := h.awaitInterpreter(uuid, "")
+	listener := h.listenTo(channel)
+	awaitFrames := func(frames int64) {
+		seen := len(listener.Audio.Packets())
+		h.waitFor(fmt.Sprintf("a packet has %d frames", frames), func() bool {
+			return slices.ContainsFunc(listener.Audio.Packets()[seen:], func(p *rtp.Packet) bool { return opus.PacketDuration2(p.Payload) == frames*960 })
+		})
+	}
+	awaitFrames(1)
+	crowd := dialCrowd(h, h.node.URL(channel.WHEPURL), listenerCrowd-1, whepclient.Options{NoVideo: true, Discard: true})
+	awaitFrames(3)
+	crowd[0].Close()
+	awaitFrames(1)
+	packets := listener.Audio.Packets()
+	for i, p := range packets[1:] {
+		if step, want := p.Timestamp-packets[i].Timestamp, opus.PacketDuration2(packets[i].Payload); int64(step) != want {
+			t.Errorf("packet %d has %d samples, but the next starts after %d", i, want, step)
+		}
+	}
 }
 
 // TestLanguageLifecycle follows one listener through a break, a handover, a revoked link and the end.

@@ -27,22 +27,24 @@ import (
 var arrivalRounds = flag.Int("arrival-rounds", 3, "how often TestPhoneRush measures the CPU time of an arrival")
 
 const (
-	// floorArrivalRate sets the node's CPU allowance: the floor server would use all of it for this
-	// many HTTP arrivals a second.
+	// floorArrivalRate sets the CPU allowance over HTTP: the floor server would use all of it for
+	// this many arrivals a second.
 	floorArrivalRate = 180
 	rushByteRate     = 1_000_000 / 8
 	rushDuration     = 10 * time.Second
+	rushPhones       = 300
+	rushViewers      = 10 // who watch before the rush
 )
 
 // TestPhoneRush compares the CPU time of an arrival with that of the floor, a server that only
-// sends the same bytes. Then 300 phones arrive within 10 s, while the node's CPU is limited in
-// proportion to the floor. Each phone repeats the requests of a Chromium with an empty cache.
+// sends the same bytes. Then 300 phones arrive within 10 s at each server, while its CPU is limited
+// in proportion to the floor. Each phone repeats the requests of a Chromium with an empty cache.
 func TestPhoneRush(t *testing.T) {
 	if !testenv.Bench() {
 		t.Skip("runs in make bench")
 	}
 	clip := paddedClip(t, 8*time.Second, 900) // 1 Mbit/s with audio
-	var allowance float64
+	var httpAllowance float64
 	for _, c := range []struct {
 		scheme   string
 		env      []string
@@ -72,23 +74,29 @@ func TestPhoneRush(t *testing.T) {
 			node := rushServer{pid: h.node.PID(), visit: newPageVisit(t, origin, arrival.withoutDelays())}
 			floor := startFloor(t, c.scheme, c.env, node.visit)
 			nodeCost, floorCost := compareArrivals(t, node, floor)
-			ratio := nodeCost.Seconds() / floorCost.Seconds()
-			t.Logf("CPU per arrival: node %v, floor %v, ratio %.2f", nodeCost, floorCost, ratio)
+			ratio := nodeCost.arrival.Seconds() / floorCost.arrival.Seconds()
+			t.Logf("CPU per arrival: node %v, floor %v, ratio %.2f", nodeCost.arrival, floorCost.arrival, ratio)
+			t.Logf("CPU at the peak of a rush: node %.1f%%, floor %.1f%%", 100*nodeCost.atPeak(), 100*floorCost.atPeak())
 			if ratio > c.maxRatio {
 				t.Errorf("want a ratio of at most %v", c.maxRatio)
 			}
+			allowance := c.maxRatio * floorCost.atPeak()
 			if c.scheme == "http" {
-				allowance = floorArrivalRate * floorCost.Seconds()
+				httpAllowance = floorArrivalRate * floorCost.arrival.Seconds()
+				allowance = httpAllowance
 			}
-			if allowance <= 0 {
-				t.Fatal("the allowance is unknown; run the http case too")
-			}
+			t.Logf("floor: %v", rush(t, floor, allowance))
 			node.visit = newPageVisit(t, origin, whole)
-			testenv.Within(t, "the slowest start", rush(t, node, allowance), c.maxStart)
+			result := rush(t, node, allowance)
+			t.Logf("node: %v", result)
+			if len(result.starts) < rushPhones || result.earlierPauses > 0 {
+				t.Error("want every phone to play, and no pause for the earlier viewers")
+			}
+			testenv.Within(t, "the slowest start", paint.Percentile(result.starts, 100), c.maxStart)
 		})
 	}
-	if allowance > 0 {
-		t.Run("Go live", func(t *testing.T) { goLiveWithGuests(t, 300, allowance) })
+	if httpAllowance > 0 {
+		t.Run("Go live", func(t *testing.T) { goLiveWithGuests(t, rushPhones, httpAllowance) })
 	}
 }
 
@@ -98,10 +106,16 @@ type rushServer struct {
 	visit pageVisit
 }
 
-func (s rushServer) cpu(t *testing.T) time.Duration {
-	used, err := proc.ReadCPU(s.pid)
-	fatalIf(t, err)
-	return used
+// phoneCost is the CPU that a server needs for one phone.
+type phoneCost struct {
+	arrival  time.Duration
+	delivery time.Duration // for each second of playback
+}
+
+// atPeak returns the share of a core that a server needs at the end of a rush, when phones are still
+// arriving and all the others play.
+func (c phoneCost) atPeak() float64 {
+	return rushPhones*c.arrival.Seconds()/rushDuration.Seconds() + (rushViewers+rushPhones)*c.delivery.Seconds()
 }
 
 // startFloor runs internal/bench/pagefloor with the bytes that a visit needs in order to play.
@@ -133,22 +147,31 @@ func startFloor(t *testing.T, scheme string, env []string, like pageVisit) rushS
 	return rushServer{pid: p.cmd.Process.Pid, visit: visit}
 }
 
-// compareArrivals returns the median CPU time of an arrival at each server.
-func compareArrivals(t *testing.T, node, floor rushServer) (nodeCost, floorCost time.Duration) {
-	var nodeCosts, floorCosts []time.Duration
+// compareArrivals returns the median cost of a phone at each server.
+func compareArrivals(t *testing.T, node, floor rushServer) (nodeCost, floorCost phoneCost) {
+	var nodeCosts, floorCosts []phoneCost
 	for range *arrivalRounds {
 		costs := arrivalCosts(t, node, floor)
 		nodeCosts = append(nodeCosts, costs[0])
 		floorCosts = append(floorCosts, costs[1])
 	}
-	slices.Sort(nodeCosts)
-	slices.Sort(floorCosts)
-	return paint.Percentile(nodeCosts, 50), paint.Percentile(floorCosts, 50)
+	return medianCost(nodeCosts), medianCost(floorCosts)
 }
 
-// arrivalCosts returns each server's CPU time per arrival, without the cost of ingest and of steady
-// playback. The arrivals alternate between the servers, so that the machine's load affects all alike.
-func arrivalCosts(t *testing.T, servers ...rushServer) (costs []time.Duration) {
+func medianCost(costs []phoneCost) phoneCost {
+	var arrivals, deliveries []time.Duration
+	for _, c := range costs {
+		arrivals = append(arrivals, c.arrival)
+		deliveries = append(deliveries, c.delivery)
+	}
+	slices.Sort(arrivals)
+	slices.Sort(deliveries)
+	return phoneCost{arrival: paint.Percentile(arrivals, 50), delivery: paint.Percentile(deliveries, 50)}
+}
+
+// arrivalCosts returns the cost of a phone at each server, without the cost of ingest. The arrivals
+// alternate between the servers, so that the machine's load affects all alike.
+func arrivalCosts(t *testing.T, servers ...rushServer) (costs []phoneCost) {
 	const (
 		phones         = 200
 		earlierViewers = 20 // enough for a node to send in batches from the start
@@ -156,42 +179,52 @@ func arrivalCosts(t *testing.T, servers ...rushServer) (costs []time.Duration) {
 		quiet          = 4 * time.Second // a whole number of segments
 	)
 	var crowds []*phoneCrowd
+	var pids []int
 	for _, s := range servers {
+		pids = append(pids, s.pid)
 		crowd := newPhoneCrowd(t, s.visit)
 		defer crowd.leave()
 		spreadOver(time.Second, earlierViewers, func(int) { crowd.add() })
 		crowds = append(crowds, crowd)
 	}
-	before, _ := coresDuring(t, servers, func() { time.Sleep(quiet) })
-	during, elapsed := coresDuring(t, servers, func() {
+	before, _ := coresDuring(t, pids, func() { time.Sleep(quiet) })
+	during, elapsed := coresDuring(t, pids, func() {
 		spreadOver(arriving, phones*len(crowds), func(i int) { crowds[i%len(crowds)].add() })
 		time.Sleep(2 * time.Second)
 	})
-	after, _ := coresDuring(t, servers, func() { time.Sleep(quiet) })
+	after, _ := coresDuring(t, pids, func() { time.Sleep(quiet) })
 	for i, crowd := range crowds {
 		if playing := len(crowd.startTimes()); playing < earlierViewers+phones {
 			t.Fatalf("only %d phones play", playing)
 		}
 		watched := elapsed - arriving/2 // by the average phone
 		total := (during[i]-before[i])*float64(elapsed) - (after[i]-before[i])*float64(watched)
-		costs = append(costs, time.Duration(total/phones).Round(time.Microsecond))
+		costs = append(costs, phoneCost{
+			arrival:  time.Duration(total / phones).Round(time.Microsecond),
+			delivery: time.Duration((after[i] - before[i]) / phones * float64(time.Second)),
+		})
 		t.Logf("%s: %v per arrival; %.1f%% of a core before and %.1f%% after; %d MB of media",
-			crowd.visit.origin, costs[i], 100*before[i], 100*after[i], crowd.mediaBytes()/1e6)
+			crowd.visit.origin, costs[i].arrival, 100*before[i], 100*after[i], crowd.mediaBytes()/1e6)
 	}
 	return costs
 }
 
-// coresDuring returns the share of a core that each server uses while f runs.
-func coresDuring(t *testing.T, servers []rushServer, f func()) (cores []float64, elapsed time.Duration) {
+// coresDuring returns the share of a core that each process uses while f runs.
+func coresDuring(t *testing.T, pids []int, f func()) (cores []float64, elapsed time.Duration) {
+	cpu := func(pid int) time.Duration {
+		used, err := proc.ReadCPU(pid)
+		fatalIf(t, err)
+		return used
+	}
 	var before []time.Duration
-	for _, s := range servers {
-		before = append(before, s.cpu(t))
+	for _, pid := range pids {
+		before = append(before, cpu(pid))
 	}
 	began := time.Now()
 	f()
 	elapsed = time.Since(began)
-	for i, s := range servers {
-		cores = append(cores, (s.cpu(t)-before[i]).Seconds()/elapsed.Seconds())
+	for i, pid := range pids {
+		cores = append(cores, (cpu(pid)-before[i]).Seconds()/elapsed.Seconds())
 	}
 	return cores, elapsed
 }
@@ -205,27 +238,32 @@ func spreadOver(d time.Duration, n int, f func(i int)) {
 	}
 }
 
-// rush returns the slowest start of 300 phones, while the node has a share of a core.
-func rush(t *testing.T, node rushServer, share float64) time.Duration {
-	const earlierViewers, phones = 10, 300
-	earlier, crowd := newPhoneCrowd(t, node.visit), newPhoneCrowd(t, node.visit)
+// rushResult is how a server coped with a rush.
+type rushResult struct {
+	allowance, used            float64         // shares of a core
+	starts                     []time.Duration // of the phones that play, sorted
+	earlierPauses, phonePauses int64
+}
+
+func (r rushResult) String() string {
+	return fmt.Sprintf("allowance %.1f%% of a core, used %.1f%%; %d phones play, the median after %v and the slowest after %v; "+
+		"pauses over 0.4 s: %d for earlier viewers, %d for the phones",
+		100*r.allowance, 100*r.used, len(r.starts), ms(paint.Percentile(r.starts, 50)), ms(paint.Percentile(r.starts, 100)),
+		r.earlierPauses, r.phonePauses)
+}
+
+// rush sends the phones to a server that has a share of a core.
+func rush(t *testing.T, server rushServer, share float64) rushResult {
+	earlier, crowd := newPhoneCrowd(t, server.visit), newPhoneCrowd(t, server.visit)
 	defer earlier.leave()
 	defer crowd.leave()
-	spreadOver(2*time.Second, earlierViewers, func(int) { earlier.add() })
-	crowd.running.Go(func() { limitCPU(crowd.ctx, t, node.pid, share) })
-	used, _ := coresDuring(t, []rushServer{node}, func() {
-		spreadOver(rushDuration, phones, func(int) { crowd.add() })
+	spreadOver(2*time.Second, rushViewers, func(int) { earlier.add() })
+	crowd.running.Go(func() { limitCPU(crowd.ctx, t, server.pid, share) })
+	used, _ := coresDuring(t, []int{server.pid}, func() {
+		spreadOver(rushDuration, rushPhones, func(int) { crowd.add() })
 	})
 	time.Sleep(rushDuration)
-	times := crowd.startTimes()
-	slowest := paint.Percentile(times, 100)
-	t.Logf("allowance %.1f%% of a core, used %.1f%%; %d phones play, the median after %v and the slowest after %v",
-		100*share, 100*used[0], len(times), ms(paint.Percentile(times, 50)), ms(slowest))
-	t.Logf("pauses over 0.4 s: %d for earlier viewers, %d for the phones", earlier.pauses(), crowd.pauses())
-	if len(times) < phones || earlier.pauses() > 0 {
-		t.Error("want every phone to play, and no pause for the earlier viewers")
-	}
-	return slowest
+	return rushResult{allowance: share, used: used[0], starts: crowd.startTimes(), earlierPauses: earlier.pauses(), phonePauses: crowd.pauses()}
 }
 
 // limitCPU stops a process whenever it has used more than its share of a core, until ctx ends.

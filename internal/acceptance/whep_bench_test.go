@@ -81,15 +81,7 @@ func TestWHEPCost(t *testing.T) {
 	if !testenv.Bench() {
 		t.Skip("runs in make bench")
 	}
-	flv, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields("-v error -f lavfi -i testsrc2=s=1280x720:r=30 "+
-		"-f lavfi -i sine=r=48000 -t 4 -c:v libx264 -preset ultrafast -g 60 -b:v 2M -maxrate 2M -bufsize 1M -c:a aac -ac 2 -f flv -")...).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	clip, err := encoder.LoadFLV(bytes.NewReader(flv))
-	if err != nil {
-		t.Fatal(err)
-	}
+	clip := whepCostClip(t)
 	var ours float64
 	for _, audio := range []bool{true, false} {
 		t.Run(fmt.Sprint("Shoal audio=", audio), func(t *testing.T) {
@@ -113,6 +105,20 @@ func TestWHEPCost(t *testing.T) {
 			t.Errorf("Shoal uses %.1f %% of a core, MediaMTX %.1f %%", ours, theirs)
 		}
 	})
+}
+
+// whepCostClip returns 720p at 2 Mbit/s, with AAC.
+func whepCostClip(t *testing.T) *encoder.Clip {
+	flv, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields("-v error -f lavfi -i testsrc2=s=1280x720:r=30 "+
+		"-f lavfi -i sine=r=48000 -t 4 -c:v libx264 -preset ultrafast -g 60 -b:v 2M -maxrate 2M -bufsize 1M -c:a aac -ac 2 -f flv -")...).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	clip, err := encoder.LoadFLV(bytes.NewReader(flv))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return clip
 }
 
 func anonMemory(t *testing.T, pid int) float64 {

@@ -33,6 +33,8 @@ const (
 	// peerViewers is the largest audience for measuring MediaMTX, which saturates a core with only
 	// a few more viewers.
 	peerViewers = 150
+	// floorTarget limits what the viewers cost the node, relative to the floor.
+	floorTarget = 1.9
 	// pushBaseline is the earlier release that serves as the baseline for WebTransport.
 	pushBaseline = "9f09750f"
 )
@@ -131,7 +133,8 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 		}
 		delivered, floorCPU = min(delivered, r.delivered(floor)), append(floorCPU, 100*floor.server.Cores())
 		if floor.server.CPU > 0 { // a very small audience may stay below the clock's resolution
-			ratios = append(ratios, shoal.server.Cores()/floor.server.Cores())
+			viewerCores := shoal.server.Cores() - idle.Cores() // the floor has no ingest
+			ratios = append(ratios, viewerCores/floor.server.Cores())
 		}
 	}
 	conditions := fmt.Sprintf("%d viewers of %.2f Mbit/s, at least %.0f %% delivered, load generator up to %.0f %%",
@@ -147,18 +150,14 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 			figures = append(figures, figure{"push", name + label, median(rounds), unit, target, note})
 		}
 	}
-	floorTarget := 2.0
-	if c.name == "http" && r.viewers == peerViewers {
-		floorTarget = 1.6
-	}
 	memoryTarget := 0.0
 	if r.viewers >= memoryViewers && c.floor != "" {
 		memoryTarget = 40
 	}
 	add("CPU of the node", cpu, "% of a core", 0, "; "+conditions)
-	add("CPU of the node before viewers join", idleCPU, "% of a core", 0, "; included above and in the ratio")
+	add("CPU of the node before viewers join", idleCPU, "% of a core", 0, "; included above")
 	add("CPU of the floor", floorCPU, "% of a core", 0, "")
-	add("CPU ratio of node to floor", ratios, "times", floorTarget, "")
+	add("CPU ratio of node to floor", ratios, "times", floorTarget, "; without the node's CPU before viewers join")
 	add("CPU of "+peer.name, peerCPU, "% of a core", 0, "")
 	add("CPU ratio of node to "+peer.name, peerRatios, "times", peer.target, "")
 	add("frame sent to received, p95", arrival, "ms", 300, "")

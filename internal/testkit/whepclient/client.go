@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/opus"
 	"github.com/pion/ice/v4"
 	"github.com/pion/interceptor"
 	"github.com/pion/logging"
@@ -136,6 +137,8 @@ func (c *Client) Close() { _ = c.pc.GracefulClose() }
 // Track records what has arrived on one track.
 type Track struct {
 	Bytes atomic.Int64 // total size of the RTP packets, including their headers
+	// Samples is the duration of an audio track's packets, at 48 kHz.
+	Samples atomic.Int64
 
 	mu        sync.Mutex
 	packets   []*rtp.Packet
@@ -154,6 +157,10 @@ func (t *Track) read(remote *webrtc.TrackRemote, discard bool) {
 			t.mu.Lock()
 			t.packets = append(t.packets, p)
 			t.mu.Unlock()
+		}
+		if remote.Kind() == webrtc.RTPCodecTypeAudio {
+			size, _ := new(rtp.Header).Unmarshal(buf[:n]) // pion has parsed it before
+			t.Samples.Add(opus.PacketDuration2(buf[size:n]))
 		}
 		t.Bytes.Add(int64(n))
 	}
