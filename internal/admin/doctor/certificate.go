@@ -35,6 +35,7 @@ func (c *checker) checkCertificateFiles() result {
 	if err != nil {
 		return newResult(levelFailure, "%v", err).withAdvice("Set tls.cert and tls.key to a matching pair of PEM files.")
 	}
+	c.certificates = append(c.certificates, pair.Leaf)
 	r := c.checkValidity(c.cfg.TLS.Cert, pair.Leaf, hostnames(nil, c.cfg.PublicURL)...)
 	if r.level != levelOK {
 		return r.withAdvice("Check the clock, then replace the files. Shoal reloads them without a restart.")
@@ -67,7 +68,9 @@ func (c *checker) checkServedCertificate(ctx context.Context, host string) resul
 		return newResult(levelFailure, "no certificate for %s: %v", host, err).withAdvice("%s", advice)
 	}
 	defer conn.Close()
-	r := c.checkValidity(host, conn.(*tls.Conn).ConnectionState().PeerCertificates[0], host)
+	cert := conn.(*tls.Conn).ConnectionState().PeerCertificates[0]
+	c.certificates = append(c.certificates, cert)
+	r := c.checkValidity(host, cert, host)
 	if r.level != levelOK {
 		r.advice = advice
 	}

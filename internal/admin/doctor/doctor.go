@@ -4,10 +4,12 @@ package doctor
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"math/bits"
 	"net"
 	"os"
 	"strings"
@@ -54,10 +56,13 @@ type checker struct {
 	root     fs.FS // for /proc and /sys
 	resolver *net.Resolver
 	now      time.Time
+	wordSize int               // of this program, in bits
 	running  bool              // a node is running in the data directory
 	addrs    map[string]string // the running node's listeners, by name
 
 	floating *control.FloatingIP // the running node's floating IP status; may be nil
+
+	certificates []*x509.Certificate // those that checkCertificates has found
 
 	inNode        bool // the checks run inside the node
 	skipSpeedTest bool // skip the disk's write test
@@ -103,7 +108,7 @@ func Findings(ctx context.Context, cfg *config.Config, thorough bool) (problems 
 }
 
 func newChecker(cfg *config.Config) *checker {
-	return &checker{cfg: cfg, root: os.DirFS("/"), resolver: net.DefaultResolver, now: time.Now()}
+	return &checker{cfg: cfg, root: os.DirFS("/"), resolver: net.DefaultResolver, now: time.Now(), wordSize: bits.UintSize}
 }
 
 // runAll runs the checks and calls the given function with each check's name and results.
@@ -117,6 +122,9 @@ func (c *checker) runAll(ctx context.Context, show func(name string, results ...
 	show("clock", c.checkClock())
 	show("DNS", c.checkDNS(ctx)...)
 	show("certificate", c.checkCertificates(ctx)...)
+	if !c.inNode { // not a fault, and on some boards it has no remedy
+		show("HTTPS speed", c.checkHTTPSSpeed()...)
+	}
 	show("disk", c.checkDisk()...)
 	show("UDP buffers", c.checkUDPBuffers())
 	show("BBR", checkBBR(c.root))

@@ -4,8 +4,12 @@ package doctor
 
 import (
 	"context"
+	"crypto"
+	"crypto/ecdsa"
 	"crypto/ed25519"
+	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/rsa"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -62,7 +66,7 @@ func TestRun(t *testing.T) {
 		t.Errorf("%v:\n%s", err, &out)
 	}
 	expectLines(t, out.String(), `ok +node +running`, `ok +ports +rtmp .* is listening`,
-		`ok +certificate +localhost is valid`, `\w+ +disk +writes \d`, `ok +ffmpeg +version \S`)
+		`ok +certificate +localhost is valid`, `\w+ +HTTPS speed`, `\w+ +disk +writes \d`, `ok +ffmpeg +version \S`)
 
 	out.Reset()
 	other := apptest.Config(t, "--http", n.Addr("http").String(), "--storage.reserve-bytes", "1000000000000000")
@@ -105,6 +109,47 @@ func TestOldLimits(t *testing.T) {
 	}
 }
 
+// writeCertificate writes a key and its self-signed certificate, which is valid for 90 days.
+func writeCertificate(t *testing.T, file string, key crypto.Signer, start time.Time) {
+	template := &x509.Certificate{DNSNames: []string{"live.test"}, NotBefore: start, NotAfter: start.AddDate(0, 0, 90)}
+	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	must(t, err)
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	must(t, err)
+	must(t, os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})...), 0o600))
+}
+
+func TestHTTPSSpeed(t *testing.T) {
+	ecdsaKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	must(t, err)
+	rsaKey, err := rsa.GenerateKey(rand.Reader, 1024)
+	must(t, err)
+	for _, tc := range []struct {
+		https    string
+		wordSize int
+		key      crypto.Signer
+		want     level
+		text     string
+	}{
+		{":443", 64, ecdsaKey, levelOK, "64-bit"},
+		{":443", 32, ecdsaKey, levelWarning, "32-bit"},
+		{":443", 64, rsaKey, levelWarning, "RSA key"},
+		{"", 32, rsaKey, levelSkipped, "https is off"},
+	} {
+		c := &checker{cfg: apptest.Config(t), now: time.Now(), wordSize: tc.wordSize}
+		file := filepath.Join(t.TempDir(), "both.pem")
+		c.cfg.HTTPS, c.cfg.TLS.Cert, c.cfg.TLS.Key = tc.https, file, file
+		writeCertificate(t, file, tc.key, c.now)
+		c.checkCertificates(t.Context())
+		results := c.checkHTTPSSpeed()
+		if len(results) != 1 {
+			t.Fatalf("got %+v; want only %q", results, tc.text)
+		}
+		expect(t, results[0], tc.want, tc.text)
+	}
+}
+
 func TestCertificateFiles(t *testing.T) {
 	c := &checker{cfg: apptest.Config(t)}
 	c.cfg.TLS.Cert = filepath.Join(t.TempDir(), "both.pem")
@@ -112,14 +157,8 @@ func TestCertificateFiles(t *testing.T) {
 	expect(t, c.checkCertificateFiles(), levelFailure, "no such file")
 
 	start := time.Now()
-	public, private, _ := ed25519.GenerateKey(nil)
-	template := &x509.Certificate{DNSNames: []string{"live.test"}, NotBefore: start, NotAfter: start.AddDate(0, 0, 90)}
-	cert, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	must(t, err)
-	key, err := x509.MarshalPKCS8PrivateKey(private)
-	must(t, err)
-	must(t, os.WriteFile(c.cfg.TLS.Cert, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...), 0o600))
+	_, key, _ := ed25519.GenerateKey(nil)
+	writeCertificate(t, c.cfg.TLS.Cert, key, start)
 	for _, tc := range []struct {
 		day  int
 		host string
