@@ -19,7 +19,7 @@ const (
 	// rotationService is the node-to-node service that prepares a member for a new CA.
 	rotationService = "rotate"
 	// rotationCommandSet is the first command set that can replace the CA.
-	rotationCommandSet = 7
+	rotationCommandSet = state.CommandSet030
 )
 
 // ErrMustRestart is returned by Rotate if the node must restart as the only voter before the

@@ -10,7 +10,7 @@ import (
 )
 
 // minCommandSet is the oldest command set version that this program supports.
-const minCommandSet = 1
+const minCommandSet = state.CommandSetFirstRelease
 
 // WithVersions returns n with the program, wire, command and schema versions of this build.
 func WithVersions(n members.Node, reg *state.Registry) members.Node {

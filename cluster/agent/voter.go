@@ -21,7 +21,7 @@ const (
 	// voterSetting is the site setting that holds the ID of the chosen voter.
 	voterSetting = "voter"
 	// voterCommandSet is the first command set whose nodes can run an event without their voter.
-	voterCommandSet = 8
+	voterCommandSet = state.CommandSet040
 
 	handOverPollInterval = 100 * time.Millisecond
 )

@@ -236,7 +236,7 @@ func readCheckpoint(ctx context.Context, q state.Querier) (cp checkpoint, err er
 
 // readVersions reads the active versions.
 func readVersions(ctx context.Context, q state.Querier) (v state.Versions, err error) {
-	v = state.Versions{Commands: 1, Schemas: map[string]int{}}
+	v = state.Versions{Commands: state.CommandSetFirstRelease, Schemas: map[string]int{}}
 	if err := state.Each(ctx, q, "schema versions", func(r state.Row) error {
 		var name string
 		var version int

@@ -12,7 +12,7 @@ import (
 var ErrRotationConflict = &state.Refusal{Code: "cluster", Text: "The cluster changed while its certificate authority was being replaced. Try again."}
 
 // RegisterRotation adds the command of ReplaceAuthority to reg.
-func RegisterRotation(reg *state.Registry) { reg.AddSince(7, replaceAuthority{}) }
+func RegisterRotation(reg *state.Registry) { reg.AddSince(state.CommandSet030, replaceAuthority{}) }
 
 // replaceAuthority replaces the CA and deletes the join tokens.
 type replaceAuthority struct {

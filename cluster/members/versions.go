@@ -14,9 +14,9 @@ var ErrBehind = &state.Refusal{
 }
 
 // supported returns the highest versions that the node has announced. A node that announces no
-// versions supports command set 1.
+// versions supports the first command set.
 func (n nodeInfo) supported() state.Versions {
-	return state.Versions{Program: n.Version, Commands: max(n.Command[1], 1), Schemas: n.Schemas}
+	return state.Versions{Program: n.Version, Commands: max(n.Command[1], state.CommandSetFirstRelease), Schemas: n.Schemas}
 }
 
 // versionGuard is the state.Guard that requires every member to support the new versions.

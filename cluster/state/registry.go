@@ -46,8 +46,8 @@ type commandKind struct {
 // NewRegistry returns an empty registry.
 func NewRegistry() *Registry { return &Registry{kinds: map[string]commandKind{}} }
 
-// Add registers commands of command set 1, which every release supports. See AddSince.
-func (r *Registry) Add(prototypes ...Command) { r.AddSince(1, prototypes...) }
+// Add registers commands of the first command set, which every release supports. See AddSince.
+func (r *Registry) Add(prototypes ...Command) { r.AddSince(CommandSetFirstRelease, prototypes...) }
 
 // AddSince registers commands that were introduced with the given command set. Each prototype is a
 // struct or a pointer to one. A command set is a version number for the list of commands. A command
@@ -113,7 +113,7 @@ func (r *Registry) Guards() []Guard { return slices.Clone(r.guards) }
 
 // Versions returns the highest versions that the program supports.
 func (r *Registry) Versions() Versions {
-	v := Versions{Program: r.Program, Commands: 1, Schemas: map[string]int{}}
+	v := Versions{Program: r.Program, Commands: CommandSetFirstRelease, Schemas: map[string]int{}}
 	for _, k := range r.kinds {
 		v.Commands = max(v.Commands, k.since)
 	}

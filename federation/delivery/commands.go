@@ -45,7 +45,7 @@ func Register(reg *state.Registry) {
 		) STRICT, WITHOUT ROWID;`,
 	}})
 	reg.Add(queueDirect{}, checkpoint{})
-	reg.AddSince(7, retryHost{})
+	reg.AddSince(state.CommandSet030, retryHost{})
 }
 
 // queueDirect is the command that queues a direct activity.

@@ -400,7 +400,7 @@ func TestEarlyUndoLimit(t *testing.T) {
 
 // TestBeforeMigration covers a cluster in which some nodes do not support the tables yet.
 func TestBeforeMigration(t *testing.T) {
-	s := fsmtest.NewAt(t, Register, state.Versions{Commands: 1})
+	s := fsmtest.NewAt(t, Register, state.Versions{Commands: state.CommandSetFirstRelease})
 	f, ctx := New(s, s), t.Context()
 	if all, total, err := f.Followers(ctx, Filter{}); len(all) != 0 || total != 0 || err != nil {
 		t.Errorf("%+v, %d, %v", all, total, err)

@@ -58,7 +58,7 @@ func Register(reg *state.Registry) {
 	reg.Add(putReport{}, decideReport{}, forwardReport{}, dropReport{}, putMessage{}, dropMessage{},
 		putBlock{}, dropBlock{}, deleteMutes{}, putRequest{}, decideRequest{}, dropRequest{},
 		setRules{}, queueHost{}, decideHost{}, addLogEntry{})
-	reg.AddSince(7, putRequestV2{}, addLogEntryV2{})
+	reg.AddSince(state.CommandSet030, putRequestV2{}, addLogEntryV2{})
 }
 
 // tables is schema version 1. In moderation_report, "origin" is the reporter's host, or "@" and the

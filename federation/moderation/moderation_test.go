@@ -291,7 +291,7 @@ func TestReportLimits(t *testing.T) {
 
 // TestLogAge covers a cluster with older nodes, whose command deletes a few old entries at a time.
 func TestLogAge(t *testing.T) {
-	db := fsmtest.NewAt(t, Register, state.Versions{Commands: 6, Schemas: map[string]int{"moderation": 1}})
+	db := fsmtest.NewAt(t, Register, state.Versions{Commands: state.CommandSetSecondRelease, Schemas: map[string]int{"moderation": 1}})
 	s := fixture{t, New(db, db)}
 	record := func(what string) { t.Helper(); s.ok(s.Note(t.Context(), AuditEntry{Who: "root", Deed: what})) }
 	for i := range 5 {
@@ -333,7 +333,7 @@ func TestClockJump(t *testing.T) { clockJumpScript(t, fsmtest.New(t, Register)) 
 
 // TestBeforeMigration covers a cluster in which some nodes do not support the tables yet.
 func TestBeforeMigration(t *testing.T) {
-	db := fsmtest.NewAt(t, Register, state.Versions{Commands: 1})
+	db := fsmtest.NewAt(t, Register, state.Versions{Commands: state.CommandSetFirstRelease})
 	s := fixture{t, New(db, db)}
 	s.checkEqual(s.reports(ReportFilter{}), "0")
 	s.muted(false, "bad.example", "eve@bad.example")

@@ -22,7 +22,7 @@ const (
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "notices", Steps: []string{tables + triggers, countLimitTrigger, audioBatchTrigger}})
 	reg.Add(markRead{}, markAllRead{}, setDisabledKinds{})
-	reg.AddSince(5, notifyStreamOwner{})
+	reg.AddSince(state.CommandSetStreamSettings, notifyStreamOwner{})
 }
 
 // tables is schema version 1. Times are Unix milliseconds. The notice_reader table holds each

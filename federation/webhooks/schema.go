@@ -9,7 +9,7 @@ import (
 // Register adds the tables and commands. The catalog and moderation must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "webhooks", Steps: []string{tables + triggers}})
-	reg.AddSince(6, createWebhook{}, updateWebhook{}, removeWebhook{}, sendTest{}, reportDeadAir{}, setNodeState{}, attempt{})
+	reg.AddSince(state.CommandSetSecondRelease, createWebhook{}, updateWebhook{}, removeWebhook{}, sendTest{}, reportDeadAir{}, setNodeState{}, attempt{})
 }
 
 // tables is schema version 1. Times are Unix milliseconds.

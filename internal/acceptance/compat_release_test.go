@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"shoal/cluster/state"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -18,10 +19,10 @@ type release struct {
 }
 
 var (
-	firstRelease  = release{revision: "f75c5aa", commands: 1}
-	secondRelease = release{revision: "9f09750f", commands: 6}
-	thirdRelease  = release{revision: "b6ce02af", commands: 7} // 0.3.0
-	fourthRelease = release{revision: "724ac26d", commands: 8} // 0.4.0
+	firstRelease  = release{revision: "f75c5aa", commands: state.CommandSetFirstRelease}
+	secondRelease = release{revision: "9f09750f", commands: state.CommandSetSecondRelease}
+	thirdRelease  = release{revision: "b6ce02af", commands: state.CommandSet030}
+	fourthRelease = release{revision: "724ac26d", commands: state.CommandSet040}
 
 	releases    = []release{firstRelease, secondRelease, thirdRelease, fourthRelease}
 	lastRelease = fourthRelease // keep in step with internal/tools/baseline.sh

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"shoal/cluster/state"
 	"shoal/federation/webhooks"
 	"shoal/internal/admin/alerts"
 	"shoal/internal/admin/heartbeat"
@@ -15,7 +16,7 @@ import (
 // attachAutomation serves control links and API tokens.
 func (n *features) attachAutomation() {
 	n.mount(controllink.NewRoutes(controllink.Options{
-		Upgraded: func() bool { return n.cluster.Versions().Commands >= 9 },
+		Upgraded: n.upgradedTo(state.CommandSet050),
 		Talks:    n.programs.Current,
 		Forward:  n.forwardToIngestNode,
 	}))

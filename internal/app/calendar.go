@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/firmware/board"
 	"shoal/ingest/capture"
 	"shoal/ingest/pull"
@@ -24,7 +25,7 @@ func (n *streams) attachCalendar(ctx context.Context) (err error) {
 		Self:     n.agent.ID(),
 		Leads:    n.cluster.Leads,
 		Quorum:   n.cluster.Quorum,
-		Upgraded: func() bool { return n.cluster.Versions().Commands >= 9 },
+		Upgraded: n.upgradedTo(state.CommandSet050),
 		Log:      n.log,
 	})
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
@@ -31,8 +32,7 @@ func (n *streams) attachCaptions() {
 	})
 	n.agent.Handle(livecaptions.ServiceName, n.captions.Serve)
 	n.captions.Mount(n.mux.Handle)
-	// Command version 8 means that all nodes run 0.4.0 or later.
-	n.mount(livecaptions.Routes(func() bool { return n.cluster.Versions().Commands >= 8 }))
+	n.mount(livecaptions.Routes(n.upgradedTo(state.CommandSet040)))
 }
 
 // captionTimeline implements livecaptions.Options.Timeline.

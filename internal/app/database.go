@@ -7,6 +7,7 @@ import (
 	"shoal/cluster"
 	"shoal/cluster/agent"
 	"shoal/cluster/session"
+	"shoal/cluster/state"
 	"shoal/federation/notices"
 	"shoal/federation/webhooks"
 	"shoal/firmware/update/rollout"
@@ -94,8 +95,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	n.auth = auth.New(n.offline, n.cfg.Auth, n.log, n.metrics)
 	n.auth.SetClock(db.Now)
 	n.auth.CatchUpWith(db.CatchUp)
-	// Command version 7 means that all nodes run 0.3.0 or later.
-	n.auth.BindMediaTokensWhen(func() bool { return db.Versions().Commands >= 7 })
+	n.auth.BindMediaTokensWhen(n.upgradedTo(state.CommandSet030))
 	if err := n.reportProgress(n.agent.StartupStatus, func() error { return n.awaitRepair(ctx) }); err != nil {
 		return nil, err
 	}
@@ -117,6 +117,11 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	}
 	n.dates = redate.New(db, n.clock, earliest, n.log)
 	return n, nil
+}
+
+// upgradedTo returns a function that reports whether every node supports a command set.
+func (n *database) upgradedTo(commandSet int) func() bool {
+	return func() bool { return n.cluster.Versions().Commands >= commandSet }
 }
 
 // openAges opens a file in the data directory that tracks how old items are, independently of the

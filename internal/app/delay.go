@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/live"
 	"shoal/internal/live/delay"
@@ -30,8 +31,7 @@ type safetyDelays struct {
 
 // attachDelay serves and watches the setting.
 func (n *streams) attachDelay() {
-	// Command version 8 means that all nodes run 0.4.0 or later.
-	n.mount(delay.Routes(n.lives, func() bool { return n.cluster.Versions().Commands >= 8 }))
+	n.mount(delay.Routes(n.lives, n.upgradedTo(state.CommandSet040)))
 	n.serve(task("safety delays", func(ctx context.Context) { n.delays.Watch(ctx, n.settings) }))
 }
 

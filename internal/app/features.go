@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"shoal/cluster/floating"
+	"shoal/cluster/state"
 	"shoal/federation/notices"
 	"shoal/federation/webhooks"
 	"shoal/ingest/capture"
@@ -60,13 +61,12 @@ func newFeatures(o *outputs) *features {
 	n.mount(pull.RegisterOn(&pull.Node{
 		Catalog: n.catalog, Lives: n.lives, Sandbox: n.sandbox, SetTitle: n.titles.Set, StationFormat: n.station.Format,
 		MaxBitRate: n.cfg.Ingest.MaxBitRate, Federated: n.cfg.FederationURL() != "", Memory: n.pullMemory,
-		Upgraded: func() bool { return n.cluster.Versions().Commands >= 8 },
+		Upgraded: n.upgradedTo(state.CommandSet040),
 		SoundCards: &pull.SoundCards{
 			Self: n.agent.ID(), HasNode: n.capture.HasNode, Listen: n.capture.Listen, Upgraded: n.allNodesKnowSoundCards,
 		},
 	}, n.jobs, n.limiter(pull.Name), n.converter))
-	// Command version 7 means that all nodes run 0.3.0 or later.
-	n.mount(breaks.Routes(n.lives, func() bool { return n.cluster.Versions().Commands >= 7 }))
+	n.mount(breaks.Routes(n.lives, n.upgradedTo(state.CommandSet030)))
 	n.serve(task("breaks", func(ctx context.Context) { breaks.Watch(ctx, n.settings, n.lives) }))
 	deadAir := n.attachDeadAir(n.station)
 	n.monitor = n.attachStreamMonitor(deadAir)

@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 
+	"shoal/cluster/state"
 	"shoal/federation"
 	"shoal/federation/mirrors"
 	"shoal/internal/catalog"
@@ -32,7 +33,7 @@ func (n *services) newFederation(ctx context.Context) (_ *federation.Service, er
 	}
 	o.MP3Size = func(v *catalog.Video) int64 {
 		// Nodes before 0.4.0 do not serve MP3 files.
-		if len(v.Recordings) != 1 || n.cluster.Versions().Commands < 8 {
+		if len(v.Recordings) != 1 || n.cluster.Versions().Commands < state.CommandSet040 {
 			return 0
 		}
 		return downloads.Movies.Sizes(v.Recordings[0].Session).MP3File

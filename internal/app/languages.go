@@ -1,6 +1,7 @@
 package app
 
 import (
+	"shoal/cluster/state"
 	"shoal/internal/event/languages"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
@@ -14,8 +15,7 @@ import (
 func (n *features) attachLanguages() {
 	routes := languages.API{
 		Register: n.languages, Lives: n.lives, Interrupted: n.controller.Interrupted, WHIP: n.webrtc != nil, SoundCards: n.capture,
-		// Command version 8 means that all nodes run 0.4.0 or later.
-		Upgraded: func() bool { return n.cluster.Versions().Commands >= 8 },
+		Upgraded: n.upgradedTo(state.CommandSet040),
 	}
 	if n.whep != nil {
 		routes.WHEP = whep.Prefix

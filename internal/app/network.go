@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 
+	"shoal/cluster/state"
 	"shoal/federation/follows"
 	"shoal/federation/rest"
 	"shoal/firmware/machine"
@@ -35,7 +36,7 @@ func (n *site) attachNetworkSettings(store *netconfig.Store) {
 	routes := machine.Forward(n.api, n.proxy, n.agent.ID(), n.agent.MayBeMember)
 	n.mux.Handle(netconfig.Path, routes)
 	n.mux.Handle(netconfig.Path+"/", routes)
-	n.mux.Handle(netconfig.Path+"/internet", n.requireNodeVersion(9, routes))
+	n.mux.Handle(netconfig.Path+"/internet", n.requireNodeVersion(state.CommandSet050, routes))
 }
 
 // networkLockedBy names what locks all network settings, or returns "".

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/live/breaks"
 	"shoal/internal/media"
@@ -14,16 +15,15 @@ import (
 
 // attachRestream forwards streams to other servers.
 func (n *outputs) attachRestream() {
-	// Command version 8 means that all nodes run 0.4.0 or later. An older ingest node would ignore
-	// the gateway, and would speak RTMP to an Icecast server.
-	upgraded := func() bool { return n.cluster.Versions().Commands >= 8 }
+	// An older ingest node would ignore the gateway, and would speak RTMP to an Icecast server.
+	upgraded := n.upgradedTo(state.CommandSet040)
 	n.jobs.Topology = jobTopology{n: n.streams, upgraded: upgraded}
 	f := restream.New(n.source.Lives, n.metrics)
 	f.Capacity = n.source.Capacity
 	n.mount(f.Register(n.jobs, restream.Options{
 		Radio: n.radioFeeds, Upgraded: upgraded, Break: n.breakMessage, Sandbox: n.sandbox, Log: n.log,
 		Privacy: n.privacyOf, Uplink: n.uplink,
-		SupportsKeepFrame: func() bool { return n.cluster.Versions().Commands >= 9 },
+		SupportsKeepFrame: n.upgradedTo(state.CommandSet050),
 	}))
 }
 

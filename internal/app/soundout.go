@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 
+	"shoal/cluster/state"
 	"shoal/internal/live"
 	"shoal/internal/live/soundout"
 	"shoal/internal/media"
@@ -28,4 +29,6 @@ func (n *features) attachSoundOutput() {
 
 // allNodesKnowSoundCards reports whether every node can play on a sound card, and add one's audio
 // to a camera.
-func (n *features) allNodesKnowSoundCards() bool { return n.cluster.Versions().Commands >= 9 }
+func (n *features) allNodesKnowSoundCards() bool {
+	return n.cluster.Versions().Commands >= state.CommandSet050
+}

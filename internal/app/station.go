@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/ingest"
 	"shoal/ingest/fallback"
 	"shoal/ingest/station"
@@ -23,8 +24,8 @@ func (n *services) attachStations() *station.Service {
 		Listeners: n.viewerCount, Now: n.cluster.Now, PullMemory: n.pullMemory, SetTrack: n.titles.SetTrack,
 		Title: func(id media.LiveID) string { title, _ := n.titles.Get(id); return title },
 		Self:  n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Converter: n.converter, Audible: meter.Audible,
-		Upgraded:      func() bool { return n.cluster.Versions().Commands >= 8 },
-		SupportsDates: func() bool { return n.cluster.Versions().Commands >= 9 },
+		Upgraded:      n.upgradedTo(state.CommandSet040),
+		SupportsDates: n.upgradedTo(state.CommandSet050),
 		WebRTC:        n.webrtc != nil,
 		HasCalendar:   n.calendar.Has,
 		Silent: func(ctx context.Context, id media.LiveID, span time.Duration) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"shoal/cluster/state"
 	"shoal/firmware/machine"
 	"shoal/internal/admin/bucketconfig"
 	"shoal/internal/catalog"
@@ -29,7 +30,7 @@ func (n *site) attachStorageSettings() {
 	n.mount(machine.DiskRoutes{Helper: n.helper, DiskErr: n.store.Err, Processing: n.isProcessingUpload})
 	routes := machine.Forward(n.api, n.proxy, n.agent.ID(), n.agent.MayBeMember)
 	n.mux.Handle("/api/v1/shoal/storage", routes)
-	n.mux.Handle("/api/v1/shoal/storage/", n.requireNodeVersion(9, routes))
+	n.mux.Handle("/api/v1/shoal/storage/", n.requireNodeVersion(state.CommandSet050, routes))
 }
 
 func (n *storage) isProcessingUpload(ctx context.Context) bool {

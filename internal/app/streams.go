@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/cluster/agent"
+	"shoal/cluster/state"
 	"shoal/ingest"
 	"shoal/ingest/convert"
 	"shoal/ingest/ladder"
@@ -154,7 +155,7 @@ func (n *streams) buildBroadcasts() {
 	status := func(id media.LiveID) (broadcast.Status, bool) { return n.lives.Get(id) }
 	n.playLog = station.NewPlayLog(n.stations, n.catalog, status, n.cluster.Now, n.log)
 	shows := station.Shows{Store: n.stations, Catalog: n.catalog, Status: status, Now: n.cluster.Now}
-	shows.CanOmitMusic = func() bool { return n.cluster.Versions().Commands >= 9 }
+	shows.CanOmitMusic = n.upgradedTo(state.CommandSet050)
 	n.titles = titles.New(titles.Options{
 		Self: n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log, OnSet: n.playLog.TitleSet,
 		Delayed: n.delays.title, Program: shows.Program,
@@ -214,8 +215,7 @@ func (n *streams) buildBroadcasts() {
 		// node (its "shadow").
 		o.Cluster, o.Provisional, o.Draining = n.claims, true, n.agent.RefusesEncoders
 		o.Shadows, o.InUse, o.Folder = n.relay, n.relay.Follows, filepath.Join(n.cfg.Data, "cluster")
-		// Command version 7 means that all nodes run 0.3.0 or later.
-		o.SupportsFillers = func() bool { return n.cluster.Versions().Commands >= 7 }
+		o.SupportsFillers = n.upgradedTo(state.CommandSet030)
 		o.AtVenue, o.Queue = n.agent.AtVenue, n.queue
 		o.OnUncommittedEnd = func(ctx context.Context, id media.LiveID, session string) {
 			if err := n.offline.BroadcastEnded(ctx, string(id), session); err != nil {

@@ -6,12 +6,13 @@ import (
 
 	"github.com/google/uuid"
 
+	"shoal/cluster/state"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/sys/retry"
 )
 
 // unwrittenCommandSet is the command set from which no node writes an unrecorded talk.
-const unwrittenCommandSet = 9
+const unwrittenCommandSet = state.CommandSet050
 
 // recordTalksDuringUpgrade keeps the talks that follow an unrecorded one while the cluster has a
 // 0.4.0 node and no quorum. Their session cannot roll over, and the marks hide the rest of it. A second

@@ -25,7 +25,7 @@ CREATE TABLE abandoned_session (
 // must be called first.
 func RegisterAbandoned(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "abandoned", Steps: []string{abandonedTable}})
-	reg.AddSince(8, abandonSession{})
+	reg.AddSince(state.CommandSet040, abandonSession{})
 }
 
 // savedStream holds what a one-time stream loses when it becomes a replay.

@@ -123,7 +123,9 @@ func (p putCaption) Apply(tx *state.Tx) (any, error) {
 }
 
 // RegisterReplayCaptions adds the command for PutReplayCaption.
-func RegisterReplayCaptions(reg *state.Registry) { reg.AddSince(9, putReplayCaption{}) }
+func RegisterReplayCaptions(reg *state.Registry) {
+	reg.AddSince(state.CommandSet050, putReplayCaption{})
+}
 
 // putReplayCaption is the Raft command behind PutReplayCaption.
 type putReplayCaption struct {

@@ -121,7 +121,7 @@ func TestChangelog(t *testing.T) { t.Parallel(); changelogScript(t, fsmtest.New(
 // TestChangelogBeforeMigration covers a cluster before and after it gains the changelog table.
 func TestChangelogBeforeMigration(t *testing.T) {
 	t.Parallel()
-	s := fsmtest.NewAt(t, Register, state.Versions{Commands: 1, Schemas: map[string]int{"catalog": 1}})
+	s := fsmtest.NewAt(t, Register, state.Versions{Commands: state.CommandSetFirstRelease, Schemas: map[string]int{"catalog": 1}})
 	c, ctx := New(s, s), t.Context()
 	makeUser(t, c, NewUser{Name: "root", Quota: Unlimited, DailyQuota: Unlimited})
 	ch := firstChannel(t, c, "root")

@@ -35,7 +35,7 @@ var (
 // RegisterCrew adds the table and the commands of crews. The catalog must be registered first.
 func RegisterCrew(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "crew", Steps: []string{crewTable}})
-	reg.AddSince(8, inviteCrew{}, acceptCrew{}, removeCrew{})
+	reg.AddSince(state.CommandSet040, inviteCrew{}, acceptCrew{}, removeCrew{})
 }
 
 // ChannelSet is a set of channel IDs. It is a comma-separated list, so that User stays comparable.

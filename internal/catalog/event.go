@@ -24,7 +24,7 @@ const lateStartWindow = 6 * time.Hour
 // and streamconfig must be registered first.
 func RegisterEvents(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "events", Steps: []string{eventTables}})
-	reg.AddSince(6, updateEvent{}, beginRehearsal{}, endRehearsal{})
+	reg.AddSince(state.CommandSetSecondRelease, updateEvent{}, beginRehearsal{}, endRehearsal{})
 }
 
 // eventTables stores each stream's Event and its open rehearsal.

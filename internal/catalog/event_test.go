@@ -147,7 +147,7 @@ func TestCompoundWithOlderNodes(t *testing.T) {
 	reg := state.NewRegistry()
 	register(reg)
 	older := reg.Versions()
-	older.Commands = 6
+	older.Commands = state.CommandSetSecondRelease
 	s := fsmtest.NewAt(t, register, older)
 	c := catalog.New(s, s)
 	catalog.CreateWithPosters(t, c)

@@ -72,7 +72,7 @@ END;`
 // called first.
 func RegisterOutcomes(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "outcomes", Steps: []string{outcomeTable}})
-	reg.AddSince(9, endSessionV3{}, endEmptySessionV2{}, abandonSessionV2{}, rollOverV2{})
+	reg.AddSince(state.CommandSet050, endSessionV3{}, endEmptySessionV2{}, abandonSessionV2{}, rollOverV2{})
 }
 
 // Outcome returns a session's outcome so far, or the zero value for an unknown session.

@@ -128,7 +128,7 @@ func TestOutcomesOfReleasedCommands(t *testing.T) {
 	reg := state.NewRegistry()
 	registerOutcomes(reg)
 	released := reg.Versions()
-	released.Commands = 8
+	released.Commands = state.CommandSet040
 	delete(released.Schemas, "outcomes")
 	db := fsmtest.NewAt(t, registerOutcomes, released)
 	f := newOutcomeFixture(t, db, Unlimited)

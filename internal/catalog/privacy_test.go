@@ -13,7 +13,7 @@ import (
 
 // upgradingState returns the state of a cluster in which some node knows only command set 1.
 func upgradingState(t *testing.T) *fsmtest.State {
-	return fsmtest.NewAt(t, Register, state.Versions{Commands: 1, Schemas: map[string]int{"catalog": 9}})
+	return fsmtest.NewAt(t, Register, state.Versions{Commands: state.CommandSetFirstRelease, Schemas: map[string]int{"catalog": 9}})
 }
 
 func changePrivacy(t *testing.T, c *Catalog, uuid string, p Privacy) {

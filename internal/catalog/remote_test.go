@@ -297,7 +297,7 @@ func TestRemoteVideoLimit(t *testing.T) {
 
 func TestRemoteVideosBeforeMigration(t *testing.T) {
 	t.Parallel()
-	s := fsmtest.NewAt(t, Register, state.Versions{Commands: 1, Schemas: map[string]int{"catalog": remoteStep - 1}})
+	s := fsmtest.NewAt(t, Register, state.Versions{Commands: state.CommandSetFirstRelease, Schemas: map[string]int{"catalog": remoteStep - 1}})
 	c := New(s, s)
 	ctx := t.Context()
 	user(t, c, "alice")

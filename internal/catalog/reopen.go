@@ -33,7 +33,7 @@ var ErrCannotReopen = &state.Refusal{Code: "cannot_reopen", Text: "Only a one-ti
 // RegisterReopen adds the table and the commands for Reopen. RegisterEvents must be called first.
 func RegisterReopen(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "reopen", Steps: []string{endedStreamTable}})
-	reg.AddSince(8, reopenStream{}, forgetEnded{})
+	reg.AddSince(state.CommandSet040, reopenStream{}, forgetEnded{})
 }
 
 // endedStream is a one-time stream that can continue.

@@ -109,7 +109,7 @@ func TestKeyResetStopsAbandonedStream(t *testing.T) {
 	c := newConference(t, fsmtest.New(t, func(reg *state.Registry) {
 		registerConference(reg)
 		catalog.RegisterAbandoned(reg)
-		reg.AddSince(8, resumeVenue{})
+		reg.AddSince(state.CommandSet040, resumeVenue{})
 	}))
 	for channel, want := range map[int64]bool{c.channel.ID: false, 0: false, c.channel.ID + 1: true} {
 		_, session := c.endStream(catalog.NewLive{Privacy: catalog.Public}, "venue")

@@ -2,9 +2,7 @@ package catalog
 
 import "shoal/cluster/state"
 
-// Register adds the catalog's commands and tables. Each schema step is one schema version. The
-// number passed to AddSince is the version of the cluster's command set that introduced those
-// commands.
+// Register adds the catalog's commands and tables. Each schema step is one schema version.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "catalog", Steps: []string{tables, changeLogTables, remoteTables, uploadTables, textTables, deletedActorTables, searchedTables, filesTables, viewsTables, cutoffTables, foldedTextTables, rolloverTables, termTables, deletedReplayTrigger, lifecycleTables}, Derived: []string{"video_text", "video_term"}})
 	reg.Add(
@@ -18,13 +16,13 @@ func Register(reg *state.Registry) {
 		putRemote{}, dropRemote{}, pruneRemote{},
 		createUpload{}, finishUpload{}, failUpload{}, takeOverUpload{}, putCaption{}, dropCaption{},
 	)
-	reg.AddSince(2, updateVideoV2{}, endSessionV2{})
-	reg.AddSince(3, endEmptySession{})
-	reg.AddSince(5, rollOver{})
-	reg.AddSince(7, createUserV2{}, createLiveV2{}, updateLiveV2{}, createUploadV2{}, resetSecrets{})
-	reg.AddSince(8, recoverRecording{}, recoverRollover{})
-	reg.AddSince(8, resetSecretsV2{}, deleteRetiredKey{})
-	reg.AddSince(9, putRemoteV2{})
+	reg.AddSince(state.CommandSetVideoUpdates, updateVideoV2{}, endSessionV2{})
+	reg.AddSince(state.CommandSetEmptySessions, endEmptySession{})
+	reg.AddSince(state.CommandSetStreamSettings, rollOver{})
+	reg.AddSince(state.CommandSet030, createUserV2{}, createLiveV2{}, updateLiveV2{}, createUploadV2{}, resetSecrets{})
+	reg.AddSince(state.CommandSet040, recoverRecording{}, recoverRollover{})
+	reg.AddSince(state.CommandSet040, resetSecretsV2{}, deleteRetiredKey{})
+	reg.AddSince(state.CommandSet050, putRemoteV2{})
 }
 
 // tables is schema version 1. Times are Unix milliseconds and durations are nanoseconds, with 0 for

@@ -85,7 +85,7 @@ func TestSearch(t *testing.T) {
 // TestSearchBeforeMigration checks that names are found without the full-text index.
 func TestSearchBeforeMigration(t *testing.T) {
 	t.Parallel()
-	s := fsmtest.NewAt(t, Register, state.Versions{Commands: 1, Schemas: map[string]int{"catalog": 3}})
+	s := fsmtest.NewAt(t, Register, state.Versions{Commands: state.CommandSetFirstRelease, Schemas: map[string]int{"catalog": 3}})
 	c := New(s, s)
 	user(t, c, "alice")
 	makeLive(t, c, NewLive{ChannelID: firstChannel(t, c, "alice").ID, Name: "Harbour", Privacy: Public})

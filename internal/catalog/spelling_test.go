@@ -10,7 +10,7 @@ import (
 
 func TestSearchFoldingAcrossUpgrade(t *testing.T) {
 	t.Parallel()
-	s := fsmtest.NewAt(t, Register, state.Versions{Commands: 1, Schemas: map[string]int{"catalog": 9}})
+	s := fsmtest.NewAt(t, Register, state.Versions{Commands: state.CommandSetFirstRelease, Schemas: map[string]int{"catalog": 9}})
 	c := New(s, s)
 	user(t, c, "alice")
 	words := map[string]string{

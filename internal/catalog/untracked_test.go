@@ -10,7 +10,9 @@ import (
 
 func TestPromotionDuringUpgrade(t *testing.T) {
 	for name, release := range map[string]struct{ commands, schema int }{
-		"format 1": {1, 9}, "format 2": {6, 13}, "format 3": {7, 14},
+		"format 1": {state.CommandSetFirstRelease, 9},
+		"format 2": {state.CommandSetSecondRelease, 13},
+		"format 3": {state.CommandSet030, 14},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := fsmtest.NewAt(t, Register, state.Versions{Commands: release.commands, Schemas: map[string]int{"catalog": release.schema}})
@@ -27,7 +29,7 @@ func TestPromotionDuringUpgrade(t *testing.T) {
 			if got, err := c.DeleteVideo(ctx, unwanted.Video); err != nil || !slices.Equal(got, []string{unwanted.UUID}) {
 				t.Errorf("recordings of a deleted stream = %v, %v; want %s", got, err, unwanted.UUID)
 			}
-			if v, err := c.Video(ctx, oneTime.Video); err != nil || (v.State == WaitingForLive) != (release.commands >= 3) {
+			if v, err := c.Video(ctx, oneTime.Video); err != nil || (v.State == WaitingForLive) != (release.commands >= state.CommandSetEmptySessions) {
 				t.Errorf("state of a one-time stream = %v, %v; want it waiting from command set 3 on", v.State, err)
 			}
 			if got, err := c.DeleteUser(ctx, bob.ID); err != nil || !slices.Equal(got.Recordings, []string{oneTime.UUID}) {

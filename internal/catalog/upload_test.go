@@ -126,7 +126,7 @@ func TestCaptionQuota(t *testing.T) {
 // stopping the node.
 func TestUploadsBeforeMigration(t *testing.T) {
 	t.Parallel()
-	s := fsmtest.NewAt(t, Register, state.Versions{Commands: 1, Schemas: map[string]int{"catalog": uploadStep - 1}})
+	s := fsmtest.NewAt(t, Register, state.Versions{Commands: state.CommandSetFirstRelease, Schemas: map[string]int{"catalog": uploadStep - 1}})
 	c, ctx := New(s, s), t.Context()
 	makeUser(t, c, NewUser{Name: "root", Quota: Unlimited, DailyQuota: Unlimited})
 	v := makeLive(t, c, NewLive{ChannelID: firstChannel(t, c, "root").ID, Name: "Ours"})

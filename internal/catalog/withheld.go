@@ -17,7 +17,7 @@ CREATE TABLE withheld_session (
 // RegisterWithheld adds the table and the command for WithholdReplay. Register must be called first.
 func RegisterWithheld(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "withheld", Steps: []string{withheldTable}})
-	reg.AddSince(8, withholdReplay{})
+	reg.AddSince(state.CommandSet040, withholdReplay{})
 }
 
 // WithholdReplay causes a session's replay to be created Private, whatever the stream's settings

@@ -84,7 +84,7 @@ CREATE TABLE rollout (
 	revision INTEGER NOT NULL,
 	plan     TEXT NOT NULL -- a Plan as JSON
 ) STRICT;`}})
-	reg.AddSince(4, putPlan{})
+	reg.AddSince(state.CommandSetRollouts, putPlan{})
 }
 
 // putPlan replaces the plan if it still has the given revision.

@@ -16,7 +16,7 @@ import (
 
 // minCommands is the command set of the first release that reads the setting. An older node would
 // neither upload its recordings nor delete those of deleted videos.
-const minCommands = 9
+const minCommands = state.CommandSet050
 
 // Service changes the bucket. It is safe for concurrent use.
 type Service struct {

@@ -11,7 +11,7 @@ import (
 // Register adds the table and the command. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "status", Steps: []string{tables}})
-	reg.AddSince(8, putReport{})
+	reg.AddSince(state.CommandSet040, putReport{})
 }
 
 // tables is schema version 1. Reports are deleted with their recording, or with their session if it

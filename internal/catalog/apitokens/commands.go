@@ -21,7 +21,7 @@ var errLimit = &state.Refusal{Code: "api_token_limit", Text: "You can have at mo
 // Register adds the table and the commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "apitokens", Steps: []string{table}})
-	reg.AddSince(9, create{}, saveUse{})
+	reg.AddSince(state.CommandSet050, create{}, saveUse{})
 }
 
 const table = `

@@ -12,9 +12,9 @@ import (
 // Register adds the tables and the commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "attendance", Steps: []string{tables}})
-	reg.AddSince(6, saveCounts{})
+	reg.AddSince(state.CommandSetSecondRelease, saveCounts{})
 	reg.AddSchema(state.Schema{Package: "watch_time", Steps: []string{watchTimeTable}})
-	reg.AddSince(9, saveCountsV2{})
+	reg.AddSince(state.CommandSet050, saveCountsV2{})
 }
 
 // tables is schema version 1. A broadcast's rows are deleted with its recording. If it has no

@@ -36,7 +36,7 @@ var tables = []table{
 }
 
 // Register adds the package's command.
-func Register(reg *state.Registry) { reg.AddSince(7, remove{}) }
+func Register(reg *state.Registry) { reg.AddSince(state.CommandSet030, remove{}) }
 
 // remove is the Raft command that deletes a table's expiring rows whose IDs are at most Through.
 type remove struct {

@@ -12,7 +12,7 @@ import (
 )
 
 // eventCommandSet is the command set from which a queue can hold everything that happens at an event.
-const eventCommandSet = 9
+const eventCommandSet = state.CommandSet050
 
 // Register adds the commands that commit a queue. catalog.RegisterEvents must be called first.
 func Register(reg *state.Registry) {
@@ -31,7 +31,7 @@ CREATE TABLE offline_dropped (
 	at INTEGER NOT NULL,
 	PRIMARY KEY (queue, video, label)
 ) STRICT, WITHOUT ROWID;`}})
-	reg.AddSince(8, &batchV1{})
+	reg.AddSince(state.CommandSet040, &batchV1{})
 	reg.AddSince(eventCommandSet, &batch{})
 }
 

@@ -79,7 +79,10 @@ func (v *venue) create(in *catalog.Catalog, n catalog.NewLive) catalog.Video {
 }
 
 func TestCorpus(t *testing.T) {
-	own := func(reg *state.Registry) { reg.AddSince(8, &batchV1{}); catalog.RegisterAbandoned(reg) }
+	own := func(reg *state.Registry) {
+		reg.AddSince(state.CommandSet040, &batchV1{})
+		catalog.RegisterAbandoned(reg)
+	}
 	fsmtest.CorpusOf(t, "testdata", *update, register, own, fsmtest.Script{Name: "offline-1", Run: func(t *testing.T, db *fsmtest.State) {
 		v := newVenueOn(t, db)
 		v.checkNewStream()

@@ -6,7 +6,7 @@ import "shoal/cluster/state"
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "playlists", Steps: []string{tables + changeLogTriggers}})
 	reg.Add(create{}, change{}, drop{}, add{}, setTimes{}, remove{}, move{}, putRemote{}, dropRemote{})
-	reg.AddSince(8, addV2{}, addAll{}, removeAll{})
+	reg.AddSince(state.CommandSet040, addV2{}, addAll{}, removeAll{})
 }
 
 // tables is schema version 1. Times are Unix milliseconds. The UUID of a "Watch later" playlist is

@@ -15,7 +15,7 @@ const maxPlugins = 16
 // Register adds the tables and commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "plugins", Steps: []string{tables}})
-	reg.AddSince(6, install{}, configure{}, remove{}, setData{})
+	reg.AddSince(state.CommandSetSecondRelease, install{}, configure{}, remove{}, setData{})
 }
 
 const tables = `

@@ -123,7 +123,7 @@ func TestServeFile(t *testing.T) {
 }
 
 func TestMixedCluster(t *testing.T) {
-	db := fsmtest.NewAt(t, register, state.Versions{Commands: 1, Schemas: map[string]int{"catalog": 1}})
+	db := fsmtest.NewAt(t, register, state.Versions{Commands: state.CommandSetFirstRelease, Schemas: map[string]int{"catalog": 1}})
 	s := New(db, db)
 	if all, err := s.List(t.Context()); err != nil || len(all) != 0 {
 		t.Errorf("List = %v, %v", all, err)

@@ -14,8 +14,8 @@ import (
 // Register adds the tables and commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "podcasts", Steps: []string{table, ownerTable}})
-	reg.AddSince(5, set{})
-	reg.AddSince(7, setV2{})
+	reg.AddSince(state.CommandSetStreamSettings, set{})
+	reg.AddSince(state.CommandSet030, setV2{})
 }
 
 const table = `

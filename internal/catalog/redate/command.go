@@ -11,8 +11,8 @@ import (
 
 // Register adds the package's commands.
 func Register(reg *state.Registry) {
-	reg.AddSince(7, shift{})
-	reg.AddSince(9, shiftV2{})
+	reg.AddSince(state.CommandSet030, shift{})
+	reg.AddSince(state.CommandSet050, shiftV2{})
 }
 
 // shift is the command that corrects dates after a clock step. It adds the offset By to every date

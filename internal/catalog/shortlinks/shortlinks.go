@@ -38,7 +38,7 @@ var (
 // Register adds the table and the commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "shortlinks", Steps: []string{table}})
-	reg.AddSince(6, add{}, remove{})
+	reg.AddSince(state.CommandSetSecondRelease, add{}, remove{})
 }
 
 const table = `

@@ -9,7 +9,7 @@ import (
 // Register adds the table and commands.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "siteconfig", Steps: []string{table}})
-	reg.AddSince(6, set{})
+	reg.AddSince(state.CommandSetSecondRelease, set{})
 }
 
 const table = `

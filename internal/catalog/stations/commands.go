@@ -11,9 +11,9 @@ const maxPlays = 150_000
 // Register adds the tables and commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "stations", Steps: []string{tables}})
-	reg.AddSince(7, addPlays{}, setGain{}, setEpisode{})
+	reg.AddSince(state.CommandSet030, addPlays{}, setGain{}, setEpisode{})
 	reg.AddSchema(state.Schema{Package: "playout", Steps: []string{playoutTables}})
-	reg.AddSince(8, savePlayout{})
+	reg.AddSince(state.CommandSet040, savePlayout{})
 }
 
 const tables = `

@@ -10,8 +10,8 @@ import (
 // Register adds the table and commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "streamconfig", Steps: []string{table}})
-	reg.AddSince(5, set{}, assign{})
-	reg.AddSince(9, replace{})
+	reg.AddSince(state.CommandSetStreamSettings, set{}, assign{})
+	reg.AddSince(state.CommandSet050, replace{})
 }
 
 const table = `

@@ -127,7 +127,7 @@ func TestUpdateKeepsConcurrentChange(t *testing.T) {
 
 func TestUpdateDuringUpgrade(t *testing.T) {
 	versions := fsmtest.New(t, register).Machine().Versions()
-	versions.Commands = 8
+	versions.Commands = state.CommandSet040
 	ctx, s := t.Context(), newStream(t, fsmtest.NewAt(t, register, versions))
 	if err := s.Set(ctx, "stream", "link", 1, true); err != nil {
 		t.Fatal(err)

@@ -5,7 +5,7 @@ import "shoal/cluster/state"
 // Register adds the table and its command. The catalog and the playlists must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "tracks", Steps: []string{tables}})
-	reg.AddSince(8, setTags{})
+	reg.AddSince(state.CommandSet040, setTags{})
 }
 
 // tables is schema version 1. A video that is renamed takes its artist and title from the new name,

@@ -13,7 +13,7 @@ type Silence struct{ Leading, Trailing time.Duration }
 // RegisterSilence adds the table and the command for Silence. The catalog must be registered first.
 func RegisterSilence(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "silence", Steps: []string{silenceTable}})
-	reg.AddSince(9, setSilence{})
+	reg.AddSince(state.CommandSet050, setSilence{})
 }
 
 const silenceTable = `

@@ -7,13 +7,13 @@ import "shoal/cluster/state"
 func Register(reg *state.Registry) {
 	registerPrograms(reg)
 	reg.AddSchema(state.Schema{Package: "unwritten", Steps: []string{unwrittenTables}})
-	reg.AddSince(9, saveProgram{}, startTalkV2{})
+	reg.AddSince(state.CommandSet050, saveProgram{}, startTalkV2{})
 }
 
 // registerPrograms adds the part of the state that Shoal 0.4.0 has.
 func registerPrograms(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "talks", Steps: []string{tables}})
-	reg.AddSince(8, saveProgramV1{}, startTalk{}, holdSession{})
+	reg.AddSince(state.CommandSet040, saveProgramV1{}, startTalk{}, holdSession{})
 }
 
 // noRewind is the value of talk_session.rewind_from during a talk that is not recorded.

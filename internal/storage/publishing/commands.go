@@ -10,7 +10,7 @@ import (
 // Register adds the tables and the command. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "publishing", Steps: []string{tables}})
-	reg.AddSince(9, set{})
+	reg.AddSince(state.CommandSet050, set{})
 }
 
 const tables = `

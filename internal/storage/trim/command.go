@@ -12,9 +12,9 @@ import (
 // Register adds the table and the commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "trim", Steps: []string{tables}})
-	reg.AddSince(6, setTrim{})
-	reg.AddSince(7, splitReplay{})
-	reg.AddSince(8, moveCut{})
+	reg.AddSince(state.CommandSetSecondRelease, setTrim{})
+	reg.AddSince(state.CommandSet030, splitReplay{})
+	reg.AddSince(state.CommandSet040, moveCut{})
 }
 
 // tables is the schema. A row is kept when its trim is undone, so that the video's modification

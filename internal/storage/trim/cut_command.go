@@ -19,7 +19,7 @@ var errCutChanged = &state.Refusal{Code: "constraint", Text: "One of the replays
 // Register must be called too.
 func RegisterCuts(reg *state.Registry) {
 	catalog.RegisterReplacements(reg)
-	reg.AddSince(9, moveCutV2{}, splitReplayV2{})
+	reg.AddSince(state.CommandSet050, moveCutV2{}, splitReplayV2{})
 }
 
 // moveCutV2 is like moveCut, and also records where the media of the old recordings belongs. Package

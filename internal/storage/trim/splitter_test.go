@@ -254,7 +254,7 @@ func TestSplitYieldsToTrim(t *testing.T) {
 
 func TestSplitWaitsForUpgrade(t *testing.T) {
 	t.Parallel()
-	released := state.Versions{Commands: 6, Schemas: map[string]int{"catalog": 13, "trim": 1, "copies": 1}}
+	released := state.Versions{Commands: state.CommandSetSecondRelease, Schemas: map[string]int{"catalog": 13, "trim": 1, "copies": 1}}
 	s := newSite(t, fsmtest.NewAt(t, registerSite, released))
 	n := s.record(s.start("a", t.TempDir()), "oao")
 	index := s.db.Index()
