@@ -52,8 +52,11 @@ func (e *endSession) Sessions() (ended, begun string) { return e.UUID, "" }
 func (e *endSession) prepareLate(tx *state.Tx, shift time.Duration) error {
 	e.At += shift.Milliseconds()
 	status, err := recordingStatus(context.Background(), tx, e.UUID)
-	if err != nil || e.Recording == nil {
+	if err != nil {
 		return err
+	}
+	if e.Recording == nil {
+		return nil // the node has no media to add
 	}
 	switch status.State {
 	case RecordingSaved:
@@ -77,37 +80,53 @@ func (r *rollOver) prepareLate(tx *state.Tx, shift time.Duration) error {
 		return err
 	}
 	ctx := context.Background()
-	s, err := sessionBy(ctx, tx, `s.uuid = ?`, r.End.UUID)
-	if err != nil || s.End.IsZero() {
-		return err
-	}
-	link, err := continuationOf(ctx, tx, r.Next)
-	if err != nil || link.Previous != "" {
-		return err
-	}
-	v, err := liveByUUID(tx, s.Video)
+	session, err := sessionBy(ctx, tx, `s.uuid = ?`, r.End.UUID)
 	if err != nil {
 		return err
 	}
-	if err := refuseOtherSession(tx, s.Video, ""); err != nil {
+	if session.End.IsZero() {
+		return nil // the session is still open, so Apply rolls it over as usual
+	}
+	next, err := continuationOf(ctx, tx, r.Next)
+	if err != nil {
 		return err
 	}
-	if err := r.beginNextSession(tx, &v, &s); err != nil {
+	if next.Previous != "" {
+		return nil // the rollover is already committed
+	}
+	return r.resumeBroadcast(tx, &session, restricted)
+}
+
+// resumeBroadcast begins the session that follows an ended one, and puts its stream back on the air.
+func (r *rollOver) resumeBroadcast(tx *state.Tx, ended *Session, withholdReplay bool) error {
+	stream, err := liveByUUID(tx, ended.Video)
+	if err != nil {
 		return err
 	}
-	if restricted {
+	if err := refuseOtherSession(tx, ended.Video, ""); err != nil {
+		return err
+	}
+	if err := r.beginNextSession(tx, &stream, ended); err != nil {
+		return err
+	}
+	if withholdReplay {
 		if err := WithholdReplayTx(tx, r.Next); err != nil {
 			return err
 		}
 	}
-	return r.End.setState(tx, &v, Published)
+	return r.End.setState(tx, &stream, Published)
 }
 
 // overlapsRestrictedReplay reports whether the cluster's replay runs past the rollover, and a user has
 // changed who may watch it. The next session then has media that this user may have withdrawn.
 func (r *rollOver) overlapsRestrictedReplay(tx *state.Tx) (bool, error) {
+	const (
+		runsPastRollover = `r.duration > ?`
+		// createReplay sets Video.Access to 0, and each change of privacy or passwords raises it.
+		accessChanged = `v.access > 0`
+	)
 	return state.Value[bool](context.Background(), tx, "the replay of a session", `SELECT EXISTS (
-		SELECT 1 FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session = ? AND r.duration > ? AND v.access > 0)`,
+		SELECT 1 FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session = ? AND `+runsPastRollover+` AND `+accessChanged+`)`,
 		r.End.UUID, r.End.Recording.Duration)
 }
 
