@@ -46,6 +46,9 @@ func (s ChannelSet) Contains(channel int64) bool {
 	return s != "" && strings.Contains(","+string(s)+",", ","+strconv.FormatInt(channel, 10)+",")
 }
 
+// JSON returns the IDs as a JSON array, which SQL can read with json_each.
+func (s ChannelSet) JSON() string { return "[" + string(s) + "]" }
+
 // CrewChannels returns the channels whose invitations a user has accepted.
 func CrewChannels(ctx context.Context, q state.Querier, user int64) (ChannelSet, error) {
 	if ok, err := state.HasTable(ctx, q, "crew"); err != nil || !ok {

@@ -259,7 +259,7 @@ func (l *lister) crewScope() (listScope *scope, isOwner bool, err error) {
 	f := &l.filter
 	ids, err := list(l.ctx, l.q, "channels of video list", state.ScanColumn[int64], `SELECT id FROM channel
 		WHERE (account_id = (SELECT id FROM account WHERE user_id = ?1) OR id IN (SELECT value FROM json_each(?2)))
-			AND (?3 = '' OR name = ?3)`, f.OwnedBy, "["+string(f.OrCrew)+"]", f.Channel)
+			AND (?3 = '' OR name = ?3)`, f.OwnedBy, f.OrCrew.JSON(), f.Channel)
 	if err != nil || len(ids) == 0 {
 		return nil, false, err
 	}

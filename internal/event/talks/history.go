@@ -2,7 +2,9 @@ package talks
 
 import (
 	"context"
+	"database/sql"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/cluster/state"
@@ -48,41 +50,90 @@ func (s *Store) History(ctx context.Context, f HistoryFilter) ([]Aired, error) {
 	})
 }
 
+// airedTables joins each session s with its room, the mark of its talk and its replay. A replay that
+// was moved to another channel is joined only if the user runs that channel.
+const airedTables = `
+	FROM talk_session t
+	CROSS JOIN session s ON s.uuid = t.session
+	CROSS JOIN video room ON room.id = s.video_id
+	LEFT JOIN talk_mark mark ON mark.video_id = s.video_id AND mark.number = t.mark
+	LEFT JOIN video replay ON replay.uuid = s.replay
+		AND (replay.channel_id = room.channel_id OR replay.channel_id IN user_channels)`
+
+// userChannels defines user_channels, the channels that a user owns or is in the crew of.
+const userChannels = `
+	WITH user_channels AS (
+		SELECT c.id FROM account a CROSS JOIN channel c ON c.account_id = a.id WHERE a.user_id = :user
+		UNION SELECT value FROM json_each(:crew))`
+
+// listAired lists the sessions that match a filter, newest first.
 func listAired(ctx context.Context, q state.Querier, f HistoryFilter) ([]Aired, error) {
 	hasDetails, err := state.HasTable(ctx, q, "talk_replay")
 	if err != nil {
 		return nil, err
 	}
-	bylineRoom := `''`
-	if hasDetails {
-		bylineRoom = `coalesce((SELECT room FROM talk_replay WHERE video_id = v.id), '')`
+	var row airedRow
+	expressions, targets := row.columns(hasDetails)
+	scan := func(r state.Row) (Aired, error) {
+		err := r.Scan(targets...)
+		return row.aired(), err
 	}
-	return state.List(ctx, q, "history of talks", scanAired, `
-		WITH mine AS (
-			SELECT c.id FROM account a CROSS JOIN channel c ON c.account_id = a.id WHERE a.user_id = ?1
-			UNION SELECT value FROM json_each('[' || ?2 || ']'))
-		SELECT s.uuid, room.id, room.uuid, room.name, coalesce(m.talk, ''), coalesce(m.title, ''), coalesce(m.unrecorded, 0),
-			s.start_at, s.end_at, coalesce(v.id, 0), coalesce(v.uuid, ''), coalesce(v.name, ''), coalesce(v.privacy, 0), coalesce(v.duration, 0),
-			`+followsReplay+`, coalesce(substr(v.description, 1, 500), ''), `+bylineRoom+`
-		FROM talk_session t CROSS JOIN session s ON s.uuid = t.session CROSS JOIN video room ON room.id = s.video_id
-		LEFT JOIN talk_mark m ON m.video_id = s.video_id AND m.number = t.mark
-		LEFT JOIN video v ON v.uuid = s.replay AND (v.channel_id = room.channel_id OR v.channel_id IN mine)
-		WHERE iif(?3, room.id = ?3, room.channel_id IN mine) AND s.start_at >= ?4 AND (?5 = 0 OR s.start_at < ?5)
-		ORDER BY s.start_at DESC, s.id DESC LIMIT ?6`,
-		f.User.ID, string(f.User.Crew), f.Room, state.Millis(f.From), state.Millis(f.Until), f.Limit)
+	query := userChannels + ` SELECT ` + strings.Join(expressions, ", ") + airedTables + `
+		WHERE iif(:room, room.id = :room, room.channel_id IN user_channels)
+			AND s.start_at >= :from AND (:until = 0 OR s.start_at < :until)
+		ORDER BY s.start_at DESC, s.id DESC LIMIT :limit`
+	return state.List(ctx, q, "history of talks", scan, query,
+		sql.Named("user", f.User.ID),
+		sql.Named("crew", f.User.Crew.JSON()),
+		sql.Named("room", f.Room),
+		sql.Named("from", state.Millis(f.From)),
+		sql.Named("until", state.Millis(f.Until)),
+		sql.Named("limit", f.Limit))
 }
 
-func scanAired(row state.Row) (a Aired, err error) {
-	var start, end int64
-	var description, bylineRoom string
-	r := &a.Replay
-	err = row.Scan(&a.Session, &a.stream, &a.Room, &a.RoomName, &a.Talk, &a.Title, &a.Unrecorded,
-		&start, &end, &a.ReplayID, &r.UUID, &r.Name, &r.Privacy, &r.Duration, &r.HasCut, &description, &bylineRoom)
-	a.Start, a.End = state.Time(start), state.Time(end)
-	r.Talk = a.Talk
-	a.hasByline = bylineRoom != ""
-	a.Speakers, _ = splitDescription(description, bylineRoom)
-	return a, err
+// airedRow is an Aired with the columns that must be converted first.
+type airedRow struct {
+	Aired
+	start, end  int64
+	description string // the start of the replay's description
+	bylineRoom  string // the room's name in the description's byline, or "" if there is no byline
+}
+
+// columns returns the SQL expressions to select from airedTables, and the fields that receive them.
+func (r *airedRow) columns(hasDetails bool) (expressions []string, targets []any) {
+	add := func(target any, expression string) {
+		targets = append(targets, target)
+		expressions = append(expressions, expression)
+	}
+	add(&r.Session, `s.uuid`)
+	add(&r.start, `s.start_at`)
+	add(&r.end, `s.end_at`)
+	add(&r.stream, `room.id`)
+	add(&r.Room, `room.uuid`)
+	add(&r.RoomName, `room.name`)
+	add(&r.Talk, `coalesce(mark.talk, '')`)
+	add(&r.Title, `coalesce(mark.title, '')`)
+	add(&r.Unrecorded, `coalesce(mark.unrecorded, 0)`)
+	add(&r.ReplayID, `coalesce(replay.id, 0)`)
+	add(&r.Replay.UUID, `coalesce(replay.uuid, '')`)
+	add(&r.Replay.Name, `coalesce(replay.name, '')`)
+	add(&r.Replay.Privacy, `coalesce(replay.privacy, 0)`)
+	add(&r.Replay.Duration, `coalesce(replay.duration, 0)`)
+	add(&r.Replay.HasCut, followsReplay)
+	add(&r.description, `coalesce(substr(replay.description, 1, 500), '')`)
+	if hasDetails {
+		add(&r.bylineRoom, `coalesce((SELECT room FROM talk_replay WHERE video_id = replay.id), '')`)
+	}
+	return expressions, targets
+}
+
+func (r *airedRow) aired() Aired {
+	a := r.Aired
+	a.Start, a.End = state.Time(r.start), state.Time(r.end)
+	a.Replay.Talk = a.Talk
+	a.hasByline = r.bylineRoom != ""
+	a.Speakers, _ = splitDescription(r.description, r.bylineRoom)
+	return a
 }
 
 // addPlannedSpeakers takes the speakers from the program where no replay names them.
