@@ -3,6 +3,7 @@ package rooms
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -13,48 +14,66 @@ import (
 
 // SuspendUnauthorized suspends every address whose author may no longer manage its stream.
 func (r Revoker) SuspendUnauthorized(ctx context.Context) error {
-	ctx = withoutQueue(ctx)
-	return r.eachStream(ctx, func(stream media.LiveID) error { return r.checkAuthors(ctx, stream, catalog.User{}) })
+	return r.checkAuthors(withoutQueue(ctx), r.storedAuthor)
 }
 
 // RevokeAdmin is like SuspendUnauthorized, for when an administrator loses that role. The argument
 // is the user after the change, which need not be stored yet.
 func (r Revoker) RevokeAdmin(ctx context.Context, former catalog.User) error {
 	ctx = withoutQueue(ctx)
-	err := r.eachStream(ctx, func(stream media.LiveID) error { return r.checkAuthors(ctx, stream, former) })
+	err := r.checkAuthors(ctx, func(ctx context.Context, addedBy int64, byAdmin bool) (catalog.User, error) {
+		byUnknownAdmin := addedBy == unrecordedAuthor && byAdmin
+		if addedBy == former.ID || byUnknownAdmin {
+			return former, nil
+		}
+		return r.storedAuthor(ctx, addedBy, byAdmin)
+	})
 	if err != nil {
 		return err
 	}
 	return r.Catalog.ForgetEndedStreamsFrom(ctx, former.ID, slices.Collect(maps.Keys(r.Suspenders))...)
 }
 
-// checkAuthors suspends a stream's addresses whose authors may not manage it. Unless formerAdmin is
-// the zero User, it counts as the author of what an unknown administrator has entered.
-func (r Revoker) checkAuthors(ctx context.Context, stream media.LiveID, formerAdmin catalog.User) error {
-	v, err := r.Catalog.Video(ctx, string(stream))
-	if err != nil {
-		return err
+// unrecordedAuthor is streamconfig.Authorship.AddedBy of an address that 0.4.0 or earlier saved.
+const unrecordedAuthor = 0
+
+var errUnknownAuthor = errors.New("the author of the address is unknown")
+
+// An authorFinder returns the user who entered an address; see streamconfig.AuthorFilter. It can
+// return errUnknownAuthor, or catalog.ErrNotFound for a deleted user.
+type authorFinder func(ctx context.Context, addedBy int64, byAdmin bool) (catalog.User, error)
+
+// storedAuthor is the authorFinder that reads the catalog.
+func (r Revoker) storedAuthor(ctx context.Context, addedBy int64, _ bool) (catalog.User, error) {
+	if addedBy == unrecordedAuthor {
+		return catalog.User{}, errUnknownAuthor
 	}
-	var lookupErr error
-	err = r.suspend(ctx, stream, func(addedBy int64, byAdmin bool) bool {
-		if addedBy == 0 && byAdmin {
-			addedBy = formerAdmin.ID
+	return r.Catalog.User(ctx, addedBy)
+}
+
+// checkAuthors suspends the addresses whose authors were deleted or may not manage their streams.
+func (r Revoker) checkAuthors(ctx context.Context, findAuthor authorFinder) error {
+	return r.eachStream(ctx, func(stream media.LiveID) error {
+		v, err := r.Catalog.Video(ctx, string(stream))
+		if err != nil {
+			return err
 		}
-		switch addedBy {
-		case 0:
-			return false
-		case formerAdmin.ID:
-			return !mayManage(formerAdmin, &v)
-		}
-		author, err := r.Catalog.User(ctx, addedBy)
-		if catalog.IgnoreNotFound(err) != nil {
-			lookupErr = err
-			return false
-		}
-		isDeleted := err != nil
-		return isDeleted || !mayManage(author, &v)
+		var lookupErr error
+		err = r.suspend(ctx, stream, func(addedBy int64, byAdmin bool) bool {
+			author, err := findAuthor(ctx, addedBy, byAdmin)
+			switch {
+			case errors.Is(err, errUnknownAuthor):
+				return false
+			case errors.Is(err, catalog.ErrNotFound):
+				return true
+			case err != nil:
+				lookupErr = err
+				return false
+			}
+			return !mayManage(author, &v)
+		})
+		return cmp.Or(err, lookupErr)
 	})
-	return cmp.Or(err, lookupErr)
 }
 
 // mayManage reports whether a stream may use the addresses that a user has entered. A blocked owner's
