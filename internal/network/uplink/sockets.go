@@ -29,22 +29,33 @@ func (s *Scheduler) Watch(d *net.Dialer) *net.Dialer {
 				return err
 			}
 		}
-		s.hasQueue() // forgets the closed sockets
+		s.forgetClosedSockets()
 		s.sockets.Store(c, nil)
 		return nil
 	}
 	return &watched
 }
 
-// hasQueue reports whether the data of any watched socket is waiting, here or in the network.
-func (s *Scheduler) hasQueue() (queued bool) {
+// forgetClosedSockets stops watching the sockets that have been closed.
+func (s *Scheduler) forgetClosedSockets() {
 	for c := range s.sockets.Range {
-		err := c.(syscall.RawConn).Control(func(fd uintptr) { queued = queued || isQueued(fd) })
+		err := c.(syscall.RawConn).Control(func(uintptr) {})
 		if err != nil {
 			s.sockets.Delete(c)
 		}
 	}
-	return queued
+}
+
+// hasQueue reports whether the data of any watched socket is waiting, here or in the network.
+func (s *Scheduler) hasQueue() (queued bool) {
+	for c := range s.sockets.Range {
+		// Control fails for a closed socket, which has no queue.
+		_ = c.(syscall.RawConn).Control(func(fd uintptr) { queued = isQueued(fd) })
+		if queued {
+			return true
+		}
+	}
+	return false
 }
 
 // Background paces uploads to hosts outside the cluster. Beyond Scheduler.Wait, it yields to
