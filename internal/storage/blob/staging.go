@@ -16,24 +16,58 @@ import (
 // fill a temporary directory, and then renames that directory into place. If writing fails, Create
 // removes the temporary directory. After a crash, Open removes it.
 func (s *Store) Create(session string, write func(dir string) error) error {
-	dir, err := s.Recording(session)
+	draft, err := s.NewDraft(session)
 	if err != nil {
 		return err
+	}
+	err = write(draft.Dir)
+	if err == nil {
+		err = draft.Keep()
+	}
+	return errors.Join(err, draft.Close())
+}
+
+// A Draft is a new recording under a temporary name. After a crash, Open removes it.
+type Draft struct {
+	Dir string // where to write the recording
+
+	store    *Store
+	session  string
+	finalDir string
+	kept     bool
+}
+
+// NewDraft begins a session's recording, which must not exist yet. The caller must close the draft.
+func (s *Store) NewDraft(session string) (*Draft, error) {
+	finalDir, err := s.Recording(session)
+	if err != nil {
+		return nil, err
 	}
 	if err := s.Err(); err != nil {
+		return nil, err
+	}
+	d := &Draft{Dir: filepath.Join(s.recordingsDir, trashPrefix+session), store: s, session: session, finalDir: finalDir}
+	if err := os.Mkdir(d.Dir, 0o750); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
+// Keep renames the draft into place, which makes it the session's recording.
+func (d *Draft) Keep() error {
+	if err := os.Rename(d.Dir, d.finalDir); err != nil {
 		return err
 	}
-	tempDir := filepath.Join(s.recordingsDir, trashPrefix+session)
-	if err = os.Mkdir(tempDir, 0o750); err == nil {
-		err = write(tempDir)
+	d.kept = true
+	return errors.Join(atomicfile.Sync(d.store.recordingsDir), d.store.MarkFinished(d.session))
+}
+
+// Close removes the draft, unless it was kept.
+func (d *Draft) Close() error {
+	if d.kept {
+		return nil
 	}
-	if err == nil {
-		err = os.Rename(tempDir, dir)
-	}
-	if err != nil {
-		return errors.Join(err, os.RemoveAll(tempDir))
-	}
-	return errors.Join(atomicfile.Sync(s.recordingsDir), s.MarkFinished(session))
+	return os.RemoveAll(d.Dir)
 }
 
 // StagingDir returns the path of a recording's staging directory, which may not exist yet. Missing

@@ -3,8 +3,10 @@ package trim
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"shoal/cluster/state"
+	"shoal/internal/storage/blob"
 )
 
 var errNoSpace = errors.New("not enough free disk space")
@@ -19,16 +21,32 @@ type newRecording struct {
 // commit has succeeded, so that a failure or a crash leaves nothing to delete or to recover. They are
 // therefore lost if the command is applied but commit does not return success. The command must
 // record how to copy them again.
-func (s *Splitter) createRecordings(all []newRecording, commit func() error) error {
-	if len(all) == 0 {
-		return commit()
-	}
-	return s.Files.Create(all[0].session, func(dir string) error {
-		if err := all[0].write(dir); err != nil {
+func (s *Splitter) createRecordings(all []newRecording, commit func() error) (err error) {
+	var drafts []*blob.Draft
+	defer func() {
+		for _, draft := range drafts {
+			err = errors.Join(err, draft.Close())
+		}
+	}()
+	for _, r := range all {
+		draft, err := s.Files.NewDraft(r.session)
+		if err != nil {
 			return err
 		}
-		return s.createRecordings(all[1:], commit)
-	})
+		drafts = append(drafts, draft)
+		if err := r.write(draft.Dir); err != nil {
+			return err
+		}
+	}
+	if err := commit(); err != nil {
+		return err
+	}
+	for _, draft := range slices.Backward(drafts) {
+		if err := draft.Keep(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // propose proposes a command that gives a video to the given new recording.
