@@ -168,7 +168,7 @@ func (n *node) start(grace time.Duration) {
 	cfg.Grace = grace
 	cat := catalog.New(n, n)
 	n.lives = broadcast.New(broadcast.Options{
-		Config: cfg, Hub: n.hub, Register: register.New(cat, noFiles{}), Claims: n.store, Recorder: n.recorder,
+		Config: cfg, Hub: n.hub, Register: register.New(cat, noFiles{}, register.Options{}), Claims: n.store, Recorder: n.recorder,
 		NewCutter: func(id media.LiveID, e media.Epoch, at media.Position, out broadcast.Output) broadcast.Cutter {
 			return &fakeCutter{n: n, live: id, epoch: e, at: at, out: out}
 		},

@@ -30,7 +30,7 @@ func TestBoard(t *testing.T) {
 	t.Parallel()
 	b := &fakeBoard{status: shape.Board{Time: time.Now(), Disks: []shape.BoardDisk{}, Streams: 1}}
 	s := newFixture(t, func(o *Options) { o.Board, o.BoardControl = b, b })
-	s.auth.SetClock(func() time.Time { return b.status.Time })
+	s.authClock = func() time.Time { return b.status.Time }
 	force := map[string]any{"force": true}
 
 	s.do("root", "GET", BoardPath, nil).want(200).wantFields("appliance", true, "version", "1.2.3")

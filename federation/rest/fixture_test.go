@@ -97,6 +97,7 @@ type fixture struct {
 	catalog    *catalog.Catalog
 	state      *countingState
 	auth       *auth.Auth
+	authClock  func() time.Time
 	lives      *fakeBroadcasts
 	storage    *fakeStorage
 	posters    *fakePosters
@@ -159,11 +160,14 @@ func newFixture(t testing.TB, change ...func(*Options)) *fixture {
 	cat := catalog.New(fsmState, fsmState)
 	s := &fixture{
 		t: t, catalog: cat, state: fsmState,
-		auth:  auth.New(cat, auth.DefaultConfig(), slog.New(slog.DiscardHandler), reg),
-		lives: &fakeBroadcasts{status: map[media.LiveID]broadcast.Status{}}, storage: &fakeStorage{}, posters: &fakePosters{kept: map[string]int64{}}, cluster: newFakeCluster(),
+		authClock: time.Now,
+		lives:     &fakeBroadcasts{status: map[media.LiveID]broadcast.Status{}}, storage: &fakeStorage{}, posters: &fakePosters{kept: map[string]int64{}}, cluster: newFakeCluster(),
 		from: "192.0.2.7:40000", host: "live.example:8080",
 		users: map[string]catalog.User{}, tokens: map[string]string{},
 	}
+	s.auth = auth.New(auth.Options{
+		Catalog: cat, Config: auth.DefaultConfig(), Now: func() time.Time { return s.authClock() }, Log: slog.New(slog.DiscardHandler), Metrics: reg,
+	})
 	s.lives.catalog = cat
 	s.flows = &fakeFlows{Follows: follows.New(fsmState, fsmState)}
 	o := Options{
@@ -202,7 +206,7 @@ func newFixture(t testing.TB, change ...func(*Options)) *fixture {
 func (s *fixture) freezeClock() {
 	now := time.Now()
 	s.api.server.Now = func() time.Time { return now }
-	s.auth.SetClock(s.api.server.Now)
+	s.authClock = s.api.server.Now
 }
 
 // testLog fails the test on any log line, since the API logs only its own faults.

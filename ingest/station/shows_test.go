@@ -54,8 +54,8 @@ func TestLateCutIsWithheld(t *testing.T) {
 	start := time.Date(2027, time.March, 1, 10, 0, 0, 0, time.UTC)
 
 	shows := Shows{Store: store, Catalog: c}
-	r, upgrading := register.New(c, noRecordings{}), register.New(upgradingCatalog{c}, noRecordings{})
-	r.Shows, upgrading.Shows = shows, shows
+	r := register.New(c, noRecordings{}, register.Options{Shows: shows})
+	upgrading := register.New(upgradingCatalog{c}, noRecordings{}, register.Options{Shows: shows})
 	for _, tt := range []struct {
 		length           time.Duration
 		music, lateMusic bool

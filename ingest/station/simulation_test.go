@@ -130,22 +130,22 @@ func (l *unchangedLibrary) Video(ctx context.Context, ref string) (catalog.Video
 func (m *simulation) boot() {
 	ctx, cancel := context.WithCancel(context.Background())
 	store, log, none := stations.New(disk{m.db, ctx}, m.db), slog.New(slog.DiscardHandler), new(noMedia)
-	reg := register.New(m.catalog, none)
-	lives := broadcast.New(broadcast.Options{
-		Config: broadcast.DefaultConfig(), Hub: live.NewHub(live.DefaultConfig()), Register: reg, Claims: none, HasFallback: HasFallback(store),
-		NewCutter: func(media.LiveID, media.Epoch, media.Position, broadcast.Output) broadcast.Cutter { return none },
-		Log:       log, Metrics: prometheus.NewRegistry(),
-	})
-	playLog := NewPlayLog(store, m.catalog, lives.Get, time.Now, log)
-	lives.OnAir = func(s broadcast.Status) { playLog.Connected(s.ID) }
-	reg.Presenter = store.Login
-	reg.Shows = Shows{Store: store, Catalog: m.catalog, Now: time.Now, Status: func(id media.LiveID) (broadcast.Status, bool) {
+	var lives *broadcast.Lives
+	shows := Shows{Store: store, Catalog: m.catalog, Now: time.Now, Status: func(id media.LiveID) (broadcast.Status, bool) {
 		s, ok := lives.Get(id)
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		s.Session, s.Recording.Duration, s.Recording.Fallback = m.session, time.Since(m.sessionStart), m.hasMusic
 		return s, ok
 	}}
+	reg := register.New(m.catalog, none, register.Options{Presenter: store.Login, Shows: shows})
+	lives = broadcast.New(broadcast.Options{
+		Config: broadcast.DefaultConfig(), Hub: live.NewHub(live.DefaultConfig()), Register: reg, Claims: none, HasFallback: HasFallback(store),
+		NewCutter: func(media.LiveID, media.Epoch, media.Position, broadcast.Output) broadcast.Cutter { return none },
+		Log:       log, Metrics: prometheus.NewRegistry(),
+	})
+	playLog := NewPlayLog(store, m.catalog, lives.Get, time.Now, log)
+	lives.OnAir = func(s broadcast.Status) { playLog.Connected(s.ID) }
 	m.rollovers = &register.Rollovers{
 		Register: reg, Catalog: m.catalog, OnReplay: func(string) {},
 		Length: func(context.Context, media.LiveID) (time.Duration, error) { return 0, nil },

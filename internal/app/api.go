@@ -25,12 +25,12 @@ import (
 )
 
 // mountAPI builds the REST API and registers its routes. rest.Options documents the fields.
-func (n *features) mountAPI() (*rest.API, error) {
+func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	o := rest.Options{
 		Version: n.opts.Version, Source: n.opts.SourceURL, PublicURL: n.cfg.PublicURL, Log: n.log,
 
 		Catalog: n.catalog, Auth: n.auth, Faces: n.avatars, Plugins: n.plugins, Webhooks: n.webhooks, Offline: n.offline,
-		Settings: n.settings, SiteConfig: n.siteConfig,
+		Settings: n.settings, SiteConfig: n.siteConfig, SearchIndex: index,
 
 		Posters: n.gallery, Storage: monitoredStore{clusterStore: clusterStore{Store: n.store, replicas: n.replicas}, monitor: n.monitor}, Uploads: n.uploads, Trims: n.trims,
 		Downloads: federation.Downloads{Movies: replica.NewMediaInfo(n.replicas)},

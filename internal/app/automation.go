@@ -8,7 +8,6 @@ import (
 	"shoal/federation/webhooks"
 	"shoal/internal/admin/alerts"
 	"shoal/internal/admin/heartbeat"
-	"shoal/internal/catalog/apitokens"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/event/controllink"
 )
@@ -20,10 +19,8 @@ func (n *features) attachAutomation() {
 		Talks:    n.programs.Current,
 		Forward:  n.forwardToIngestNode,
 	}))
-	tokens := apitokens.New(n.cluster, n.cluster, n.offline, n.cluster.Now)
-	n.auth.OnAPITokenUse(tokens.RecordUse)
-	n.mount(tokens)
-	n.serve(task("API tokens", tokens.Run))
+	n.mount(n.apiTokens)
+	n.serve(task("API tokens", n.apiTokens.Run))
 }
 
 // attachHeartbeat requests the heartbeat URL while all is well.

@@ -12,6 +12,7 @@ import (
 	"shoal/federation/webhooks"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/apitokens"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/expiry"
@@ -36,6 +37,7 @@ type database struct {
 	offline      *offline.Store // the catalog, with the changes made without quorum
 	queue        *offline.Queue // the state for stores that work without quorum at a venue
 	auth         *auth.Auth
+	apiTokens    *apitokens.Store
 	avatars      *avatars.Store
 	plugins      *plugins.Store
 	webhooks     *webhooks.Store
@@ -92,10 +94,12 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	n.settings, n.siteConfig = streamconfig.New(n.queue, n.queue), siteconfig.New(db, db)
 	n.stations = stations.New(n.queue, n.queue)
 	n.tracks = tracks.New(db, db)
-	n.auth = auth.New(n.offline, n.cfg.Auth, n.log, n.metrics)
-	n.auth.SetClock(db.Now)
-	n.auth.CatchUpWith(db.CatchUp)
-	n.auth.BindMediaTokensWhen(n.upgradedTo(state.CommandSet030))
+	n.apiTokens = apitokens.New(db, db, n.offline, db.Now)
+	n.auth = auth.New(auth.Options{
+		Catalog: n.offline, Config: n.cfg.Auth, Now: db.Now, CatchUp: db.CatchUp, OnAPITokenUse: n.apiTokens.RecordUse,
+		MayBindMediaTokens: n.upgradedTo(state.CommandSet030),
+		Log:                n.log, Metrics: n.metrics,
+	})
 	if err := n.reportProgress(n.agent.StartupStatus, func() error { return n.awaitRepair(ctx) }); err != nil {
 		return nil, err
 	}

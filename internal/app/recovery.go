@@ -73,7 +73,8 @@ func (n *Recovery) newHandler(cause *damage.Error) (http.Handler, error) {
 		return nil, err
 	}
 	o := recovery.Options{
-		Cause: cause, Store: store, Auth: auth.New(nil, n.cfg.Auth, n.log, n.metrics), Code: n.Code, BootID: n.bootID, Restart: n.requestRestart,
+		Auth:  auth.New(auth.Options{Config: n.cfg.Auth, Log: n.log, Metrics: n.metrics}),
+		Cause: cause, Store: store, Code: n.Code, BootID: n.bootID, Restart: n.requestRestart,
 	}
 	if n.helper != nil {
 		// The task stays pending, so the recovered node gives this password to root.

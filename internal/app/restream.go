@@ -15,14 +15,13 @@ import (
 
 // attachRestream forwards streams to other servers.
 func (n *outputs) attachRestream() {
-	// An older ingest node would ignore the gateway, and would speak RTMP to an Icecast server.
-	upgraded := n.upgradedTo(state.CommandSet040)
-	n.jobs.Topology = jobTopology{n: n.streams, upgraded: upgraded}
 	f := restream.New(n.source.Lives, n.metrics)
 	f.Capacity = n.source.Capacity
 	n.mount(f.Register(n.jobs, restream.Options{
-		Radio: n.radioFeeds, Upgraded: upgraded, Break: n.breakMessage, Sandbox: n.sandbox, Log: n.log,
+		Radio: n.radioFeeds, Break: n.breakMessage, Sandbox: n.sandbox, Log: n.log,
 		Privacy: n.privacyOf, Uplink: n.uplink,
+		// An older ingest node would speak RTMP to an Icecast server.
+		Upgraded:          n.upgradedTo(state.CommandSet040),
 		SupportsKeepFrame: n.upgradedTo(state.CommandSet050),
 	}))
 }
@@ -50,7 +49,7 @@ func (n *streams) breakMessage(ctx context.Context, id media.LiveID) (string, bo
 // jobTopology implements jobs.Topology.
 type jobTopology struct {
 	n        *streams
-	upgraded func() bool
+	upgraded func() bool // an ingest node before 0.4.0 would ignore the gateway
 }
 
 func (t jobTopology) OnlinePeers() []string { return t.n.agent.OnlinePeers() }

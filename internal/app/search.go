@@ -18,11 +18,11 @@ type searchIndex struct {
 	*assets.Assets
 }
 
-// attachSearch sets up fediverse search and the search index. Neither needs federation to be on.
-func (n *site) attachSearch() error {
+// newSearchIndex builds fediverse search and the search index. Neither needs federation to be on.
+func (n *services) newSearchIndex() (searchIndex, error) {
 	roots, err := n.cfg.Federation.CertPool()
 	if err != nil {
-		return err
+		return searchIndex{}, err
 	}
 	userAgent := crawl.Agent + "/" + n.opts.Version
 	if n.cfg.PublicURL != "" {
@@ -36,7 +36,11 @@ func (n *site) attachSearch() error {
 		HasRoom: func() bool { return search.HasRoom(n.store.Disk()) },
 		Self:    n.agent.ID(), Nodes: n.searchNodes, Open: n.agent.Open, Log: n.log,
 	})
-	n.api.SearchIndex = searchIndex{service, assets.New(client)}
+	return searchIndex{Service: service, Assets: assets.New(client)}, nil
+}
+
+// attachSearch serves and runs the search index.
+func (n *site) attachSearch(service *search.Service) {
 	n.agent.Handle(search.PeerService, service.ServePeer)
 	handler := service.Handler(search.SiteResolver(n.catalog, n.api.Origin))
 	for _, pattern := range search.Patterns {
@@ -44,7 +48,6 @@ func (n *site) attachSearch() error {
 	}
 	n.mount(service)
 	n.serve(untilCanceled("search index", service.Run))
-	return nil
 }
 
 // searchNodes returns the members that can store the search index.

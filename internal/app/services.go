@@ -50,6 +50,7 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 		return nil, err
 	}
 	n.onClose(n.federation.Close)
+	n.federation.Icon, n.federation.Accent = n.brand.Icon, n.brand.Accent
 	n.statusBoard.RemoteViewers = n.federation.RemoteViewers
 	if n.uploads, err = n.newUploads(); err != nil {
 		return nil, err
@@ -89,6 +90,7 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 func (n *streams) newStatusBoard() *nodes.Board {
 	o := nodes.Options{
 		Version: n.opts.Version, Started: n.started, RTMPPort: n.port("rtmp"), HTTPPort: n.port("http"), HTTPSPort: n.port("https"),
+		AtVenue: n.agent.AtVenue,
 		Disk:    func() (free, total int64, low bool) { d := n.store.Disk(); return d.Free, d.Total, d.Low },
 		Full:    func() bool { return n.capacity.Status().Full },
 		Viewers: func() int { return n.audience.Total(time.Now()) },

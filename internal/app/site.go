@@ -29,7 +29,11 @@ type site struct {
 
 // newSite serves the web pages, the REST API, link previews and the federation's routes.
 func newSite(n *features) (*site, error) {
-	api, err := n.mountAPI()
+	index, err := n.newSearchIndex()
+	if err != nil {
+		return nil, err
+	}
+	api, err := n.mountAPI(index)
 	if err != nil {
 		return nil, err
 	}
@@ -59,13 +63,10 @@ func newSite(n *features) (*site, error) {
 	n.mount(shortlinks.Routes{Store: links})
 	n.mux.Handle(shortlinks.Pattern, links.Handler(n.redirectToHTTPS(pages)))
 
-	brand := branding.NewSource(n.catalog, n.siteConfig)
-	n.mount(branding.LogoRoutes{Source: brand})
+	n.mount(branding.LogoRoutes{Source: n.brand})
 	n.mount(branding.AppearanceRoutes(n.catalog))
-	n.mux.Handle("GET "+branding.Prefix, brand)
-	pages.UseBrand(content.Brand(brand), api.Origin)
-	n.gallery.UseAccent(brand.Accent)
-	n.federation.Icon, n.federation.Accent = brand.Icon, brand.Accent
+	n.mux.Handle("GET "+branding.Prefix, n.brand)
+	pages.UseBrand(content.Brand(n.brand), api.Origin)
 
 	previews := cards.New(n.catalog, n.avatars, api.Origin)
 	lists := playlists.New(n.cluster, n.cluster)
@@ -97,7 +98,8 @@ func newSite(n *features) (*site, error) {
 	n.serve(untilCanceled("federation", n.runFederation))
 	s := &site{features: n, api: api}
 	s.attachPushState()
-	return s, s.attachSearch()
+	s.attachSearch(index.Service)
+	return s, nil
 }
 
 // cacheMetadata keeps the results of describe until the replicated state changes. They must depend

@@ -5,7 +5,9 @@ import (
 	"path/filepath"
 
 	"shoal/cluster/members"
+	"shoal/ingest/station"
 	"shoal/internal/admin/bucketconfig"
+	"shoal/internal/catalog/branding"
 	"shoal/internal/live"
 	"shoal/internal/network/forward"
 	"shoal/internal/network/uplink"
@@ -29,6 +31,7 @@ type storage struct {
 	replicas  *replica.Manager
 	retention *retention.Enforcer
 	sandbox   *sandbox.Sandbox
+	brand     *branding.Source
 	gallery   *gallery.Gallery // generates thumbnails
 
 	bucketLockedBy string // the flag, variable or file line that sets the bucket, if any
@@ -41,9 +44,11 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 		return nil, err
 	}
 	n.serve(untilCanceled("recordings disk", n.store.Run))
+	shows := station.Shows{Store: n.stations, Catalog: n.catalog}
 	o := replica.Options{
 		Self: n.agent.ID(), Config: n.cfg.Recordings, Proposer: n.queue, State: n.queue, Catalog: n.catalog,
 		Store: n.store, Sections: n.trims.Section, Nodes: n.replicaNodes, Network: n.gatedNetwork(), Log: n.log, Metrics: n.metrics,
+		Uplink: n.uplink, ExcludesFallback: shows.ExcludesMusic, OnFallbackRecovered: shows.MusicRecovered,
 	}
 	if !n.agent.Standalone() {
 		if n.proxy, err = forward.New(n.agent.Open, n.metrics); err != nil {
@@ -68,8 +73,8 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 		Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"), Warnings: n.openAges("warning-ages.json"),
 	}, n.log)
 	n.sandbox = sandbox.New(n.log, n.cfg.Data)
-	n.replicas.Uplink = n.uplink
-	n.gallery = gallery.New(n.catalog, n.replicas, n.hub, replica.NewMediaInfo(n.replicas), n.sandbox, n.log)
+	n.brand = branding.NewSource(n.catalog, n.siteConfig)
+	n.gallery = gallery.New(n.catalog, n.replicas, n.hub, replica.NewMediaInfo(n.replicas), n.brand.Accent, n.sandbox, n.log)
 	return n, nil
 }
 

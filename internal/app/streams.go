@@ -57,7 +57,7 @@ type streams struct {
 	playLog         *station.PlayLog
 	library         *library.Library
 	languages       languages.Register
-	register        *register.Register
+	register        *register.Register // persists streams and broadcasts
 	talkStarter     *talks.Starter
 	recorder        replay.Recorder
 	relay           *peer.Relay        // nil on a standalone node
@@ -89,7 +89,6 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		},
 	}
 	n.statusBoard = n.newStatusBoard()
-	n.statusBoard.AtVenue = n.agent.AtVenue
 	n.replicas.IsPublicServer = n.isPublicServer
 	n.delays = &safetyDelays{n: n}
 	if err := n.delays.Load(ctx, n.settings); err != nil {
@@ -137,9 +136,11 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		DrainRecordings: func(ctx context.Context) error { return n.replicas.Drain(ctx, nil) },
 	})
 	n.agent.Handle(remote.Service, n.controller.Serve)
-	n.jobs = jobs.New(n.settings, jobCluster{n.agent, n.lives}, n.log)
-	n.jobs.VenueNodes = n.venueNodes
-	n.jobs.Dormant = n.isJobDormant
+	n.jobs = jobs.New(jobs.Options{
+		Store: n.settings, Cluster: jobCluster{n.agent, n.lives}, VenueNodes: n.venueNodes, Dormant: n.isJobDormant,
+		Topology: jobTopology{n: n, upgraded: n.upgradedTo(state.CommandSet040)},
+		Log:      n.log,
+	})
 	n.agent.Handle(jobs.Service, n.jobs.Serve)
 	return n, nil
 }
@@ -154,8 +155,10 @@ func (n *streams) buildBroadcasts() {
 	})
 	status := func(id media.LiveID) (broadcast.Status, bool) { return n.lives.Get(id) }
 	n.playLog = station.NewPlayLog(n.stations, n.catalog, status, n.cluster.Now, n.log)
-	shows := station.Shows{Store: n.stations, Catalog: n.catalog, Status: status, Now: n.cluster.Now}
-	shows.CanOmitMusic = n.upgradedTo(state.CommandSet050)
+	shows := station.Shows{
+		Store: n.stations, Catalog: n.catalog, Status: status, Now: n.cluster.Now,
+		CanOmitMusic: n.upgradedTo(state.CommandSet050),
+	}
 	n.titles = titles.New(titles.Options{
 		Self: n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log, OnSet: n.playLog.TitleSet,
 		Delayed: n.delays.title, Program: shows.Program,
@@ -171,12 +174,11 @@ func (n *streams) buildBroadcasts() {
 			return cmp.Or(s.Node, n.agent.ID()), ok && s.State.IsOpen()
 		},
 	})
-	reg := register.New(n.catalog, n.replicas) // persists streams and broadcasts
-	reg.Now, reg.Presenter = n.cluster.Now, n.stations.Login
-	reg.Shows = shows
-	n.replicas.Lifecycle.ExcludesFallback, n.replicas.Lifecycle.OnFallbackRecovered = shows.ExcludesMusic, shows.MusicRecovered
-	reg.Talks, n.register = talks.New(n.queue, n.queue), reg
-	reg.OnReplay, reg.LengthFrom = n.replaySaved, n.replicas.LengthFrom
+	reg := register.New(n.catalog, n.replicas, register.Options{
+		Now: n.cluster.Now, Presenter: n.stations.Login, Shows: shows, OnReplay: n.replaySaved,
+		Talks: talks.New(n.queue, n.queue), LengthFrom: n.replicas.LengthFrom,
+	})
+	n.register = reg
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}
 	n.languages = languages.Register{
 		Rehearsals: rehearsals, Store: languages.NewStore(n.queue, n.settings, n.library), Open: streamconfig.New(n.cluster, n.cluster), Status: status,

@@ -81,7 +81,9 @@ func (b *bench) installCatalog(ctx context.Context, data string) error {
 func (b *bench) createVideos(ctx context.Context, n *cluster.Node) error {
 	start := time.Now()
 	cat := catalog.New(n, n)
-	authenticator := auth.New(cat, auth.DefaultConfig(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	authenticator := auth.New(auth.Options{
+		Catalog: cat, Config: auth.DefaultConfig(), Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(),
+	})
 	if _, err := authenticator.EnsureRoot(ctx, rootPassword); err != nil {
 		return err
 	}

@@ -20,7 +20,8 @@ func TestClaimNeedsTheRequestedDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	store, a := NewStore(backup.Target{Data: dir}, nil, log), auth.New(nil, auth.DefaultConfig(), log, reg)
+	store := NewStore(backup.Target{Data: dir}, nil, log)
+	a := auth.New(auth.Options{Config: auth.DefaultConfig(), Log: log, Metrics: reg})
 	if err := store.CheckClaim(t.Context(), a, "new password", media); err != nil {
 		t.Errorf("with no disk requested: %v", err)
 	}

@@ -110,7 +110,7 @@ func (n *node) start() {
 		Warnings: clock.OpenAges(filepath.Join(n.data, "warnings"), new(clock.Clock), time.Now()),
 	}, log)
 	claims := session.New(session.Options{Proposer: p, Reader: n.db, Self: n.id, Log: log, Peers: p, Certain: p.barrier, Folder: folder})
-	reg := register.New(p.catalog, p.replicas)
+	reg := register.New(p.catalog, p.replicas, register.Options{Talks: p.talks, LengthFrom: p.replicas.LengthFrom})
 	p.lives = broadcast.New(broadcast.Options{
 		Config: broadcast.Config{Grace: grace, Takeover: 3 * time.Second}, Hub: hub, Register: reg, Claims: claims,
 		InUnrecordedTalk: p.library.InUnrecordedTalk, TalkStart: p.library.TalkStart,
@@ -131,7 +131,6 @@ func (n *node) start() {
 	}
 	p.store = store
 	p.starter = talks.NewStarter(talks.StarterOptions{Store: p.talks, Lives: p.lives, Hub: hub, Library: p.library, NextSegment: claims.NextSegment})
-	reg.Talks, reg.LengthFrom = p.talks, p.replicas.LengthFrom
 	claims.SetLocal(p.lives)
 	ctx, cancel := context.WithCancel(context.Background())
 	p.cancel = cancel

@@ -40,9 +40,10 @@ type fixture struct {
 func newFixture(t *testing.T, db *fsmtest.State) *fixture {
 	f := &fixture{t: t, catalog: catalog.New(db, db)}
 	f.Store = New(db, db, f.catalog, db.Now)
-	f.auth = auth.New(f.catalog, auth.DefaultConfig(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	f.auth.SetClock(db.Now)
-	f.auth.OnAPITokenUse(f.RecordUse)
+	f.auth = auth.New(auth.Options{
+		Catalog: f.catalog, Config: auth.DefaultConfig(), Now: db.Now, OnAPITokenUse: f.RecordUse,
+		Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(),
+	})
 	var err error
 	f.user, err = f.catalog.CreateUser(t.Context(), catalog.NewUser{Name: "alice", Role: catalog.RegularUser, PasswordHash: "old"})
 	f.expect(err, nil)

@@ -32,7 +32,3 @@ func IsReadOnly(token string) bool { return hasScope(token, readOnlyPrefix) }
 func hasScope(token, prefix string) bool {
 	return len(token) == len(prefix)+tokenLength && strings.HasPrefix(token, prefix)
 }
-
-// OnAPITokenUse sets a function that receives the ID of each API token that Check accepts. The
-// function must not block, and must be set before first use.
-func (a *Auth) OnAPITokenUse(record func(id int64)) { a.recordUse = record }

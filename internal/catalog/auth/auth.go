@@ -36,8 +36,8 @@ type Auth struct {
 	log *slog.Logger
 	now func() time.Time
 
-	catchUp   func(context.Context) // see CatchUpWith; may be nil
-	recordUse func(id int64)        // see OnAPITokenUse; may be nil
+	catchUp   func(context.Context) // may be nil
+	recordUse func(id int64)        // may be nil
 
 	cost      argonParams
 	hasher    *hasher
@@ -50,25 +50,43 @@ type Auth struct {
 
 	verifiers *verifiers
 
-	mayBindMediaTokens func() bool // see BindMediaTokensWhen; may be nil
+	mayBindMediaTokens func() bool // may be nil
 }
 
-// New returns an Auth. cfg must be valid.
-func New(cat Catalog, cfg Config, log *slog.Logger, reg prometheus.Registerer) *Auth {
+// Options holds an Auth's dependencies.
+type Options struct {
+	Catalog Catalog
+	Config  Config // must be valid
+	// Now is the clock for token expiry and throttling. The default is the system clock.
+	Now func() time.Time
+	// CatchUp, if set, waits until the catalog has all changes made on other nodes. Check calls it
+	// before it rejects an unknown token.
+	CatchUp func(context.Context)
+	// OnAPITokenUse, if set, receives the ID of each API token that Check accepts. It must not block.
+	OnAPITokenUse func(id int64)
+	// MayBindMediaTokens, if set, makes UserMediaToken issue tokens without a user ID until it returns
+	// true. Older releases reject tokens that contain a user ID.
+	MayBindMediaTokens func() bool
+	Log                *slog.Logger
+	Metrics            prometheus.Registerer
+}
+
+// New returns an Auth.
+func New(o Options) *Auth {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
 	a := &Auth{
-		cfg: cfg, cat: cat, log: log, now: time.Now,
+		cfg: o.Config, cat: o.Catalog, log: o.Log, now: o.Now,
+		catchUp: o.CatchUp, recordUse: o.OnAPITokenUse, mayBindMediaTokens: o.MayBindMediaTokens,
 		cost: defaultCost, dummySalt: randomBytes(saltSize),
 		logins: newThrottle(loginPolicy), unlocks: newThrottle(videoPolicy), verifiers: newVerifiers(),
-		metrics: newMetrics(reg),
+		metrics: newMetrics(o.Metrics),
 	}
 	a.sessions.init()
 	a.hasher = newHasher(a.metrics.hash)
 	return a
 }
-
-// SetClock replaces the system clock for token expiry and throttling. It must be called before any
-// other method.
-func (a *Auth) SetClock(now func() time.Time) { a.now = now }
 
 // metrics count password attempts. They never identify the client.
 type metrics struct {

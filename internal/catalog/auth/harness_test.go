@@ -46,7 +46,7 @@ func newFixture(t *testing.T) *fixture {
 
 // newAuth returns an Auth with cheap hash parameters.
 func newAuth(cat Catalog) *Auth {
-	a := New(cat, DefaultConfig(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	a := New(Options{Catalog: cat, Config: DefaultConfig(), Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry()})
 	a.cost = argonParams{memory: 64, time: 1, threads: 1}
 	return a
 }

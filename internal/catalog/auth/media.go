@@ -35,11 +35,6 @@ type mediaToken struct {
 	mac     [macSize]byte
 }
 
-// BindMediaTokensWhen makes UserMediaToken issue tokens without a user ID until the ready function
-// returns true. Older releases reject tokens that contain a user ID. This method must be called
-// before first use.
-func (a *Auth) BindMediaTokensWhen(ready func() bool) { a.mayBindMediaTokens = ready }
-
 // MediaToken returns a token that grants access to a video's media, for a viewer who entered the
 // video's password. The token is valid until the returned expiry time, or until the video's privacy
 // or passwords change. A ttl of 0 selects the configured lifetime.

@@ -133,7 +133,7 @@ func TestMediaTokenInMixedCluster(t *testing.T) {
 	const released = "AHc1lGRuQXM8xjnO2R-fjBqKKdQA"
 	a, upgraded := newAuth(fixedSecret{value: "secret"}), false
 	a.now = func() time.Time { return time.Unix(2_000_000_100, 0).Add(-a.cfg.MediaTTL) }
-	a.BindMediaTokensWhen(func() bool { return upgraded })
+	a.mayBindMediaTokens = func() bool { return upgraded }
 	v := &catalog.Video{UUID: "7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11", Privacy: catalog.Internal, Access: 3}
 	if token, _, err := a.UserMediaToken(t.Context(), catalog.User{ID: 7}, v); err != nil || token != released {
 		t.Errorf("token is %q (%v), want %q", token, err, released)

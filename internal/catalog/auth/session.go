@@ -51,10 +51,6 @@ func (s *sessionCache) put(index uint64, d digest, t catalog.Token) {
 	}
 }
 
-// CatchUpWith sets a function that waits until the catalog has all changes made on other nodes.
-// Check calls it before it rejects an unknown token. It must be set before first use.
-func (a *Auth) CatchUpWith(wait func(context.Context)) { a.catchUp = wait }
-
 // Check authenticates an access token and returns its user. It returns ErrInvalidToken if the token
 // is unknown or expired, and ErrBlocked if the user is blocked. The caller must enforce the scope
 // of an API token (see IsReadOnly).

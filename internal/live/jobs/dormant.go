@@ -9,9 +9,9 @@ import (
 // watchTimeout is how long a request for its status keeps a dormant job running.
 const watchTimeout = time.Minute
 
-// isDormant reports whether a plan's jobs are neither needed nor watched; see Supervisor.Dormant.
+// isDormant reports whether a plan's jobs are neither needed nor watched; see Options.Dormant.
 func (s *Supervisor) isDormant(ctx context.Context, p plan) bool {
-	if s.Dormant == nil || !s.Dormant(ctx, p.Stream, p.Name) {
+	if s.dormant == nil || !s.dormant(ctx, p.Stream, p.Name) {
 		return false
 	}
 	s.mu.Lock()
@@ -21,7 +21,7 @@ func (s *Supervisor) isDormant(ctx context.Context, p plan) bool {
 
 // noteWatched records a request for the status of a setting's jobs. The caller must hold s.mu.
 func (s *Supervisor) noteWatched(id jobID) {
-	if s.Dormant == nil {
+	if s.dormant == nil {
 		return
 	}
 	maps.DeleteFunc(s.watchedAt, func(_ jobID, t time.Time) bool { return time.Since(t) > watchTimeout })

@@ -55,7 +55,7 @@ type route struct {
 // updateRoute recomputes a plan's route. Only Run's goroutine calls it.
 func (s *Supervisor) updateRoute(p plan) route {
 	id, self := jobID{stream: p.Stream, name: p.Name}, s.cluster.Self()
-	owner, online, candidates := s.Topology.Owner(p.Stream), append(s.Topology.OnlinePeers(), self), s.Topology.Nodes()
+	owner, online, candidates := s.topology.Owner(p.Stream), append(s.topology.OnlinePeers(), self), s.topology.Nodes()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.routes[id]
@@ -119,13 +119,13 @@ func (s *Supervisor) route(id jobID) route {
 }
 
 func (s *Supervisor) reaches(node string) bool {
-	return node == s.cluster.Self() || slices.Contains(s.Topology.OnlinePeers(), node)
+	return node == s.cluster.Self() || slices.Contains(s.topology.OnlinePeers(), node)
 }
 
 // wantedGateway returns the gateway that the leader should assign.
 func (s *Supervisor) wantedGateway(p plan) (gateway string, settled bool) {
-	if owner := s.Topology.Owner(p.Stream); s.reaches(owner) {
-		return s.Topology.Gateway(owner, p.Node)
+	if owner := s.topology.Owner(p.Stream); s.reaches(owner) {
+		return s.topology.Gateway(owner, p.Node)
 	}
 	return p.Node, true
 }
@@ -188,7 +188,7 @@ func (s *Supervisor) awaitPeers(ctx context.Context, id jobID, j *Job, local boo
 			}
 			return (exists || peer == owner) && !status.Standby
 		}
-		switch peers := s.Topology.OnlinePeers(); {
+		switch peers := s.topology.OnlinePeers(); {
 		case owner == "":
 			j.Waiting()
 		case owner != s.cluster.Self() && !slices.Contains(peers, owner):

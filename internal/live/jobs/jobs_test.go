@@ -136,8 +136,10 @@ func withCluster(t *testing.T, spec Spec[string], test func(*testCluster)) {
 				<-ctx.Done()
 				return nil
 			}
-			s := New(streamconfig.New(db, &replica{Reader: db, node: testNode{c, id}}), testNode{c, id}, slog.New(slog.DiscardHandler))
-			s.Topology = testNode{c, id}
+			s := New(Options{
+				Store:   streamconfig.New(db, &replica{Reader: db, node: testNode{c, id}}),
+				Cluster: testNode{c, id}, Topology: testNode{c, id}, Log: slog.New(slog.DiscardHandler),
+			})
 			Register(s, spec)
 			c.nodes[id] = s
 			go func() { _ = s.Run(t.Context()) }()

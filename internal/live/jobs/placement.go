@@ -53,10 +53,10 @@ func (s *Supervisor) nodeOf(p plan) string {
 
 // venueOf returns the nodes to which a plan is confined, or nil if it can run anywhere.
 func (s *Supervisor) venueOf(p plan) []string {
-	if !p.localHost || s.VenueNodes == nil {
+	if !p.localHost || s.venueNodes == nil {
 		return nil
 	}
-	return s.VenueNodes()
+	return s.venueNodes()
 }
 
 // needsQuorum reports whether the leader moves a plan's jobs away from a node that is cut off.

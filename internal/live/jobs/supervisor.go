@@ -35,7 +35,7 @@ type Spec[T any] struct {
 	// job if the result is true.
 	Local func(context.Context, T) bool
 	// Host, if set, returns the host to which the job connects. If that is on a local network, the
-	// job runs only on Supervisor.VenueNodes.
+	// job runs only on Options.VenueNodes.
 	Host func(T) string
 	// Split, if set, divides a setting into named parts. Each part is a separate job, which
 	// restarts only when that part changes. An empty result means that nothing runs.
@@ -64,21 +64,30 @@ type Cluster interface {
 	Open(ctx context.Context, node, service string) (net.Conn, error)
 }
 
+// Options holds a Supervisor's dependencies.
+type Options struct {
+	Store   *streamconfig.Store
+	Cluster Cluster
+	// Topology may be nil. Without it, outbound jobs stay on the ingest node.
+	Topology Topology
+	// VenueNodes, if set, lists the nodes at the cluster's venue, if it has one.
+	VenueNodes func() []string
+	// Dormant, if set, reports that a setting's jobs are not needed now. They then run only while
+	// someone requests their status, as the studio does.
+	Dormant func(ctx context.Context, stream media.LiveID, name string) bool
+	Log     *slog.Logger
+}
+
 // Supervisor runs a node's share of the jobs.
 type Supervisor struct {
-	// Topology may be set before Run. Without it, outbound jobs stay on the ingest node.
-	Topology Topology
-	// VenueNodes, if set before Run, lists the nodes at the cluster's venue, if it has one.
-	VenueNodes func() []string
-	// Dormant, if set before Run, reports that a setting's jobs are not needed now. They then run only
-	// while someone requests their status, as the studio does.
-	Dormant func(ctx context.Context, stream media.LiveID, name string) bool
-
-	startedAt time.Time
-	store     *streamconfig.Store
-	cluster   Cluster
-	log       *slog.Logger
-	decoders  map[string]func(streamconfig.Entry) (plan, error)
+	startedAt  time.Time
+	store      *streamconfig.Store
+	cluster    Cluster
+	topology   Topology
+	venueNodes func() []string
+	dormant    func(ctx context.Context, stream media.LiveID, name string) bool
+	log        *slog.Logger
+	decoders   map[string]func(streamconfig.Entry) (plan, error)
 
 	// Used only by Run's goroutine.
 	lastQuorum       time.Time
@@ -114,9 +123,10 @@ type part struct {
 }
 
 // New returns a Supervisor. Register all jobs before calling Run.
-func New(store *streamconfig.Store, cluster Cluster, log *slog.Logger) *Supervisor {
+func New(o Options) *Supervisor {
 	return &Supervisor{
-		store: store, cluster: cluster, log: log, startedAt: time.Now(), routes: map[jobID]route{},
+		store: o.Store, cluster: o.Cluster, topology: o.Topology, venueNodes: o.VenueNodes, dormant: o.Dormant,
+		log: o.Log, startedAt: time.Now(), routes: map[jobID]route{},
 		decoders: map[string]func(streamconfig.Entry) (plan, error){}, jobs: map[jobID]*Job{},
 		watchedAt: map[jobID]time.Time{},
 	}
@@ -130,7 +140,7 @@ func Register[T any](s *Supervisor, spec Spec[T]) {
 		if err := e.Decode(&setting); err != nil {
 			return p, err
 		}
-		if spec.Local != nil && s.Topology != nil {
+		if spec.Local != nil && s.topology != nil {
 			p.placement = outbound
 		} else if spec.OnIngestNode {
 			p.placement = onIngestNode

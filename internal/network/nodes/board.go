@@ -117,6 +117,8 @@ type Options struct {
 	// Claim returns the IDs of the node that ingests a stream and of its standby node ("" for
 	// none). May be nil.
 	Claim func(live string) (owner, shadow string, ok bool)
+	// AtVenue reports whether the given node has left the vote to a public server. May be nil.
+	AtVenue func(node string) bool
 
 	Log *slog.Logger
 }
@@ -124,9 +126,6 @@ type Options struct {
 // Board is the cluster's status table: it samples this node's status and collects the statuses of
 // the other nodes. It is safe for concurrent use.
 type Board struct {
-	// AtVenue, if set before first use, reports whether the given node has left the vote to a public server.
-	AtVenue func(node string) bool
-
 	// Held lists the live streams in this node's memory. It may be nil, and must be set before Run.
 	Held func() []HeldStream
 	// RemoteViewers returns the remote viewer counts, which other instances have reported to this

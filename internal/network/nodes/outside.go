@@ -11,7 +11,7 @@ func (b *Board) Outside(node, other string) (outside, known bool) {
 	inbound, known := near.Connectivity.Neighbor(other)
 	outbound, _ := far.Connectivity.Neighbor(node)
 	// A VPN hides the NAT, so the choice of a distant node as the only voter counts too.
-	isPublicServer := b.AtVenue != nil && b.AtVenue(other) && !b.AtVenue(node) && inbound.RTT >= rttStep
+	isPublicServer := b.o.AtVenue != nil && b.o.AtVenue(other) && !b.o.AtVenue(node) && inbound.RTT >= rttStep
 	return (inbound.BehindNAT || isPublicServer) && !outbound.BehindNAT, known
 }
 

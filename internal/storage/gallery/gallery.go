@@ -81,7 +81,7 @@ type Gallery struct {
 	sandbox *sandbox.Sandbox // for ffmpeg
 	log     *slog.Logger
 	queue   chan string // UUIDs of videos
-	accent  func() (color.RGBA, bool)
+	accent  Accent
 
 	covers memo.Cache[string, []byte] // by the thumbnail's path
 
@@ -91,18 +91,16 @@ type Gallery struct {
 	cardCache map[string]poster.Set
 }
 
+// Accent returns the colour of title cards, or false to select the default colour.
+type Accent func() (color.RGBA, bool)
+
 // New returns a Gallery.
-func New(c Catalog, s Store, streams Streams, clips Clips, ffmpegSandbox *sandbox.Sandbox, log *slog.Logger) *Gallery {
+func New(c Catalog, s Store, streams Streams, clips Clips, accent Accent, ffmpegSandbox *sandbox.Sandbox, log *slog.Logger) *Gallery {
 	return &Gallery{
-		catalog: c, store: s, streams: streams, clips: clips, sandbox: ffmpegSandbox, log: log,
+		catalog: c, store: s, streams: streams, clips: clips, accent: accent, sandbox: ffmpegSandbox, log: log,
 		queue: make(chan string, queueSize), cardCache: map[string]poster.Set{}, covers: memo.New[string, []byte](coverCacheSize),
-		accent: func() (color.RGBA, bool) { return color.RGBA{}, false },
 	}
 }
-
-// UseAccent sets the function that returns the colour of title cards. The function returns false to
-// select the default colour. UseAccent must be called before Get.
-func (g *Gallery) UseAccent(accent func() (color.RGBA, bool)) { g.accent = accent }
 
 // Want queues a thumbnail capture for a starting stream or a replay. The capture is skipped if the
 // video already has a thumbnail. Want does not block.

@@ -3,6 +3,7 @@ package gallery
 import (
 	"bytes"
 	"context"
+	"image/color"
 	"image/jpeg"
 	"image/png"
 	"log/slog"
@@ -55,7 +56,8 @@ func newGallery(t *testing.T, s *fakeCatalog) *Gallery {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return New(s, store, live.NewHub(live.DefaultConfig()), s, sandbox.New(slog.New(slog.DiscardHandler)), slog.New(slog.DiscardHandler))
+	defaultAccent := func() (color.RGBA, bool) { return color.RGBA{}, false }
+	return New(s, store, live.NewHub(live.DefaultConfig()), s, defaultAccent, sandbox.New(slog.New(slog.DiscardHandler)), slog.New(slog.DiscardHandler))
 }
 
 // testClip returns one second of a test pattern as an init segment and one media segment.

@@ -54,7 +54,7 @@ type Store interface {
 	EraseDamaged(owner string) error
 }
 
-// Options holds a Manager's dependencies. All fields are required.
+// Options holds a Manager's dependencies.
 type Options struct {
 	Self    string // this node's ID
 	Catalog Catalog
@@ -64,7 +64,13 @@ type Options struct {
 	HasTombstone func(ctx context.Context, session string) (bool, error)
 	// OnExtended is called when the local replica of a video's recording has gained media.
 	OnExtended func(ctx context.Context, session string) error
-	Log        *slog.Logger
+	// OnFallbackRecovered, if set, is called before a replay is extended, if its
+	// recording has media from the stream's fallback.
+	OnFallbackRecovered func(ctx context.Context, session string) error
+	// ExcludesFallback, if set, reports whether a session's owner has chosen to keep
+	// the stream's fallback out of its replay.
+	ExcludesFallback func(ctx context.Context, session string) (bool, error)
+	Log              *slog.Logger
 }
 
 // Recovery connects recovery to the rest of the node. All fields are required.
@@ -83,12 +89,6 @@ type Recovery struct {
 // Manager deletes, merges and recovers a node's recordings. It is safe for concurrent use, except
 // that calls to Sweep must not overlap.
 type Manager struct {
-	// OnFallbackRecovered, if set before first use, is called before a replay is extended, if its
-	// recording has media from the stream's fallback.
-	OnFallbackRecovered func(ctx context.Context, session string) error
-	// ExcludesFallback, if set before first use, reports whether a session's owner has chosen to keep
-	// the stream's fallback out of its replay.
-	ExcludesFallback func(ctx context.Context, session string) (bool, error)
 	// Recovery must be set before the first Sweep. Without it, no videos are created.
 	Recovery *Recovery
 	// Rewinding, if set before first use, reports whether viewers are still watching the rewind

@@ -84,14 +84,14 @@ func (m *Manager) checkSpace(bytes int64) error {
 // BeforeExtend must succeed before media is added to a recording, because players get that media at
 // once. The summary describes the result.
 func (m *Manager) BeforeExtend(ctx context.Context, session string, s recording.Summary) error {
-	if !s.HasFallback || m.OnFallbackRecovered == nil {
+	if !s.HasFallback || m.opts.OnFallbackRecovered == nil {
 		return nil
 	}
 	status, err := m.Status(ctx, session)
 	if err != nil || status.State != catalog.RecordingSaved || s.Duration <= status.Recording.Duration {
 		return err
 	}
-	return m.OnFallbackRecovered(ctx, session)
+	return m.opts.OnFallbackRecovered(ctx, session)
 }
 
 // copyRuns adds the segments that dst lacks from the given runs of src.
@@ -192,10 +192,10 @@ func (m *Manager) moveTail(ctx context.Context, session string, runs []recording
 // withoutExcluded drops the fallback's runs if a session was cut to exclude them. The videos that they
 // repeat are stored anyway.
 func (m *Manager) withoutExcluded(ctx context.Context, session string, runs []recording.Listing) ([]recording.Listing, error) {
-	if m.ExcludesFallback == nil {
+	if m.opts.ExcludesFallback == nil {
 		return runs, nil
 	}
-	excludes, err := m.ExcludesFallback(ctx, session)
+	excludes, err := m.opts.ExcludesFallback(ctx, session)
 	return slices.DeleteFunc(runs, func(l recording.Listing) bool { return excludes && l.Run.Feed == recording.FeedFallback }), err
 }
 

@@ -186,7 +186,7 @@ func (m *Manager) uploadDue(ctx context.Context, nodes []string) error {
 	}
 	inputs.idle = len(sessions) == 0
 	a.metrics.waiting.Set(float64(len(sessions)))
-	if a.backingOff(opWrite) || m.Uplink.Wait(ctx, 0) != nil {
+	if a.backingOff(opWrite) || m.uplink.Wait(ctx, 0) != nil {
 		return nil
 	}
 	// Try recently rejected recordings last, so that a recording too large for the bucket does not

@@ -551,11 +551,11 @@ func FuzzManifest(f *testing.F) {
 func TestArchiveWaitsForMainLine(t *testing.T) {
 	a := newArchiveCluster(t, "a")
 	n, b := a.nodes["a"], a.begin()
-	n.Uplink = new(uplink.Scheduler)
+	n.uplink = new(uplink.Scheduler)
 	a.record(n, b.session, 7, 0, length)
 	a.end(b, 2*length*time.Second)
 	for _, spare := range []bool{true, false} {
-		n.Uplink.HoldReplays(spare)
+		n.uplink.HoldReplays(spare)
 		if err := a.rounds(3); err != nil {
 			t.Fatal(err)
 		}

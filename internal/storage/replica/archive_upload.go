@@ -148,7 +148,7 @@ func (m *Manager) putRun(ctx context.Context, session string, outline runOutline
 				return errors.Join(ErrGone, err)
 			}
 		}
-		if err := m.Uplink.Wait(ctx, n); err != nil {
+		if err := m.uplink.Wait(ctx, n); err != nil {
 			return err
 		}
 		return m.archive.limiter.wait(ctx, n)

@@ -56,6 +56,8 @@ type node struct {
 	full    bool
 	openErr error
 	web     *forward.Server
+
+	fallbackErr error // returned by Options.OnFallbackRecovered
 }
 
 func register(reg *state.Registry) {
@@ -132,6 +134,7 @@ func (c *cluster) open(id, data string) *node {
 	n.Manager, err = New(Options{
 		Self: id, Config: Config{Copies: 2, Rate: 1 << 30}, Proposer: c.state, State: c.state, Catalog: c.catalog, Store: limited{n.store, n},
 		Nodes: c.Nodes, Network: net, Forwarder: proxy, Log: log, Metrics: prometheus.NewRegistry(),
+		OnFallbackRecovered: func(context.Context, string) error { return n.fallbackErr },
 	})
 	if err != nil {
 		c.t.Fatal(err)

@@ -170,7 +170,7 @@ func TestFallbackIsReportedBeforeMerge(t *testing.T) {
 			c.record(c.nodes["b"], b.session, fallbackEpoch, 0, 3)
 			c.end(b, tt.cataloged)
 			for _, n := range c.nodes {
-				n.Lifecycle.OnFallbackRecovered = func(context.Context, string) error { return errors.New("no quorum") }
+				n.fallbackErr = errors.New("no quorum")
 			}
 			c.rounds(4)
 			if got := c.segmentsOn(c.nodes["a"], b.session); (len(got) == 3) != tt.held {

@@ -81,6 +81,11 @@ type Options struct {
 	Network   Network
 	Forwarder Forwarder // if nil, requests are not proxied
 	Sections  Sections  // may be nil if nothing is trimmed
+	// ExcludesFallback and OnFallbackRecovered are passed on to lifecycle.Options.
+	ExcludesFallback    func(ctx context.Context, session string) (bool, error)
+	OnFallbackRecovered func(ctx context.Context, session string) error
+	// Uplink, if set, makes uploads to the bucket yield to live media.
+	Uplink *uplink.Scheduler
 	// Bucket, if set, stores a replica of every recording. IndexCacheDir is a directory that caches
 	// the indexes of recordings played from the bucket. New empties that directory.
 	Bucket        Bucket
@@ -97,8 +102,6 @@ type Manager struct {
 	// IsPublicServer, if set before the Manager is used, reports whether this node must be able to
 	// play every recording while the venue's nodes are off.
 	IsPublicServer func() bool
-	// Uplink, if set before the Manager is used, makes uploads to the bucket yield to live media.
-	Uplink *uplink.Scheduler
 	// Lifecycle deletes and recovers the local recordings. Run drives its sweeps.
 	Lifecycle *lifecycle.Manager
 
@@ -112,6 +115,7 @@ type Manager struct {
 	network   Network
 	forwarder Forwarder
 	sections  Sections
+	uplink    *uplink.Scheduler
 	log       *slog.Logger
 	metrics   *metrics
 	now       func() time.Time
@@ -149,13 +153,15 @@ type replicaKey struct{ session, node string }
 func New(o Options) (*Manager, error) {
 	m := &Manager{
 		self: o.Self, cfg: o.Config, proposer: o.Proposer, state: o.State, catalog: o.Catalog, store: o.Store, nodes: o.Nodes,
-		network: o.Network, forwarder: o.Forwarder, sections: o.Sections, log: o.Log, now: time.Now, limiter: newRateLimiter(o.Config.Rate),
+		network: o.Network, forwarder: o.Forwarder, sections: o.Sections, uplink: o.Uplink,
+		log: o.Log, now: time.Now, limiter: newRateLimiter(o.Config.Rate),
 		wake: make(chan struct{}, 1), serveSlots: make(chan struct{}, maxConcurrentRequests), fetchSlots: make(chan struct{}, maxThumbnailFetches),
 		lastAlive: map[string]time.Time{}, underReplicatedSince: map[string]time.Time{}, compared: map[replicaKey]time.Time{}, repaired: map[string]int64{},
 		retries: map[string]retryState{}, backfills: map[string]bool{}, missingThumbnails: map[thumbnail]time.Time{},
 	}
 	m.Lifecycle = lifecycle.New(lifecycle.Options{
 		Self: o.Self, Catalog: o.Catalog, Store: o.Store, HasTombstone: m.isDeleted, OnExtended: m.markChanged, Log: o.Log,
+		ExcludesFallback: o.ExcludesFallback, OnFallbackRecovered: o.OnFallbackRecovered,
 	})
 	m.knownComplete, _ = lru.New[string, struct{}](256) // the size is valid
 	var err error

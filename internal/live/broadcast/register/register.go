@@ -48,25 +48,27 @@ type Shows interface {
 	Finish(ctx context.Context, session string, recorded broadcast.Recorded) (withheld bool, err error)
 }
 
-// Register implements broadcast.Register. It is safe for concurrent use.
-type Register struct {
-	// Now, if set before first use, returns the cluster's time, which is used for the dates of
-	// broadcasts.
+// Options holds the optional dependencies of a Register.
+type Options struct {
+	// Now returns the cluster's time, which is used for the dates of broadcasts.
 	Now func() time.Time
-	// OnReplay, if set before first use, receives the UUID of the replay that End creates.
+	// OnReplay receives the UUID of the replay that End creates.
 	OnReplay func(video string)
-	// Presenter, if set before first use, looks up a radio presenter by password. It returns the
-	// presenter's name and the key of the presenter's stream, or empty strings if no presenter has
-	// that password.
+	// Presenter looks up a radio presenter by password. It returns the presenter's name and the key of
+	// the presenter's stream, or empty strings if no presenter has that password.
 	Presenter func(ctx context.Context, password string) (name, key string, err error)
-	// Shows, if set before first use, gives scheduled shows their own replays.
+	// Shows gives scheduled shows their own replays.
 	Shows Shows
-	// Talks, if set before first use, gives the talks of a program their own replays.
+	// Talks gives the talks of a program their own replays.
 	Talks *talks.Store
 	// LengthFrom, which must be set with Talks, returns the length of a session's local recording from
 	// its first keyframe at or after a segment.
 	LengthFrom func(session string, segment uint64) (time.Duration, error)
+}
 
+// Register implements broadcast.Register. It is safe for concurrent use.
+type Register struct {
+	Options
 	catalog    Catalog
 	recordings Recordings
 }
@@ -80,8 +82,8 @@ type Recordings interface {
 }
 
 // New returns a Register.
-func New(c Catalog, recordings Recordings) *Register {
-	return &Register{catalog: c, recordings: recordings}
+func New(c Catalog, recordings Recordings, o Options) *Register {
+	return &Register{Options: o, catalog: c, recordings: recordings}
 }
 
 // Refusals that this package creates. Refusals for limits take their messages from the catalog

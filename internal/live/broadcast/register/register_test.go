@@ -38,7 +38,7 @@ func (r *removedSessions) Remove(session string) error {
 func newFixture(t *testing.T) *fixture {
 	s := fsmtest.New(t, catalog.Register)
 	h := &fixture{T: t, cat: catalog.New(s, s)}
-	h.Register = New(h.cat, &h.discarded)
+	h.Register = New(h.cat, &h.discarded, Options{})
 	var err error
 	h.user, err = h.cat.CreateUser(t.Context(), catalog.NewUser{Name: "alice", PasswordHash: "-", Role: catalog.RegularUser, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // clusterTime converts a time that was read from this node's clock to cluster time, which
-// Register.Now reports. It uses the monotonic clock, so the result is correct even if the wall
+// Options.Now reports. It uses the monotonic clock, so the result is correct even if the wall
 // clock has been corrected since.
 func (r *Register) clusterTime(t time.Time) time.Time {
 	if r.Now == nil {

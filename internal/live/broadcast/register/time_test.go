@@ -8,7 +8,7 @@ import (
 
 func TestDate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &Register{Now: func() time.Time { return at }} // far ahead of the system's clock
+		r := New(nil, nil, Options{Now: func() time.Time { return at }}) // far ahead of the system's clock
 		began := time.Now().Add(-time.Hour)
 		for _, tt := range []struct {
 			name        string
