@@ -58,7 +58,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 			return outside
 		}
 		o.Cluster = admin.API{Service: n.admin()}
-		o.Servers = &clusterapi.Balancer{Board: n.statusBoard, Holders: n.replicas.VideoHolders, Excluded: n.delays.separates}
+		o.Servers = &clusterapi.Balancer{Board: n.statusBoard, Holders: n.replicas.VideoHolders, Excluded: n.delays.Separates}
 	}
 	if n.firstBoot != nil {
 		o.FirstAdmin = n.firstBoot

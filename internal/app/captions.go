@@ -25,10 +25,8 @@ func (n *streams) attachCaptions() {
 		Dir: filepath.Join(n.cfg.Data, "captions"), MaxReaders: int(min(n.cfg.Limits.MemoryBytes()/memoryPerCaptionReader, 1<<20)),
 		Hub: n.hub, Lives: n.lives, Catalog: n.catalog, Library: n.library, Settings: n.settings, Talks: n.register.Talks,
 		Timeline: n.captionTimeline, Peers: n.agent.OnlinePeers, Open: n.queue.GatedOpen(n.agent.Open), Log: n.log,
-		Delayed: func(id media.LiveID) bool {
-			return n.relay != nil && (n.delays.Setting(id) > 0 || n.delays.InEffect(id) > 0)
-		},
-		Follow: func(ctx context.Context, id media.LiveID) { _, _ = n.relay.Follow(ctx, id) },
+		Delayed: n.delays.IsDelayed,
+		Follow:  func(ctx context.Context, id media.LiveID) { _, _ = n.relay.Follow(ctx, id) },
 	})
 	n.agent.Handle(livecaptions.ServiceName, n.captions.Serve)
 	n.captions.Mount(n.mux.Handle)

@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"time"
 
 	"shoal/cluster/state"
 	"shoal/federation"
@@ -27,7 +28,7 @@ func (n *services) newFederation(ctx context.Context) (_ *federation.Service, er
 		Qualities:         downloads.Qualities,
 		IsMP3:             downloads.IsMP3,
 		PodcastExclusions: n.stations.ReplaysBetweenShows,
-		SafetyDelay:       n.delays.ofVideo,
+		SafetyDelay:       func(uuid string) time.Duration { return n.delays.InEffect(media.LiveID(uuid)) },
 		ListedSegments:    n.listedSegments,
 		Log:               n.log, Metrics: n.metrics,
 	}

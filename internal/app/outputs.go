@@ -85,8 +85,8 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 		return nil, nil, err
 	}
 	n.replicas.Lifecycle.Rewinding = replays.Rewinding
-	server.Steer(n.delays.pathways)
-	replays.Steer(n.delays.pathways)
+	server.Steer(n.pathways)
+	replays.Steer(n.pathways)
 	server.Limit(n.source.Capacity)
 	server.CountPlayers(hlsListeners{stations: n.stations, audience: n.audience})
 	replays.Limit(n.source.Capacity, min(n.cfg.Limits.MemoryBytes()/64, 64<<20))

@@ -4,14 +4,15 @@ import (
 	"log/slog"
 	"slices"
 
+	"shoal/internal/storage/legacytalks"
 	"shoal/internal/sys/damage"
 )
 
 // smallFiles lists the files that features write with damage.WriteFile. The cluster verifies its
 // own files.
 var smallFiles = []damage.File{
-	{Name: "relay.json", Part: damage.Settings, Permanent: true},       // without it, a relay would be an unclaimed node
-	{Name: postponedTalksFile, Part: damage.Settings, Permanent: true}, // without it, an unrecorded talk could be published
+	{Name: "relay.json", Part: damage.Settings, Permanent: true},              // without it, a relay would be an unclaimed node
+	{Name: legacytalks.PostponedFile, Part: damage.Settings, Permanent: true}, // without it, an unrecorded talk could be published
 	{Name: "network.json", Part: damage.Settings, Expendable: true},
 	{Name: "internet.json", Part: damage.Settings, Expendable: true},
 	{Name: "cluster/revocation.json", Part: damage.Settings, Expendable: true},

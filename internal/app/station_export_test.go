@@ -37,7 +37,7 @@ func (n *Node) RunWithoutSockets(ctx context.Context) error {
 }
 
 // RunTalks releases the held recordings, which RunWithoutSockets leaves out so that they stay held.
-func (n *Node) RunTalks(ctx context.Context) { n.releaseHeldRecordings(ctx) }
+func (n *Node) RunTalks(ctx context.Context) { n.legacyTalks.ReleaseHeld(ctx) }
 
 // SetTitle does what the Icecast port does with a title and a password.
 func (n *Node) SetTitle(ctx context.Context, password, title string) error {

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"time"
 
 	"shoal/cluster/agent"
 	"shoal/cluster/state"
@@ -28,10 +27,12 @@ import (
 	"shoal/internal/live/broadcast/register"
 	"shoal/internal/live/broadcast/remote"
 	"shoal/internal/live/capacity"
+	"shoal/internal/live/delay"
 	"shoal/internal/live/jobs"
 	"shoal/internal/live/titles"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
+	"shoal/internal/storage/legacytalks"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
 	"shoal/internal/sys/ffmpeg"
@@ -53,12 +54,13 @@ type streams struct {
 	captions        *livecaptions.Service
 	calendar        *calendar.Service
 	calendarClock   *calendar.Clock
-	delays          *safetyDelays
+	delays          *delay.Delays
 	playLog         *station.PlayLog
 	library         *library.Library
 	languages       languages.Register
 	register        *register.Register // persists streams and broadcasts
 	talkStarter     *talks.Starter
+	legacyTalks     *legacytalks.Service
 	recorder        replay.Recorder
 	relay           *peer.Relay        // nil on a standalone node
 	statusBoard     *nodes.Board       // all nodes' load and health
@@ -90,11 +92,12 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	}
 	n.statusBoard = n.newStatusBoard()
 	n.replicas.IsPublicServer = n.isPublicServer
-	n.delays = &safetyDelays{n: n}
-	if err := n.delays.Load(ctx, n.settings); err != nil {
+	languageStore := languages.NewStore(n.queue, n.settings, n.library)
+	n.delays, err = n.newDelays(ctx, languageStore)
+	if err != nil {
 		return nil, err
 	}
-	n.buildBroadcasts()
+	n.buildBroadcasts(languageStore)
 	if err := n.attachCalendar(ctx); err != nil {
 		return nil, err
 	}
@@ -115,7 +118,8 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		n.agent.Handle(peer.Service, n.queue.Gated(n.relay.Serve))
 	}
 	n.claims.SetLocal(n.lives) // lets the ownership store query this node's streams
-	err = n.convertPostponedTalks(ctx)
+	n.legacyTalks = n.newLegacyTalks()
+	err = n.legacyTalks.ConvertPostponed(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -147,27 +151,20 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 
 // buildBroadcasts builds n.lives together with the limiter, the titles and the relay. They are
 // built together because n.lives depends on all three, and each of them calls n.lives at run time.
-func (n *streams) buildBroadcasts() {
+func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	n.capacity = capacity.New(capacity.Options{
 		Memory: n.cfg.Limits.MemoryBytes(), Uplink: capacity.UplinkBudget(n.cfg.Limits.Uplink, n.siteConfig),
 		Shed: func(id media.LiveID) bool { return n.lives.Shed(id) },
 		Hub:  n.hub, Window: n.cfg.Live, Log: n.log, Metrics: n.metrics,
 	})
-	status := func(id media.LiveID) (broadcast.Status, bool) { return n.lives.Get(id) }
-	n.playLog = station.NewPlayLog(n.stations, n.catalog, status, n.cluster.Now, n.log)
+	n.playLog = station.NewPlayLog(n.stations, n.catalog, n.broadcastStatus, n.cluster.Now, n.log)
 	shows := station.Shows{
-		Store: n.stations, Catalog: n.catalog, Status: status, Now: n.cluster.Now,
+		Store: n.stations, Catalog: n.catalog, Status: n.broadcastStatus, Now: n.cluster.Now,
 		CanOmitMusic: n.upgradedTo(state.CommandSet050),
 	}
 	n.titles = titles.New(titles.Options{
 		Self: n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log, OnSet: n.playLog.TitleSet,
-		Delayed: n.delays.title, Program: shows.Program,
-		Lag: func(id media.LiveID) time.Duration {
-			if playout, ok := n.delays.unfilteredPlayout(id); ok {
-				return playout.Delay
-			}
-			return 0
-		},
+		Delayed: n.delays.Title, Lag: n.delays.Lag, Program: shows.Program,
 		Paused: func(id media.LiveID) bool { return n.lives.IsPaused(id) },
 		Owner: func(id media.LiveID) (string, bool) {
 			s, ok := n.lives.Get(id)
@@ -181,7 +178,7 @@ func (n *streams) buildBroadcasts() {
 	n.register = reg
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}
 	n.languages = languages.Register{
-		Rehearsals: rehearsals, Store: languages.NewStore(n.queue, n.settings, n.library), Open: streamconfig.New(n.cluster, n.cluster), Status: status,
+		Rehearsals: rehearsals, Store: languageStore, Open: streamconfig.New(n.cluster, n.cluster), Status: n.broadcastStatus,
 	}
 	o := broadcast.Options{
 		Config: n.cfg.Broadcast, Hub: n.hub, Claims: n.claims, Recorder: n.recorder, HasMemory: n.capacity.AdmitStream,
@@ -212,7 +209,8 @@ func (n *streams) buildBroadcasts() {
 	}
 	if !n.agent.Standalone() {
 		n.relay, o.Delays = n.newRelay(), n.delays
-		n.library.Delays = n.delays.playsHere
+		n.delays.Relay = n.relay
+		n.library.Delays = n.delays.PlaysHere
 		// In a cluster, a stream can be claimed without quorum (Provisional), and has a standby
 		// node (its "shadow").
 		o.Cluster, o.Provisional, o.Draining = n.claims, true, n.agent.RefusesEncoders
@@ -238,6 +236,9 @@ func (n *streams) buildBroadcasts() {
 	})
 	n.onClose(n.closeBroadcasts)
 }
+
+// broadcastStatus is n.lives.Get for the parts that are built before n.lives.
+func (n *streams) broadcastStatus(id media.LiveID) (broadcast.Status, bool) { return n.lives.Get(id) }
 
 // replaySaved queues a new replay's thumbnail, captions and list of titles.
 func (n *streams) replaySaved(video string) {

@@ -3,10 +3,12 @@ package app
 import (
 	"net/http"
 
+	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/event/program"
 	"shoal/internal/event/talks"
 	"shoal/internal/network/forward"
+	"shoal/internal/storage/legacytalks"
 )
 
 // attachTalks serves the programs of conference rooms.
@@ -15,8 +17,8 @@ func (n *streams) attachTalks() *program.Routes {
 		Store: n.register.Talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
 	})
 	n.mount(routes)
-	n.serve(task("postponed talks", n.releaseHeldRecordings))
-	n.serve(task("talks during an upgrade", n.recordTalksDuringUpgrade))
+	n.serve(task("postponed talks", n.legacyTalks.ReleaseHeld))
+	n.serve(task("talks during an upgrade", n.legacyTalks.RecordDuringUpgrade))
 	return routes
 }
 
@@ -28,6 +30,25 @@ func (n *streams) newTalkStarter() *talks.Starter {
 		Library:     n.library,
 		NextSegment: n.claims.NextSegment,
 	})
+}
+
+func (n *streams) newLegacyTalks() *legacytalks.Service {
+	return &legacytalks.Service{
+		DataDir:     n.cfg.Data,
+		Catalog:     n.catalog,
+		Talks:       n.register.Talks,
+		Store:       n.store,
+		Lifecycle:   n.replicas.Lifecycle,
+		Captions:    n.captions,
+		Hub:         n.hub,
+		Lives:       n.lives,
+		Recorder:    n.recorder,
+		NextSegment: n.claims.NextSegment,
+		MayRecover:  n.mayRecover,
+		Upgraded:    n.upgradedTo(state.CommandSet050),
+		IsCutOff:    func() bool { return !n.cluster.Quorum() || n.queue.ChangesVideos() },
+		Log:         n.log,
+	}
 }
 
 // forwardToIngestNode passes a call to the node that receives its stream, unless that is this node.

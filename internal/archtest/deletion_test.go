@@ -26,10 +26,10 @@ var deleters = map[string][]string{
 
 // fileRemovers lists the code that works with recordings and may remove files directly.
 var fileRemovers = []string{
-	"cluster/backup/prepare.go",       // unpacked backups and the replaced state
-	"cluster/backup/restore.go",       // unpacked backups
-	"internal/admin/recovery",         // backups and their temporary files
-	"internal/app/talks_postponed.go", // an empty directory, before a rename
+	"cluster/backup/prepare.go",            // unpacked backups and the replaced state
+	"cluster/backup/restore.go",            // unpacked backups
+	"internal/admin/recovery",              // backups and their temporary files
+	"internal/storage/legacytalks/held.go", // an empty directory, before a rename
 	"internal/storage/blob", "internal/storage/lifecycle",
 	// These remove only files outside the recordings.
 	"internal/storage/replica/manager.go", "internal/storage/replica/archive_read.go",

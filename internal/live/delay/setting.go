@@ -1,6 +1,3 @@
-// Package delay holds the setting for a stream's safety delay, which puts the viewers outside a venue
-// behind the hall, so that they do not notice a shorter outage of its uplink. Package relay/peer delays
-// the media, and package broadcast the end.
 package delay
 
 import (
@@ -40,26 +37,26 @@ func Routes(lives *broadcast.Lives, upgraded func() bool) api.Routes {
 	}
 }
 
-// Settings keeps the delays of all streams in memory. The zero value has none. It is safe for
+// settingCache keeps the delays of all streams in memory. The zero value has none. It is safe for
 // concurrent use.
-type Settings struct {
+type settingCache struct {
 	mu     sync.Mutex
 	delays map[media.LiveID]time.Duration
 }
 
-// Watch keeps s up to date until ctx ends.
-func (s *Settings) Watch(ctx context.Context, store *streamconfig.Store) {
+// watch keeps s up to date until ctx ends.
+func (s *settingCache) watch(ctx context.Context, store *streamconfig.Store) {
 	store.Watch(ctx, settingName, s.set)
 }
 
-// Load reads the settings once.
-func (s *Settings) Load(ctx context.Context, store *streamconfig.Store) error {
+// load reads the settings once.
+func (s *settingCache) load(ctx context.Context, store *streamconfig.Store) error {
 	entries, err := store.List(ctx, settingName)
 	s.set(entries)
 	return err
 }
 
-func (s *Settings) set(entries []streamconfig.Entry) {
+func (s *settingCache) set(entries []streamconfig.Entry) {
 	delays := map[media.LiveID]time.Duration{}
 	for _, e := range entries {
 		if v := (setting{}); e.Decode(&v) == nil {
@@ -71,15 +68,15 @@ func (s *Settings) set(entries []streamconfig.Entry) {
 	s.delays = delays
 }
 
-// Setting returns a stream's delay, or 0.
-func (s *Settings) Setting(id media.LiveID) time.Duration {
+// get returns a stream's delay, or 0.
+func (s *settingCache) get(id media.LiveID) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.delays[id]
 }
 
-// Any reports whether any stream has a delay.
-func (s *Settings) Any() bool {
+// hasAny reports whether any stream has a delay.
+func (s *settingCache) hasAny() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.delays) > 0

@@ -1,0 +1,65 @@
+package delay
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"shoal/internal/live"
+	"shoal/internal/live/m3u8"
+	"shoal/internal/media"
+)
+
+// maxDelayedSessions bounds the sessions of a stream whose recordings its backlog can read.
+const maxDelayedSessions = 8
+
+// MaxBytes divides a third of the memory budget among the delayed streams in memory. Languages are
+// too small to count.
+func (d *Delays) MaxBytes() int64 {
+	delayed := slices.DeleteFunc(d.opts.Hub.Streams(), func(s *live.Stream) bool { return d.settings.get(s.ID()) == 0 })
+	return d.opts.Memory / 3 / int64(max(1, len(delayed)))
+}
+
+// Describe implements peer.Delays.
+func (d *Delays) Describe(ctx context.Context, id media.LiveID) (notes live.Notes, recorded bool) {
+	if e, err := d.opts.Event(ctx, string(id)); err == nil {
+		notes.OnBreak, notes.BreakMessage = e.Paused, e.BreakMessage
+	}
+	if v, ok := d.opts.Library.Video(string(id)); ok {
+		notes.Privacy = uint8(v.Privacy)
+	}
+	notes.Title = d.opts.Title(id)
+	s, _ := d.opts.Status(id)
+	d.rememberSession(id, s.Session)
+	isRecording := s.Recording.On && s.Recording.Err == nil
+	return notes, isRecording && (s.Keep == 0 || s.Keep >= 2*d.Setting(id))
+}
+
+// rememberSession notes a session whose media is in a stream's backlog. A backlog spans rollovers and
+// broadcasts, which the catalog does not know of without quorum.
+func (d *Delays) rememberSession(id media.LiveID, session string) {
+	known := d.recentSessions(id)
+	if session == "" || slices.Contains(known, session) {
+		return
+	}
+	known = known[:min(len(known), maxDelayedSessions-1)]
+	d.sessions.Store(id, append([]string{session}, known...))
+}
+
+func (d *Delays) recentSessions(id media.LiveID) []string {
+	stored, _ := d.sessions.Load(id)
+	sessions, _ := stored.([]string)
+	return sessions
+}
+
+// ReadSegment implements peer.Delays.
+func (d *Delays) ReadSegment(_ context.Context, r media.RenditionID, c *media.Chunk) ([]byte, error) {
+	name := m3u8.SegmentName(r, c.Epoch, c.Segment, 1)
+	for _, session := range d.recentSessions(c.Live) {
+		data, found, err := d.opts.ReadRecorded(session, name)
+		if found {
+			return data, err
+		}
+	}
+	return nil, errors.New("the segment was not recorded")
+}

@@ -1,0 +1,197 @@
+// Package delay manages a stream's safety delay, which puts the viewers outside a venue behind the
+// hall, so that they do not notice a shorter outage of its uplink. It holds the setting, and decides
+// which node delays a stream and what that node's viewers may see. Package relay/peer delays the media,
+// and package broadcast the end.
+package delay
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/library"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/live"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/m3u8"
+	"shoal/internal/media"
+	"shoal/internal/network/nodes"
+)
+
+// Relay plays the delayed media; peer.Relay implements it and documents its methods.
+type Relay interface {
+	Playout(media.LiveID) (live.Playout, bool)
+	Received(media.LiveID) (*live.Stream, bool)
+	Reserve(media.LiveID) (delay, reserve time.Duration, ok bool)
+}
+
+// Options holds the dependencies of Delays. All fields are required.
+type Options struct {
+	Self     string // this node's ID
+	Memory   int64  // the node's memory budget, in bytes
+	Settings *streamconfig.Store
+	Hub      *live.Hub
+	Library  *library.Library
+	Nodes    *nodes.Board
+	// Parent returns the stream that a language follows, or the stream itself.
+	Parent func(media.LiveID) media.LiveID
+	Status func(media.LiveID) (broadcast.Status, bool)
+	Owner  func(context.Context, media.LiveID) (broadcast.Owner, error)
+	Event  func(ctx context.Context, video string) (catalog.Event, error)
+	// Title returns a stream's current track title.
+	Title func(media.LiveID) string
+	// ReadRecorded is blob.Store.ReadSegment.
+	ReadRecorded func(session string, name m3u8.Name) (data []byte, found bool, err error)
+}
+
+// Delays implements peer.Delays and broadcast.Delays. It is safe for concurrent use.
+type Delays struct {
+	// Relay, which is built with the Delays, must be set before first use. It is nil on a standalone
+	// node, which delays nothing.
+	Relay Relay
+
+	opts      Options
+	settings  settingCache
+	outsideOf sync.Map // by node, the last known result of Board.Outside, for use during an outage
+	sessions  sync.Map // by stream, the UUIDs of the latest sessions on this node, newest first
+}
+
+// New reads the settings and returns the Delays.
+func New(ctx context.Context, o Options) (*Delays, error) {
+	d := &Delays{opts: o}
+	if err := d.settings.load(ctx, o.Settings); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+// Run keeps the settings up to date until ctx ends.
+func (d *Delays) Run(ctx context.Context) { d.settings.watch(ctx, d.opts.Settings) }
+
+// Setting returns a stream's delay. A language has the delay of the stream that it follows.
+func (d *Delays) Setting(id media.LiveID) time.Duration {
+	if !d.settings.hasAny() {
+		return 0
+	}
+	return d.settings.get(d.opts.Parent(id))
+}
+
+// Origin implements peer.Delays.
+func (d *Delays) Origin(id media.LiveID, source string) (node string, known bool) {
+	// A source that is outside the venue too has delayed the stream already.
+	if outside, known := d.opts.Nodes.Outside(d.opts.Self, source); !outside {
+		return "", known
+	}
+	s, _ := d.opts.Status(id)
+	return cmp.Or(s.Node, source), true
+}
+
+// Applies implements broadcast.Delays.
+func (d *Delays) Applies(id media.LiveID, owner string) bool {
+	if _, ok := d.Relay.Playout(id); ok || d.Setting(id) == 0 {
+		return ok
+	}
+	if outside, known := d.opts.Nodes.Outside(d.opts.Self, owner); known {
+		d.outsideOf.Store(owner, outside)
+	}
+	outside, _ := d.outsideOf.Load(owner)
+	return outside == true
+}
+
+// InEffect implements broadcast.Delays.
+func (d *Delays) InEffect(id media.LiveID) time.Duration {
+	if d.Relay == nil {
+		return 0
+	}
+	length, _, _ := d.Relay.Reserve(id)
+	return length
+}
+
+// Title returns the track title that the viewers of a delayed stream hear now.
+func (d *Delays) Title(id media.LiveID) (string, bool) {
+	p, ok := d.Playout(id)
+	return p.Title, ok && d.InEffect(id) > 0
+}
+
+// Playout implements broadcast.Delays.
+func (d *Delays) Playout(id media.LiveID) (live.Playout, bool) {
+	p, ok := d.unfilteredPlayout(id)
+	if p.Started && !d.opts.Library.AdmitEpoch(id, p.Epoch, p.Ended) { // it is playing a withheld broadcast
+		p.Started, p.Condition = false, live.Condition{}
+	}
+	p.Previous = p.Started && d.opts.Library.IsPreviousBroadcast(id, p.Epoch)
+	if d.Withholds(id, p.Notes) {
+		p.Interrupted, p.Notes = true, live.Notes{}
+	}
+	return p, ok
+}
+
+// PlaysHere implements library.Library.Delays.
+func (d *Delays) PlaysHere(id media.LiveID) bool {
+	_, ok := d.unfilteredPlayout(id)
+	return ok
+}
+
+// Lag returns how far this node's viewers of a stream are behind its source.
+func (d *Delays) Lag(id media.LiveID) time.Duration {
+	if p, ok := d.unfilteredPlayout(id); ok {
+		return p.Delay
+	}
+	return 0
+}
+
+// IsDelayed reports whether a node may delay a stream, now or from its next broadcast.
+func (d *Delays) IsDelayed(id media.LiveID) bool {
+	return d.Relay != nil && (d.Setting(id) > 0 || d.InEffect(id) > 0)
+}
+
+// unfilteredPlayout is like Playout, but ignores what viewers are allowed to see.
+func (d *Delays) unfilteredPlayout(id media.LiveID) (live.Playout, bool) {
+	if d.Relay == nil {
+		return live.Playout{}, false
+	}
+	if p, ok := d.Relay.Playout(id); ok {
+		return p, true
+	}
+	return d.indirectPlayout(id)
+}
+
+// indirectPlayout describes a delayed stream whose backlog this node does not read: it has yet to
+// connect, or gets the stream from another public server.
+func (d *Delays) indirectPlayout(id media.LiveID) (p live.Playout, ok bool) {
+	p.Delay = d.Setting(id)
+	if p.Delay == 0 {
+		return p, false
+	}
+	if owner, err := d.opts.Owner(context.Background(), id); err != nil || !d.Applies(id, owner.Node) {
+		return p, false
+	}
+	if s, ok := d.opts.Hub.Stream(id); ok {
+		if info := s.Info(); info.Init != nil {
+			p.Started, p.Epoch, p.Ended = true, info.Init.Epoch, info.Ended
+			p.Reserve = max(0, time.Second-time.Since(info.Updated)) // unknown, but media is arriving
+		}
+	}
+	return p, true
+}
+
+// Withholds implements peer.Delays.
+func (d *Delays) Withholds(id media.LiveID, notes live.Notes) bool {
+	then := catalog.Privacy(notes.Privacy)
+	if then == 0 || then == catalog.Public || then == catalog.Unlisted {
+		return false
+	}
+	v, ok := d.opts.Library.Video(string(id))
+	return !ok || v.Privacy.MorePublicThan(then)
+}
+
+// Received implements broadcast.Delays.
+func (d *Delays) Received(id media.LiveID) (*live.Stream, bool) { return d.Relay.Received(id) }
+
+// Separates reports whether a delay may put another node's viewers ahead of or behind this node's.
+// Players must not move between the two.
+func (d *Delays) Separates(node string) bool {
+	return d.settings.hasAny() && d.opts.Nodes.AcrossNAT(node)
+}

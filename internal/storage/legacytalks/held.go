@@ -1,0 +1,126 @@
+package legacytalks
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/google/uuid"
+
+	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+	"shoal/internal/storage/replica"
+	"shoal/internal/sys/atomicfile"
+	"shoal/internal/sys/retry"
+)
+
+// heldDir, beside the recordings, keeps those that may contain an unrecorded talk out of everyone's
+// reach until the cluster has made their replays private.
+const heldDir = "held"
+
+// holdRecording moves a session's recording to heldDir, unless the catalog already protects it.
+func (s *Service) holdRecording(ctx context.Context, session string) error {
+	hidden, err := s.Talks.HiddenFrom(ctx, session)
+	if err != nil || hidden != nil || s.Store.Size(session) == 0 {
+		return err
+	}
+	replay, err := s.Catalog.VideoOfRecording(ctx, session)
+	if catalog.IgnoreNotFound(err) != nil || err == nil && replay.Privacy == catalog.Private {
+		return err
+	}
+	next := broadcast.NextSession(session)
+	status, err := s.Lifecycle.Status(ctx, next)
+	if err == nil && status.State == catalog.RecordingUnknown && s.Store.Size(next) > 0 {
+		// A new rollover would publish this unfinished one as the start of the next talk.
+		err = s.moveRecording(next, uuid.NewString())
+	}
+	if err != nil {
+		return err
+	}
+	return s.moveRecording(session, filepath.Join(heldDir, session))
+}
+
+// ReleaseHeld empties heldDir. It returns when that is done or ctx ends.
+func (s *Service) ReleaseHeld(ctx context.Context) {
+	private := map[string]bool{} // the sessions whose replays have been made private
+	for {
+		done := s.Store.Err() == nil
+		for _, dir := range s.recordingDirs() {
+			held, _ := os.ReadDir(filepath.Join(dir, heldDir)) // it rarely exists
+			for _, entry := range held {
+				done = false
+				err := s.releaseHeldRecording(ctx, filepath.Join(dir, heldDir, entry.Name()), private)
+				if err != nil {
+					s.Log.Debug("recording is still held", "session", entry.Name(), "reason", err)
+				}
+			}
+		}
+		if done {
+			return
+		}
+		if retry.Sleep(ctx, time.Second) != nil {
+			return
+		}
+	}
+}
+
+// releaseHeldRecording makes a session's replay private, and returns its recording once it has ended.
+func (s *Service) releaseHeldRecording(ctx context.Context, dir string, private map[string]bool) error {
+	session := filepath.Base(dir)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	ready, err := s.MayRecover(ctx)
+	if err != nil || !ready || s.Lives.IsUncommitted(session) {
+		return err
+	}
+	if !private[session] {
+		err := s.Talks.Hold(ctx, session)
+		if err != nil {
+			return err
+		}
+		private[session] = true
+	}
+	status, err := s.Lifecycle.Status(ctx, session)
+	if err != nil || status.State == catalog.RecordingOpen {
+		return err
+	}
+	rec, err := recording.Open(dir)
+	if err != nil {
+		return err
+	}
+	target := session
+	// Media that cannot return to its own replay is recovered as a private video.
+	hasContinued := s.Store.Size(session) > 0 || !replica.EndsBefore(rec, status.EndSegment)
+	cannotReturn := hasContinued || status.State == catalog.RecordingUnknown
+	if cannotReturn && status.State != catalog.RecordingDiscarded {
+		target = uuid.NewString()
+	}
+	return s.moveRecording(filepath.Join(heldDir, session), target)
+}
+
+// recordingDirs lists the directories that can have recordings.
+func (s *Service) recordingDirs() []string {
+	dir, _ := s.Store.Recording(uuid.NewString()) // it fails only for an invalid UUID
+	return []string{filepath.Dir(dir), filepath.Join(s.DataDir, blob.SpoolDir)}
+}
+
+// moveRecording renames a recording in each of recordingDirs that has a part of it.
+func (s *Service) moveRecording(from, to string) error {
+	var failure error
+	for _, dir := range s.recordingDirs() {
+		source, target := filepath.Join(dir, from), filepath.Join(dir, to)
+		_, err := os.Stat(source)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		_ = os.Mkdir(filepath.Dir(target), 0o750) // Rename reports a failure
+		_ = os.Remove(target)                     // succeeds only for an empty directory
+		failure = errors.Join(failure, os.Rename(source, target), atomicfile.Sync(dir))
+	}
+	return errors.Join(failure, s.Store.MarkFinished(filepath.Base(from)), s.Store.MarkFinished(filepath.Base(to)))
+}

@@ -1,0 +1,101 @@
+package legacytalks
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"shoal/internal/catalog"
+	"shoal/internal/event/talks"
+	"shoal/internal/media"
+	"shoal/internal/sys/damage"
+)
+
+// PostponedFile, in the data directory, is where Shoal 0.4.0 noted the unrecorded talks that it could
+// not commit.
+const PostponedFile = "postponed-talks.json"
+
+// A talkHold stands for the start or end of an unrecorded talk that has no mark.
+type talkHold struct {
+	Unrecorded []string // the unrecorded talks that ran during the hold
+	Latest     string   // the talk that the crew chose last
+	Sessions   []string
+}
+
+// ConvertPostponed replaces PostponedFile. It needs no quorum, and must run before any
+// recording is served, continued or deleted. After an error, the next start repeats it.
+func (s *Service) ConvertPostponed(ctx context.Context) error {
+	path := filepath.Join(s.DataDir, PostponedFile)
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	var file struct {
+		Holds   map[media.LiveID]talkHold
+		Rescues []talkRescue
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &file)
+	}
+	if err != nil {
+		return &damage.Error{Part: damage.Settings, File: path, Err: fmt.Errorf("read postponed talks: %w", err)}
+	}
+	err = s.Store.Err()
+	for _, r := range file.Rescues {
+		err = errors.Join(err, s.copyRescuedTalks(ctx, r))
+	}
+	for id, h := range file.Holds {
+		for _, session := range h.Sessions {
+			err = errors.Join(err, s.holdRecording(ctx, session))
+		}
+		err = errors.Join(err, s.startPostponedTalk(ctx, id, h))
+	}
+	pristine, pristineErr := s.Catalog.IsPristine(ctx)
+	err = errors.Join(err, pristineErr)
+	if err != nil {
+		return fmt.Errorf("convert %s: %w", path, err)
+	}
+	if pristine {
+		return nil // a node that was reset finishes when it has its cluster's catalog again
+	}
+	return damage.RemoveFile(path)
+}
+
+// startPostponedTalk starts the talk that the crew chose last.
+func (s *Service) startPostponedTalk(ctx context.Context, id media.LiveID, h talkHold) error {
+	stream, err := s.Catalog.Video(ctx, string(id))
+	if err != nil {
+		return catalog.IgnoreNotFound(err)
+	}
+	p, err := s.Talks.Get(ctx, stream.ID)
+	startedElsewhere := p.InUnrecordedTalk() && !slices.Contains(h.Unrecorded, p.Now.ID)
+	if err != nil || startedElsewhere {
+		return err
+	}
+	var talk talks.Talk
+	for _, t := range p.Talks {
+		if t.ID == h.Latest {
+			talk = t
+		}
+	}
+	segment, err := s.NextSegment(ctx, id)
+	if err != nil {
+		return err
+	}
+	open, err := s.Catalog.OpenSessions(ctx)
+	if err != nil {
+		return err
+	}
+	var at talks.Position
+	for _, session := range open {
+		if session.Video == stream.UUID {
+			at = talks.Position{Session: session.UUID, Current: segment, Next: segment}
+		}
+	}
+	return s.Talks.Start(ctx, &stream, talk, at)
+}

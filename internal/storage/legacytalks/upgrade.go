@@ -1,0 +1,72 @@
+package legacytalks
+
+import (
+	"context"
+	"time"
+
+	"github.com/google/uuid"
+
+	"shoal/internal/live/broadcast"
+	"shoal/internal/sys/retry"
+)
+
+// RecordDuringUpgrade keeps the talks that follow an unrecorded one while the cluster has a
+// 0.4.0 node and no quorum. Their session cannot roll over, and the marks hide the rest of it. A second
+// recording, which the catalog does not know, is recovered as a private video instead.
+//
+// It returns once the upgrade is complete and those recordings have ended, or when ctx ends.
+func (s *Service) RecordDuringUpgrade(ctx context.Context) {
+	extra := map[string]broadcast.Recording{} // by the session that is hidden
+	finish := func(session string) {
+		_, _ = extra[session].Finish(context.WithoutCancel(ctx)) // the recorder logs its faults
+		delete(extra, session)
+	}
+	for range retry.Every(ctx, time.Second) {
+		if s.Upgraded() && len(extra) == 0 {
+			return
+		}
+		open := map[string]bool{}
+		for _, b := range s.Lives.Running() {
+			open[b.Session] = true
+			if extra[b.Session] != nil {
+				continue
+			}
+			r, err := s.recordHiddenTalks(ctx, &b)
+			if err != nil {
+				s.Log.Warn("failed to record the talks after an unrecorded one; retrying", "live", b.Name, "error", err)
+			} else if r != nil {
+				extra[b.Session] = r
+			}
+		}
+		for session := range extra {
+			if !open[session] {
+				finish(session)
+			}
+		}
+	}
+	for session := range extra {
+		finish(session)
+	}
+}
+
+// recordHiddenTalks starts a second recording of a broadcast, or returns nil if it needs none.
+func (s *Service) recordHiddenTalks(ctx context.Context, b *broadcast.Status) (broadcast.Recording, error) {
+	stream, hasMedia := s.Hub.Stream(b.ID)
+	recordsWhole := b.Record && b.Keep <= 0
+	if !s.IsCutOff() || !hasMedia || !s.Lives.IsLocal(b.ID) || !recordsWhole {
+		return nil, nil
+	}
+	hidden, err := s.Talks.HiddenFrom(ctx, b.Session)
+	if err != nil || hidden == nil {
+		return nil, err
+	}
+	talk, err := s.Talks.Session(ctx, b.Session)
+	if err != nil || talk == nil {
+		return nil, err
+	}
+	mark, err := s.Talks.CurrentMark(ctx, talk.Stream)
+	if err != nil || mark.Unrecorded {
+		return nil, err
+	}
+	return s.Recorder.Record(ctx, stream, &b.Live, uuid.NewString(), mark.Segment)
+}
