@@ -6,9 +6,11 @@
 //
 //	core, sockets, database, identity, storage, streams, services, outputs, features, site
 //
-// A function that receives one of these structs can therefore use only the parts that exist at that
-// step. The receiver of every step is named n, for node. Functions named attachX build a feature
-// and register its routes and background work.
+// A function that receives one of these structs therefore cannot use the parts of a later step.
+// Within a step, the order is not checked; DESIGN.md lists the parts that need each other.
+//
+// The receiver of every step is named n, for node. Functions named attachX build a feature and
+// register its routes and background work.
 package app
 
 import (
