@@ -28,7 +28,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 180
     container:
-      image: golang:1.26-bookworm
+      image: golang:1-bookworm # the newest Go, to find out early what it breaks
       options: --privileged --init --shm-size 1g
     steps:
       - uses: actions/checkout@v5

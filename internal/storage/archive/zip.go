@@ -4,7 +4,6 @@ import (
 	"archive/zip"
 	"fmt"
 	"io"
-	"math"
 	"time"
 )
 
@@ -16,38 +15,35 @@ type file struct {
 	write    func(io.Writer) error
 }
 
-// Lengths of the records that archive/zip writes (APPNOTE.TXT, sections 4.3 and 4.5).
 const (
-	localHeaderLen    = 30
+	// hasDescriptor is the flag of an entry whose sizes follow its data (APPNOTE.TXT, section 4.4.4).
+	hasDescriptor = 0x8
+	// timestampExtraLen is the length of the extra field in which archive/zip stores Modified.
 	timestampExtraLen = 9
-	descriptorLen     = 16
-	descriptor64Len   = 24
-	centralHeaderLen  = 46
-	zip64ExtraLen     = 28
-	endLen            = 22
-	end64Len          = 56 + 20 // with its locator
 )
 
-// zipSize returns the number of bytes that writeZIP writes.
+// zipSize returns the number of bytes that writeZIP writes. The ZIP64 records differ between
+// versions of Go, so it counts what archive/zip writes for placeholders. Raw entries are not
+// checksummed, so their contents are never read.
 func zipSize(files []file) int64 {
-	var offset, directory int64
+	// Writes to io.Discard cannot fail, and writeZIP reports a name that is too long.
+	out := &countingWriter{w: io.Discard}
+	z := zip.NewWriter(out)
+	placeholder := make([]byte, 1<<20)
 	for _, f := range files {
-		nameAndExtra := int64(len(f.name)) + timestampExtraLen
-		directory += centralHeaderLen + nameAndExtra
-		if f.size >= math.MaxUint32 || offset >= math.MaxUint32 {
-			directory += zip64ExtraLen
-		}
-		offset += localHeaderLen + nameAndExtra + f.size
-		if f.size >= math.MaxUint32 {
-			offset += descriptor64Len
-		} else {
-			offset += descriptorLen
+		entry, err := z.CreateRaw(&zip.FileHeader{
+			Name:               f.name,
+			Flags:              hasDescriptor,
+			Extra:              make([]byte, timestampExtraLen),
+			CompressedSize64:   uint64(f.size),
+			UncompressedSize64: uint64(f.size),
+		})
+		for left := f.size; left > 0 && err == nil; left -= int64(len(placeholder)) {
+			_, err = entry.Write(placeholder[:min(left, int64(len(placeholder)))])
 		}
 	}
-	if offset >= math.MaxUint32 || len(files) >= math.MaxUint16 {
-		directory += end64Len
-	}
-	return offset + directory + endLen
+	_ = z.Close()
+	return out.n
 }
 
 // writeZIP streams the files without compression. It fails if one does not have its planned size.
