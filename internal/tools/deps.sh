@@ -112,7 +112,7 @@ promtool() {
 		return
 	}
 	say "installing promtool"
-	[ "$(id -u)" -ne 0 ] || apt-get update -qq
+	[ "$(id -u)" -ne 0 ] || internal/tools/apt.sh update
 	staging=$(mktemp -d "$cache/staging.XXXXXX")
 	(cd "$staging" && { apt-get download -qq promtool 2>/dev/null || apt-get download -qq prometheus; })
 	dpkg-deb --extract "$staging"/*.deb "$staging"
@@ -130,7 +130,7 @@ miniupnpd_daemon() {
 	}
 	say "installing miniupnpd"
 	local staging
-	[ "$(id -u)" -ne 0 ] || apt-get update -qq
+	[ "$(id -u)" -ne 0 ] || internal/tools/apt.sh update
 	staging=$(mktemp -d "$cache/staging.XXXXXX")
 	(cd "$staging" && apt-get download -qq miniupnpd-nftables)
 	dpkg-deb --extract "$staging"/*.deb "$staging"
@@ -190,6 +190,7 @@ packages() {
 		root=(sudo)
 	fi
 	say "installing ${missing[*]}"
+	"${root[@]}" internal/tools/apt.sh update
 	local policy=/usr/sbin/policy-rc.d
 	if [ ! -e "$policy" ]; then
 		printf '#!/bin/sh\nexit 101\n' | "${root[@]}" tee "$policy" >/dev/null
@@ -197,8 +198,7 @@ packages() {
 		# shellcheck disable=SC2064 # expand the variables now, not when the trap runs
 		trap "${root[*]} rm -f $policy" EXIT
 	fi
-	"${root[@]}" apt-get update -qq
-	"${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+	"${root[@]}" internal/tools/apt.sh install -y --no-install-recommends "${missing[@]}"
 }
 
 # modules installs the pinned npm packages in every directory that has a package-lock.json.

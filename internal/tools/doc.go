@@ -1,0 +1,2 @@
+// Package tools holds the scripts that the Makefile runs, and their tests.
+package tools
