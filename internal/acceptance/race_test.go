@@ -13,8 +13,9 @@ import (
 // recording a stream, concurrent writes, a restart of the leader, and shutdown. Package node fails
 // the test if a node's log contains a race report.
 func TestClusterUnderRaceDetector(t *testing.T) {
+	binary := node.RaceBinary(t) // before the pooled tests start
 	parallelHeavy(t, 30*time.Second)
-	c := startCluster(t, 3, node.Options{Binary: node.RaceBinary(t), Lives: []string{"stage"}, Replay: true})
+	c := startCluster(t, 3, node.Options{Binary: binary, Lives: []string{"stage"}, Replay: true})
 	r := c.startFaultRun("stage")
 	clear(r.before) // memory use under the race detector says nothing about leaks
 	leader := c.leader()

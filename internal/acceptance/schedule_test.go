@@ -23,6 +23,8 @@ type testPool struct {
 	mu    sync.Mutex
 	free  int
 	queue []queuedTest
+	left  int       // tests that are queued or running
+	heir  *testPool // gets another slot when this pool's last test has ended
 
 	floor   int32 // tests that run however busy the machine is
 	running atomic.Int32
@@ -36,7 +38,7 @@ type queuedTest struct {
 
 // The pools are sized for two cores.
 var (
-	lightTests = &testPool{free: 8, floor: 2, gate: make(chan struct{}, 1)}
+	lightTests = &testPool{free: 8, floor: 2, heir: heavyTests, gate: make(chan struct{}, 1)}
 	heavyTests = &testPool{free: 2, floor: 1, gate: make(chan struct{}, 1)}
 )
 
@@ -78,6 +80,7 @@ func (p *testPool) acquire(t *testing.T, estimate time.Duration) {
 	t.Cleanup(pooledTests.Done)
 	start := make(chan struct{})
 	p.mu.Lock()
+	p.left++
 	p.queue = append(p.queue, queuedTest{estimate, start})
 	slices.SortStableFunc(p.queue, func(a, b queuedTest) int { return cmp.Compare(b.estimate, a.estimate) })
 	p.mu.Unlock()
@@ -89,9 +92,21 @@ func (p *testPool) acquire(t *testing.T, estimate time.Duration) {
 	began := time.Now()
 	t.Cleanup(func() {
 		t.Logf("%s ran for %v after leaving the queue", t.Name(), time.Since(began).Round(time.Second))
-		p.running.Add(-1)
-		p.dispatch(1)
+		p.release()
 	})
+}
+
+// release returns the slot of a test that has ended.
+func (p *testPool) release() {
+	p.running.Add(-1)
+	p.dispatch(1)
+	p.mu.Lock()
+	p.left--
+	drained := p.left == 0
+	p.mu.Unlock()
+	if drained && p.heir != nil {
+		p.heir.dispatch(1)
+	}
 }
 
 // dispatch returns released slots to the pool and starts as many tests as fit.

@@ -51,8 +51,8 @@ type rollingUpgrade struct {
 // soak suite tries every order. The new command set must activate automatically, and only after the
 // last upgrade.
 func TestUpgrade(t *testing.T) {
+	next := nextProgram(t) // before the pooled tests start
 	parallel(t, testenv.Scale(40*time.Second, 4*time.Minute))
-	next := nextProgram(t)
 	orders := [][]int{{2, 1, 0}}
 	if testenv.Soak() {
 		orders = [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
