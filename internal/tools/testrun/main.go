@@ -1,7 +1,7 @@
 // Testrun runs go test on the tests that have certain marks. It shows progress, and ends with a count
-// and the reasons for skipped tests.
+// and the reasons for skipped tests. Results are cached as by go test, unless -count is given.
 //
-//	testrun [-marks EXPRESSION] [-list] PACKAGE... [-- GO TEST FLAG...]
+//	testrun [-marks EXPRESSION] [-list] [-rerun] PACKAGE... [-- GO TEST FLAG...]
 //
 // A comment such as
 //
@@ -27,6 +27,7 @@ import (
 func main() {
 	marks := flag.String("marks", "", "select the tests whose marks satisfy this `expression` (default all)")
 	list := flag.Bool("list", false, "print the selected tests instead of running them")
+	rerun := flag.Bool("rerun", false, "run each failed test again alone and report both results; the run still fails")
 	wrap := flag.Bool("exec", false, "run the test binary in the arguments; go test passes this flag")
 	flag.Parse()
 	patterns, flags := flag.Args(), []string(nil)
@@ -42,7 +43,7 @@ func main() {
 	case *list:
 		err = listTests(os.Stdout, *marks, patterns)
 	default:
-		err = runTests(os.Stdout, *marks, patterns, flags)
+		err = runTests(os.Stdout, *marks, patterns, flags, *rerun)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "testrun:", err)
@@ -60,7 +61,7 @@ func listTests(out io.Writer, marks string, patterns []string) error {
 	return err
 }
 
-func runTests(out io.Writer, marks string, patterns, flags []string) error {
+func runTests(out io.Writer, marks string, patterns, flags []string, rerun bool) error {
 	packages, err := selectPackages(marks, patterns)
 	if err != nil {
 		return err
@@ -85,15 +86,43 @@ func runTests(out io.Writer, marks string, patterns, flags []string) error {
 	}
 	r := newReport(out, len(packages), slices.Contains(flags, "-v"))
 	r.follow(events)
+	err = cmd.Wait()
+	if rerun && len(r.failures) <= maxReruns {
+		for i, f := range r.failures {
+			if f.test != "" && f.note == "" {
+				r.failures[i].note = runAlone(out, f, flags)
+			}
+		}
+	}
 	r.summarize()
-	if err := cmd.Wait(); err != nil {
+	if err != nil {
 		return fmt.Errorf("go test: %w", err)
 	}
 	return nil
 }
 
-// execTestBinary replaces this process with a test binary that omits the unselected tests of the
-// package in the working directory.
+// maxReruns is the most failures that -rerun repeats. More than that rarely happen by chance.
+const maxReruns = 8
+
+// runAlone repeats a failed test with nothing beside it, and describes the result. This shows
+// whether the failure depends on load. It never excuses the failure, because boards are under load.
+func runAlone(out io.Writer, f failure, flags []string) string {
+	fmt.Fprintf(out, "Running %s %s again, alone\n", f.pkg, f.test)
+	end := slices.Index(flags, "-args")
+	if end < 0 {
+		end = len(flags)
+	}
+	args := slices.Concat([]string{"test", f.pkg}, flags[:end], []string{"-count=1", "-run=^" + f.test + "$"}, flags[end:])
+	output, err := exec.Command("go", args...).CombinedOutput()
+	if err != nil {
+		fmt.Fprintf(out, "%s", output)
+		return "also failed alone"
+	}
+	return "passed alone"
+}
+
+// execTestBinary runs a test binary so that it omits the unselected tests of the package in the
+// working directory.
 func execTestBinary(marks string, command []string) error {
 	p, err := selectTests(marks, ".")
 	if err != nil {
@@ -108,5 +137,8 @@ func execTestBinary(marks string, command []string) error {
 			command = slices.Insert(command, 1, skipFlag+pattern)
 		}
 	}
-	return syscall.Exec(command[0], command, os.Environ())
+	if slices.ContainsFunc(command, func(arg string) bool { return strings.HasPrefix(arg, "-test.count=") }) {
+		return syscall.Exec(command[0], command, os.Environ())
+	}
+	return runCached(command)
 }

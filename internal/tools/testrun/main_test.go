@@ -12,6 +12,7 @@ func TestMain(m *testing.M) {
 	// runTests passes its own executable to go test -exec.
 	if slices.Contains(os.Args, "-exec") {
 		main()
+		return
 	}
 	os.Exit(m.Run())
 }
@@ -101,7 +102,7 @@ func TestRun(t *testing.T) {
 		}},
 	} {
 		var out strings.Builder
-		err := runTests(&out, "!ci && !e2e", []string{tt.pattern}, []string{"-vet=off", "-skip", "Unwanted"})
+		err := runTests(&out, "!ci && !e2e", []string{tt.pattern}, []string{"-vet=off", "-skip", "Unwanted"}, false)
 		if (err != nil) != tt.fails || strings.Contains(out.String(), "hidden") {
 			t.Errorf("%s: error %v, output:\n%s", tt.pattern, err, &out)
 		}
@@ -139,11 +140,29 @@ func TestSummaryRepeatsCauseBeforeLongLogs(t *testing.T) {
 			t.Run("sub", func(t *testing.T) { t.Fatal("wrong checksum") })
 		}`})
 	var out strings.Builder
-	if err := runTests(&out, "", []string{"."}, []string{"-vet=off"}); err == nil {
+	if err := runTests(&out, "", []string{"."}, []string{"-vet=off"}, false); err == nil {
 		t.Error("the run succeeded")
 	}
 	_, summary, _ := strings.Cut(out.String(), "FAILED: example TestA\n")
 	if !strings.Contains(summary, "a_test.go:6: wrong checksum") || strings.Contains(summary, "noise") {
 		t.Errorf("the summary is %q, want the cause without the daemon's log", summary)
+	}
+}
+
+func TestRerunReportsBothResults(t *testing.T) {
+	enterModule(t, map[string]string{"a_test.go": header + `
+		var disturbed bool
+		func TestNeighbor(t *testing.T) { disturbed = true }
+		func TestSensitive(t *testing.T) { if disturbed { t.Error("too late") } }
+		func TestBroken(t *testing.T) { t.Error("wrong sum") }`})
+	for pattern, want := range map[string]string{
+		"Neighbor|Sensitive": "FAILED: example TestSensitive (passed alone)\n    a_test.go:6: too late",
+		"Broken":             "FAILED: example TestBroken (also failed alone)",
+	} {
+		var out strings.Builder
+		err := runTests(&out, "", []string{"."}, []string{"-vet=off", "-count=1", "-run", pattern}, true)
+		if err == nil || !strings.Contains(out.String(), want) {
+			t.Errorf("got error %v; want a failure with %q in:\n%s", err, want, &out)
+		}
 	}
 }

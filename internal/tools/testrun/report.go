@@ -26,21 +26,37 @@ type event struct {
 	Elapsed                       float64 // seconds
 }
 
-// A report prints a line for each package, and the output of failed tests.
+// A failure names a top-level test, or a package if no test is to blame.
+type failure struct {
+	pkg, test string
+	note      string
+}
+
+func (f failure) name() string { return strings.TrimSpace(f.pkg + " " + f.test) }
+
+func (f failure) String() string {
+	if f.note == "" {
+		return f.name()
+	}
+	return f.name() + " (" + f.note + ")"
+}
+
+// A report prints a line for each package that runs, and the output of failed tests.
 type report struct {
 	out      io.Writer
 	verbose  bool
 	start    time.Time
 	packages int
 	finished int
+	cached   int // packages whose result came from the cache
 
 	// output holds the lines of unfinished tests by package and test. The test "" is the package.
 	output   map[string]map[string][]string
 	counts   map[string]int // top-level tests by their final action
 	skips    map[string]int // by reason
-	failures []string
+	failures []failure
 	// messages holds the first line of each message of a failed top-level test and its failed
-	// subtests. The keys are elements of failures.
+	// subtests. The keys are the names of failures.
 	messages map[string][]string
 }
 
@@ -134,10 +150,10 @@ func (r *report) endTest(e event) {
 	case "fail":
 		r.printOutput(e.Package, e.Test, lines)
 		parent, _, _ := strings.Cut(e.Test, "/")
-		failure := e.Package + " " + parent
-		r.messages[failure] = append(r.messages[failure], messageOpenings(lines)...)
+		f := failure{pkg: e.Package, test: parent}
+		r.messages[f.name()] = append(r.messages[f.name()], messageOpenings(lines)...)
 		if topLevel {
-			r.failures = append(r.failures, failure)
+			r.failures = append(r.failures, f)
 		}
 	case "skip":
 		if reason := skipReason(lines); topLevel {
@@ -158,17 +174,24 @@ func (r *report) endPackage(e event) {
 		for _, test := range slices.Sorted(maps.Keys(r.output[e.Package])) {
 			r.printOutput(e.Package, test, r.output[e.Package][test])
 			if test != "" && !strings.Contains(test, "/") {
-				r.failures = append(r.failures, e.Package+" "+test+" (did not finish)")
+				r.failures = append(r.failures, failure{pkg: e.Package, test: test, note: "did not finish"})
 			}
 		}
-		if !slices.ContainsFunc(r.failures, func(f string) bool { return strings.HasPrefix(f, e.Package+" ") }) {
-			r.failures = append(r.failures, e.Package+" (build error, crash, timeout or TestMain)")
+		if !slices.ContainsFunc(r.failures, func(f failure) bool { return f.pkg == e.Package }) {
+			r.failures = append(r.failures, failure{pkg: e.Package, note: "build error, crash, timeout or TestMain"})
 		}
 	}
+	cached := slices.ContainsFunc(r.output[e.Package][""], cachedLine.MatchString)
 	delete(r.output, e.Package)
 	r.finished++
+	if cached {
+		r.cached++
+		return
+	}
 	fmt.Fprintf(r.out, "[%d/%d] %s %s %.1fs\n", r.finished, r.packages, status, e.Package, e.Elapsed)
 }
+
+var cachedLine = regexp.MustCompile(`^ok  \t\S+\t\(cached\)`)
 
 func (r *report) printOutput(pkg, test string, lines []string) {
 	if !r.verbose && len(lines) > 0 {
@@ -208,13 +231,13 @@ func (r *report) summarize() {
 	for _, reason := range slices.Sorted(maps.Keys(r.skips)) {
 		fmt.Fprintf(r.out, "%4d skipped: %s\n", r.skips[reason], reason)
 	}
-	for _, failure := range r.failures {
-		fmt.Fprintln(r.out, "FAILED:", failure)
-		messages := r.messages[failure]
+	for _, f := range r.failures {
+		fmt.Fprintln(r.out, "FAILED:", f)
+		messages := r.messages[f.name()]
 		for _, message := range messages[max(0, len(messages)-maxRepeatedMessages):] {
 			fmt.Fprintf(r.out, "    %.1000s\n", message)
 		}
 	}
-	fmt.Fprintf(r.out, "Go tests: %d passed, %d failed, %d skipped in %v\n",
-		r.counts["pass"], len(r.failures), r.counts["skip"], r.elapsed())
+	fmt.Fprintf(r.out, "Go tests: %d passed, %d failed, %d skipped in %v; %d of %d packages were cached\n",
+		r.counts["pass"], len(r.failures), r.counts["skip"], r.elapsed(), r.cached, r.packages)
 }
