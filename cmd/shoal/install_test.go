@@ -27,7 +27,7 @@ func TestInstall(t *testing.T) {
 		if err := os.WriteFile(built, []byte(release), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if out, err := exec.Command(testenv.Program(t, "make"), "-C", "../..", "install", "DESTDIR="+root, "PREFIX=/usr", "PROGRAM="+built).CombinedOutput(); err != nil {
+		if out, err := exec.Command(testenv.Program(t, "make"), "-C", testenv.Path("."), "install", "DESTDIR="+root, "PREFIX=/usr", "PROGRAM="+built).CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
 		if i, err := os.Stat(filepath.Join(root, program)); err != nil || i.Mode() != 0o755 || read(program) != release {

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -24,7 +23,7 @@ var converter = New(sandbox.New(slog.New(slog.DiscardHandler)))
 
 func runFFmpeg(t *testing.T, stdin []byte, args string) []byte {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields("-v error "+args)...)
+	cmd := testenv.Command(t, "ffmpeg", strings.Fields("-v error "+args)...)
 	cmd.Stdin = bytes.NewReader(stdin)
 	out, err := cmd.Output()
 	if err != nil {

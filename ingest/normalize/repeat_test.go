@@ -2,7 +2,6 @@ package normalize
 
 import (
 	"bytes"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -35,7 +34,7 @@ func frameChecksums(t *testing.T, run *recorded) (sums []string) {
 	for _, u := range run.video {
 		in.Write(annexB(run.Tracks[0].Codec, u.Payload, "\x00\x00\x01"))
 	}
-	cmd := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"),
+	cmd := testenv.Command(t, "ffmpeg",
 		strings.Fields("-v error -threads 1 -err_detect explode+bitstream -r 25 -f h264 -i - -f framecrc -")...)
 	cmd.Stdin, cmd.Stderr = &in, &stderr
 	out, err := cmd.Output()

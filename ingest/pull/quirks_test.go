@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -51,7 +50,7 @@ func encodeGOP(t *testing.T, h265 bool) (frames [][][]byte) {
 		args, delimiter = "-c:v libx265 -x265-params aud=1:slices=2:info=0:log-level=none:pools=1 -f hevc", 0x46
 	}
 	args = "-v error -f lavfi -i testsrc2=s=128x128:r=15:d=1 -preset ultrafast -tune zerolatency " + args + " -"
-	out, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields(args)...).Output()
+	out, err := testenv.Command(t, "ffmpeg", strings.Fields(args)...).Output()
 	if err != nil {
 		t.Fatalf("ffmpeg %s: %v", args, err)
 	}

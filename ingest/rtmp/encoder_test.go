@@ -22,7 +22,7 @@ type encoder struct {
 
 func startEncoder(t *testing.T, name string, args ...string) *encoder {
 	t.Helper()
-	e := &encoder{cmd: exec.Command(testenv.Program(t, name), args...), ended: make(chan error, 1)}
+	e := &encoder{cmd: exec.Command(testenv.Program(t, name, args...), args...), ended: make(chan error, 1)}
 	e.cmd.Stdout, e.cmd.Stderr = &e.output, &e.output
 	if err := e.cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -181,9 +181,6 @@ func TestFFmpegKilled(t *testing.T) {
 func TestGStreamer(t *testing.T) {
 	for _, sink := range []string{"rtmpsink", "rtmp2sink"} {
 		t.Run(sink, func(t *testing.T) {
-			if err := exec.Command("gst-inspect-1.0", sink).Run(); err != nil {
-				testenv.Missing(t, "GStreamer has no %s", sink)
-			}
 			h := start(t, nil)
 			e := startEncoder(t, "gst-launch-1.0", strings.Fields("-q flvmux name=m streamable=true ! "+sink+" location="+h.url(goodKey)+
 				" videotestsrc num-buffers=50 ! video/x-raw,width=320,height=180,framerate=25/1 ! x264enc tune=zerolatency"+

@@ -11,7 +11,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -88,7 +87,7 @@ func serve(t *testing.T, passphrase string) (netip.AddrPort, <-chan *recorder) {
 }
 
 func ffmpeg(t *testing.T, stdin []byte, args string) ([]byte, error) {
-	cmd := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields("-v error "+args)...)
+	cmd := testenv.Command(t, "ffmpeg", strings.Fields("-v error "+args)...)
 	var stderr bytes.Buffer
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(stdin), &stderr
 	out, err := cmd.Output()

@@ -94,7 +94,7 @@ type program struct {
 
 // startProcess runs a program in its own process group, which is killed when the test ends.
 func startProcess(t *testing.T, env []string, name string, args ...string) (*program, error) {
-	testenv.Program(t, name)
+	testenv.Program(t, name, args...)
 	logFile, err := os.CreateTemp(t.TempDir(), filepath.Base(name)+"-*.log")
 	if err != nil {
 		return nil, err

@@ -132,9 +132,6 @@ func (c sourceCase) run(t *testing.T) {
 
 	p := send("wrong-key-0123456789")
 	h.waitFor("the client reports the wrong key", func() bool {
-		if strings.Contains(p.output(), "no element") {
-			testenv.Missing(t, "a GStreamer plugin; run internal/tools/deps.sh soak: %s", p.output())
-		}
 		return regexp.MustCompile(c.wrongKey).MatchString(p.output())
 	})
 	p.signal(syscall.SIGKILL)

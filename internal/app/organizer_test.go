@@ -87,7 +87,7 @@ func TestOrganizer(t *testing.T) {
 	a.expect("200", "GET", "/api/v1/videos/live/"+uuid, "", &live)
 	args := strings.Fields("-v error -f lavfi -i testsrc2=s=160x90:r=10:d=12 -f lavfi -i anoisesrc=d=12:r=48000:seed=1 " +
 		"-c:v libx264 -preset ultrafast -g 20 -c:a aac -b:a 32k -f flv rtmp://" + a.node.Addr("rtmp").String() + "/live/" + live.StreamKey)
-	if out, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), args...).CombinedOutput(); err != nil {
+	if out, err := testenv.Command(t, "ffmpeg", args...).CombinedOutput(); err != nil {
 		t.Fatalf("publish: %v: %s", err, out)
 	}
 	a.shows("/api/v1/shoal/lives/"+uuid, `"state":"replay"`)

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -140,7 +139,7 @@ func (n *whepNode) awaitVideo(c *whepclient.Client) {
 
 func (n *whepNode) ffmpeg(input []byte, args string) []byte {
 	n.Helper()
-	cmd := exec.CommandContext(n.Context(), testenv.Program(n, "ffmpeg"), strings.Fields("-v error "+args+" -")...)
+	cmd := testenv.Command(n, "ffmpeg", strings.Fields("-v error "+args+" -")...)
 	var stderr bytes.Buffer
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &stderr
 	out, err := cmd.Output()

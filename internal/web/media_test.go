@@ -7,7 +7,6 @@ import (
 	"iter"
 	"net/http"
 	"os"
-	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -43,7 +42,7 @@ func clipFixture(options string) *fixture[*encoder.Clip] {
 // encode runs ffmpeg on clipSource, and returns the directory with its output.
 func encode(t testing.TB, options string) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields("-v error -nostdin "+clipSource+options)...)
+	cmd := testenv.Command(t, "ffmpeg", strings.Fields("-v error -nostdin "+clipSource+options)...)
 	cmd.Dir = t.TempDir()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("encode test clip: %v: %s", err, out)

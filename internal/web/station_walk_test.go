@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -92,7 +91,7 @@ func TestNewStation(t *testing.T) {
 	show := object{"name": "Late jazz", "show": true, "days": []int{1, 2, 3, 4, 5, 6, 7}, "start": "00:00", "end": "00:00"}
 	owner.put(api+"/schedule", object{"timeZone": "UTC", "includePrivate": true, "slots": []any{music, show}})
 	args := strings.Fields("-v error -re -f lavfi -i sine -ac 2 -c:a libmp3lame -f flv rtmp://" + s.rtmp + "/live/" + key)
-	presenter := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), args...)
+	presenter := testenv.Command(t, "ffmpeg", args...)
 	if err := presenter.Start(); err != nil {
 		t.Fatal(err)
 	}

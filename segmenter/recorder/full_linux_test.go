@@ -18,11 +18,9 @@ import (
 
 // TestFull records to a disk that fills up and is then freed.
 func TestFull(t *testing.T) {
-	testenv.Root(t, "mounts")
+	testenv.Root(t, "a small disk", testenv.Mounts)
 	disk := t.TempDir()
-	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=8m"); errors.Is(err, syscall.EPERM) {
-		testenv.Missing(t, "mounting a tmpfs requires CAP_SYS_ADMIN")
-	} else if err != nil {
+	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=8m"); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {

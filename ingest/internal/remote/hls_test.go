@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"shoal/ingest"
 	"shoal/internal/media"
 	"shoal/internal/testkit/clips"
+	"shoal/internal/testkit/testenv"
 )
 
 func TestHLSFaults(t *testing.T) {
@@ -119,7 +119,7 @@ func TestHLSFormats(t *testing.T) {
 		}
 		args = append(args, filepath.Join(dir, name, "v%v.m3u8"))
 	}
-	if out, err := exec.Command("ffmpeg", args...).CombinedOutput(); err != nil {
+	if out, err := testenv.Command(t, "ffmpeg", args...).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	for name := range formats {

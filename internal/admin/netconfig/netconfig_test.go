@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -189,7 +188,7 @@ func TestConfigurationWins(t *testing.T) {
 func TestInstalledProtocols(t *testing.T) {
 	root, data := t.TempDir(), t.TempDir()
 	testenv.Program(t, "install")
-	install := exec.Command("../../tools/install.sh", "/bin/true")
+	install := testenv.Command(t, testenv.Path("internal/tools/install.sh"), "/bin/true")
 	install.Env = append(os.Environ(), "DESTDIR="+root)
 	if out, err := install.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -13,7 +12,7 @@ import (
 
 func TestAmplify(t *testing.T) {
 	ffmpeg := func(input []byte, args string) []byte {
-		cmd := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields("-v error "+args+" -")...)
+		cmd := testenv.Command(t, "ffmpeg", strings.Fields("-v error "+args+" -")...)
 		var log bytes.Buffer
 		cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &log
 		out, err := cmd.Output()

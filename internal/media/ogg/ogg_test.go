@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -26,7 +25,7 @@ func readAll(data []byte) (pages []Page, packets [][]byte, err error) {
 func TestEncoderOutput(t *testing.T) {
 	// The long comment spans pages, as cover art does.
 	args := strings.Fields("-v error -f lavfi -i sine=r=48000 -t 1 -c:a libopus -page_duration 200000 -f ogg -metadata Title=Été=1 -metadata")
-	file, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), append(args, "art="+strings.Repeat("x", 70000), "-")...).Output()
+	file, err := testenv.Command(t, "ffmpeg", append(args, "art="+strings.Repeat("x", 70000), "-")...).Output()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"math"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,7 +19,7 @@ import (
 
 func ffmpeg(t *testing.T, dir string, stdin io.Reader, args string) []byte {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields("-v error "+args)...)
+	cmd := testenv.Command(t, "ffmpeg", strings.Fields("-v error "+args)...)
 	cmd.Dir, cmd.Stdin, cmd.Stderr = dir, stdin, t.Output()
 	out, err := cmd.Output()
 	if err != nil {

@@ -27,7 +27,7 @@ var limits = Limits{Memory: 1 << 30, Time: time.Minute, Nice: 5}
 // runSandboxed returns a program's output and error.
 func runSandboxed(t *testing.T, protections protection, files []*os.File, name string, args ...string) (string, error) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), testenv.Program(t, name), args...)
+	cmd := testenv.Command(t, name, args...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = &out, &out, files
 	p, err := start(cmd, limits, protections)

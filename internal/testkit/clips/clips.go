@@ -34,7 +34,7 @@ func Encode(tb testing.TB, args string) []byte {
 // Convert is like Encode, but ffmpeg can read input from a file named "input".
 func Convert(tb testing.TB, input []byte, args string) []byte {
 	tb.Helper()
-	testenv.Program(tb, "ffmpeg")
+	testenv.Program(tb, "ffmpeg", strings.Fields(args)...)
 	data, err := load(input, strings.Fields(args))
 	if err != nil {
 		tb.Fatal(err)

@@ -28,6 +28,7 @@ type ipv6Flow struct {
 // starting programs on the hosts. It needs iproute2.
 func (n *Network) EnableIPv6(tb testing.TB, hosts ...*Host) {
 	tb.Helper()
+	testenv.Root(tb, "network namespaces", testenv.IPv6)
 	for _, h := range hosts {
 		addr := netip.MustParseAddr(fmt.Sprintf("2001:db8:%d::2", h.number))
 		h.setSysctl(tb, "ipv6/conf/"+device+"/addr_gen_mode", "1") // no link-local address; see openTUN

@@ -28,7 +28,7 @@ type LAN struct {
 // NewLAN creates a LAN that lasts until the test ends. It needs root and iproute2.
 func NewLAN(tb testing.TB) *LAN {
 	tb.Helper()
-	testenv.Root(tb, "network namespaces")
+	testenv.Root(tb, "network namespaces", testenv.Bridges, testenv.IPv6)
 	l := &LAN{tb: tb}
 	l.bridge = newNamespace(tb, "switch")
 	for _, name := range []string{"br0", "br1"} {

@@ -37,7 +37,7 @@ type Network struct {
 // packets.
 func New(tb testing.TB, seed uint64) *Network {
 	tb.Helper()
-	testenv.Root(tb, "network namespaces")
+	testenv.Root(tb, "network namespaces", testenv.TUN, testenv.Cubic)
 	n := &Network{
 		seed: seed, subnet: [3]byte{10, 99, 0}, stop: make(chan struct{}), wake: make(chan struct{}, 1),
 		byAddr: map[[4]byte]*Host{}, directions: map[[2]int]*direction{},

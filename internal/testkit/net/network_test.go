@@ -460,7 +460,7 @@ func TestCloseReleasesNamespaces(t *testing.T) {
 // TestKilledTestLeavesNothing checks that killing a test ends the programs on its hosts, and so
 // their namespaces.
 func TestKilledTestLeavesNothing(t *testing.T) {
-	testenv.Root(t, "network namespaces")
+	testenv.Root(t, "network namespaces", testenv.TUN)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -70,6 +70,7 @@ func (n *Network) NestedRouter(tb testing.TB, name string) *Router {
 // newRouter makes h the router of a /24 network, given by its first three numbers.
 func (n *Network) newRouter(tb testing.TB, h *Host, name, subnet string) *Router {
 	tb.Helper()
+	testenv.Root(tb, "a router", testenv.Bridges, testenv.NAT)
 	r := &Router{Host: h, Inside: newNamespace(tb, name), isRoutable: n.subnet == routableSubnet}
 	r.Inside.Addr, r.Inside.ExternalAddr = netip.MustParseAddr(subnet+".2"), r.ExternalAddr
 	r.ip(tb, "link add lan0 up type veth peer name eth0 netns "+r.Inside.Namespace(), "address add "+subnet+".1/24 dev lan0")

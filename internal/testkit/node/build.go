@@ -48,6 +48,10 @@ func Binary(tb testing.TB) string {
 		return RaceBinary(tb)
 	}
 	if path := os.Getenv("TEST_BINARY"); path != "" {
+		// This also makes the binary an input of the test's cached result.
+		if _, err := os.Stat(path); err != nil {
+			tb.Fatalf("TEST_BINARY: %v", err)
+		}
 		return path
 	}
 	return plainBinary.path(tb)

@@ -37,7 +37,7 @@ const cleanupScript = `cat; fsfreeze -u "$1"; umount "$1" || umount -l "$1"`
 // afterwards, so that they stop before it is removed. It requires root.
 func NewDisk(tb testing.TB, bytes int64) *Disk {
 	tb.Helper()
-	testenv.Root(tb, "loop devices")
+	testenv.Root(tb, "a disk", testenv.LoopDevices)
 	image := filepath.Join(tb.TempDir(), "disk.ext4")
 	d := &Disk{tb: tb, root: tb.TempDir()}
 	d.Data = filepath.Join(d.root, "data")

@@ -25,11 +25,7 @@ const loopControl = "/dev/loop-control"
 // whether the caller is that child. In the parent, the test must return.
 func Isolate(t *testing.T) bool {
 	t.Helper()
-	testenv.Root(t, "loop devices")
-	if err := unix.Access(loopControl, unix.W_OK); err != nil {
-		testenv.Missing(t, "access to %s: %v", loopControl, err)
-	}
-	testenv.Program(t, "mkfs.ext4")
+	testenv.Root(t, "a disk", testenv.LoopDevices)
 	return inChild(t)
 }
 

@@ -11,8 +11,6 @@ package testenv
 import (
 	"math/rand/v2"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
@@ -65,60 +63,3 @@ func Within(tb testing.TB, what string, took, limit time.Duration) {
 	}
 	report("%s took %v (limit %v)", what, took, limit)
 }
-
-// Needs skips the test under go test -short, which must work with Go alone. The argument names what
-// else the test uses.
-func Needs(tb testing.TB, what string) {
-	tb.Helper()
-	if testing.Short() {
-		tb.Skipf("runs without -short: needs %s", what)
-	}
-}
-
-// Root ends the test, as Needs and Missing do, unless it runs as root.
-func Root(tb testing.TB, purpose string) {
-	tb.Helper()
-	Needs(tb, "root")
-	if os.Geteuid() != 0 {
-		Missing(tb, "root, for %s", purpose)
-	}
-}
-
-// Missing ends a test whose prerequisite is unavailable. The test fails if CI=true, except with
-// -short, and is skipped otherwise.
-func Missing(tb testing.TB, format string, args ...any) {
-	tb.Helper()
-	end := tb.Skipf
-	if os.Getenv("CI") == "true" && !testing.Short() {
-		end = tb.Fatalf
-	}
-	end("missing prerequisite: "+format, args...)
-}
-
-// Program returns the path of a program in PATH, or calls Missing. With -short it skips the test.
-func Program(tb testing.TB, name string) string {
-	tb.Helper()
-	Needs(tb, name)
-	path, err := exec.LookPath(name)
-	if err != nil {
-		Missing(tb, "%s is not installed; run make deps", name)
-	}
-	return path
-}
-
-// root is resolved before any test can change the working directory. Source paths cannot be used,
-// because tests are built with -trimpath.
-var root = findRoot()
-
-func findRoot() string {
-	dir, _ := os.Getwd()
-	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
-			break
-		}
-	}
-	return dir
-}
-
-// Path returns the absolute path of a file, given its slash-separated path in the repository.
-func Path(name string) string { return filepath.Join(root, filepath.FromSlash(name)) }

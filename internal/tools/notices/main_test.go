@@ -7,11 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/testenv"
 )
 
-const root = "../../.."
-
 func TestNoticesAreCurrent(t *testing.T) {
+	root := testenv.Path(".")
 	want, err := generate(root)
 	if err != nil {
 		t.Fatal(err)
