@@ -121,13 +121,23 @@ check-release:
 LAZY_GC := GOGC=400
 
 # $(call gotest,MARKS,PACKAGES) runs the tests with those marks, which CONTRIBUTING.md describes.
-# Flags for go test may follow. -count=1 bypasses the test cache.
-gotest = TEST_BINARY="$(CURDIR)/build/test/shoal" build/test/testrun -marks '$1' $2 -- \
-	-count=1 -vet=off -ldflags='-s -w' -toolexec='env $(LAZY_GC)'
+# Flags for go test may follow.
+gotest = TEST_BINARY="$(CURDIR)/build/test/shoal" build/test/testrun $(if $(IN_CI),-rerun) -marks '$1' $2 -- \
+	$(UNCACHED) -vet=off -ldflags='-s -w' -toolexec='env $(LAZY_GC)'
+
+IN_CI := $(filter true,$(CI))
+
+# Each of these flags bypasses Go's test cache.
+UNCACHED := -count=1
+SHUFFLED := -shuffle=on
+
+# A test that needs more than Go runs again when this checksum changes.
+TEST_MACHINE ?= $(shell { id; uname -r; IFS=:; \
+	find -L $$PATH build/tools /var/lib/dpkg/status -maxdepth 1 -type f -printf '%p %s %T@\n' | sort; } 2>/dev/null | cksum)
 
 # Many tests mostly wait, so more packages run at once than there are cores. The timeout is only for
 # hangs. It applies to a whole package, and internal/app takes most of test-race's time.
-PACKAGE_FLAGS = -shuffle=on -p $$(($(CORES) + 2)) -timeout 30m
+PACKAGE_FLAGS = $(SHUFFLED) -p $$(($(CORES) + 2)) -timeout 30m
 
 # This lets Linux fire the timers of a recipe's processes up to 1 ms late, and so together. Idle
 # nodes then wake up less often. Benchmarks must not use it.
@@ -145,38 +155,57 @@ export TEST_RACE_FLAGS := -race $(UNINSTRUMENTED:%=-gcflags=%=-race=false)
 test: ## install the prerequisites, then run test-go and test-web (.ci/run checks everything)
 	@$(MAKE) --keep-going test-go test-web
 
+# go build touches a binary that is up to date, which would invalidate the cached test results.
 test-binaries: deps-go
 	@[ -e build/test/shoal ] || echo "Compiling Shoal. The first build takes several minutes."
-	@$(LAZY_GC) $(PROGRESS) go build -ldflags='-s -w' -o build/test/ ./cmd/shoal ./internal/tools/testrun
+	@$(LAZY_GC) $(PROGRESS) go build -buildvcs=false -ldflags='-s -w' -o build/test/latest/ ./cmd/shoal ./internal/tools/testrun
+	@install -C build/test/latest/* build/test
+
+ifndef IN_CI
+test-go: UNCACHED :=
+test-go: SHUFFLED :=
+endif
 
 # .ci/run sets SKIP_RACED, to leave out the tests that test-race will run.
 test-go: deps-test test-binaries ## run the package tests and one end-to-end test for each kind of user (PKG, ARGS)
-	@$(COARSE_TIMERS) $(call gotest,quick || !(e2e || pages || boards || ci$(if $(SKIP_RACED), || concurrent && !norace)),$(PKG)) $(PACKAGE_FLAGS) $(ARGS)
+	@$(COARSE_TIMERS) TEST_MACHINE='$(TEST_MACHINE)' \
+		$(call gotest,quick || !(e2e || pages || boards || ci$(if $(SKIP_RACED), || concurrent && !norace)),$(PKG)) $(PACKAGE_FLAGS) $(ARGS)
 
 test-web: deps-npm ## run the web UI's unit tests
 	@mkdir -p build/test
 	@cd internal/web && npm test >../../build/test/web.log 2>&1 || { cat ../../build/test/web.log; exit 1; }
-	@awk 'NF == 3 && $$2 == "pass" { print "UI unit tests: " $$3 " passed" }' build/test/web.log
+	@awk '/files were cached$$/ { cached = $$0 } NF == 3 && $$2 == "pass" { print "UI unit tests: " $$3 " passed; " cached }' build/test/web.log
+
+RACE_MARKS := (ci || concurrent && !norace) && !(e2e || pages || boards)
+
+# The compile-* targets let .ci/run finish compiling before the tests that depend on time start.
+.PHONY: compile-race compile-releases compile-boards
+compile-race: deps test-binaries
+	@packages=$$(build/test/testrun -list -marks '$(RACE_MARKS)' $(PKG) | cut -d ' ' -f 1 | uniq); \
+		CGO_ENABLED=1 $(LAZY_GC) $(PROGRESS) go list -export -test -f '{{""}}' $(TEST_RACE_FLAGS) $$packages
+
+# This fills the cache from which the upgrade tests take the last release, and the last one that left
+# several codecs in a replay.
+compile-releases: deps-go
+	@for release in '' 9f09750f; do $(LAZY_GC) $(PROGRESS) internal/tools/baseline.sh --quick build/test/shoal-released $$release || \
+		{ [ $$? -eq 3 ] && echo "WARNING: the tests that run an earlier release will be skipped"; } || exit; done
+
+compile-boards: deps-go
+	@for board in arm64 armv6; do \
+		$(LAZY_GC) VERSION=v0-test $(PROGRESS) $(BUILD) $$board build/test/shoal-linux-$$board; done
 
 # By default, the race detector sleeps for a second when a process exits.
 test-race: deps test-binaries ## run the tests of concurrent packages with the race detector (PKG, ARGS)
 	@$(COARSE_TIMERS) CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 \
-		$(call gotest,(ci || concurrent && !norace) && !(e2e || pages || boards),$(PKG)) $(TEST_RACE_FLAGS) $(PACKAGE_FLAGS) $(ARGS)
+		$(call gotest,$(RACE_MARKS),$(PKG)) $(TEST_RACE_FLAGS) $(PACKAGE_FLAGS) $(ARGS)
 
 test-browser: deps test-binaries ## run the web UI's tests in Chromium (ARGS)
-	@$(COARSE_TIMERS) $(call gotest,pages && !quick,$(PKG)) -shuffle=on -timeout 30m $(ARGS)
+	@$(COARSE_TIMERS) $(call gotest,pages && !quick,$(PKG)) $(SHUFFLED) -timeout 30m $(ARGS)
 
-# The first command fills the cache from which the upgrade tests take the last release, and the last
-# one that left several codecs in a replay.
-test-acceptance: deps test-binaries ## run the other end-to-end tests, including the upgrade (ARGS)
-	@for release in '' 9f09750f; do $(LAZY_GC) $(PROGRESS) internal/tools/baseline.sh --quick build/test/shoal-released $$release || \
-		{ [ $$? -eq 3 ] && echo "WARNING: the tests that run an earlier release will be skipped"; } || exit; done
+test-acceptance: deps test-binaries compile-releases ## run the other end-to-end tests, including the upgrade (ARGS)
 	@$(COARSE_TIMERS) $(call gotest,e2e && !quick,$(PKG)) -timeout 45m $(ARGS)
 
-# With a low priority, the builds use the time in which other stages wait.
-test-boards: deps test-binaries ## build the ARM binaries and run them in QEMU
-	@for board in arm64 armv6; do \
-		$(LAZY_GC) VERSION=v0-test nice -n 5 $(PROGRESS) $(BUILD) $$board build/test/shoal-linux-$$board; done
+test-boards: deps test-binaries compile-boards ## build the ARM binaries and run them in QEMU
 	@TEST_CROSS_DIR="$(CURDIR)/build/test" $(call gotest,boards,$(PKG)) -timeout 30m $(ARGS)
 
 # CONTRIBUTING.md describes the sections of the soak and bench suites.
