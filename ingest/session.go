@@ -25,7 +25,9 @@ type Session interface {
 	Packet(Packet) error
 	// Close is called once, after all other calls.
 	Close(broadcast.DisconnectReason)
-	// Done is closed if the server ends the session. The encoder is then disconnected.
+	// Done is closed if the server ends the session. The encoder is then disconnected. Media that is
+	// still buffered should be passed to Packet before Close: it is kept if a user has ended the
+	// broadcast, and otherwise Packet fails.
 	Done() <-chan struct{}
 }
 

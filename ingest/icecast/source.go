@@ -67,7 +67,6 @@ func (s *Server) serveSource(w *response, r *http.Request, in *bufio.Reader, pee
 		defer close(watchDone)
 		select {
 		case <-session.Done():
-			cancel() // stop the converter, whose remaining output the closed session would reject
 			_ = w.conn.Close()
 		case <-ctx.Done():
 		}

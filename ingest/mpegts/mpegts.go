@@ -59,12 +59,15 @@ func demultiplex(ctx context.Context, r io.Reader, sink Sink, converter *convert
 	defer d.audio.close()
 	for in := (packetReader{r: bufio.NewReader(r)}); err == nil; {
 		var p packet
-		if p, err = in.next(); err == nil {
+		p, err = in.next()
+		if err == nil {
 			err = d.route(p)
+		} else if errors.Is(err, io.EOF) {
+			err = d.endStreams(nil)
+			break
+		} else {
+			_ = d.endStreams(nil) // the input's error says more
 		}
-	}
-	if errors.Is(err, io.EOF) {
-		err = d.endStreams(nil)
 	}
 	d.audio.close()
 	d.out.flush()

@@ -172,30 +172,49 @@ func (c *conn) publish(session *limit.Session) {
 	session.Close(departure)
 }
 
-// payloadReader reads a connection until it or its session ends.
+// payloadReader reads a connection until it ends. If the session ends first, it closes the connection
+// and reads the payload that was waiting for its delivery time.
 type payloadReader struct {
-	conn    *conn
-	session *limit.Session
-	rest    []byte
+	conn     *conn
+	session  *limit.Session
+	rest     []byte
+	expelled bool
 }
 
 func (r *payloadReader) Read(p []byte) (int, error) {
 	if len(r.rest) == 0 {
-		select {
-		case data, ok := <-r.conn.payload:
-			if !ok {
-				return 0, r.conn.cause
-			}
-			r.conn.queuedBytes.Add(-int64(len(data)))
-			if err := r.session.Received(len(data)); err != nil {
-				return 0, err
-			}
-			r.rest = data
-		case <-r.session.Done():
-			return 0, broadcast.ErrExpelled
+		data, err := r.next()
+		if err != nil {
+			return 0, err
 		}
+		r.conn.queuedBytes.Add(-int64(len(data)))
+		if err := r.session.Received(len(data)); err != nil {
+			return 0, err
+		}
+		r.rest = data
 	}
 	n := copy(p, r.rest)
 	r.rest = r.rest[n:]
 	return n, nil
+}
+
+// next waits for the next batch of payload.
+func (r *payloadReader) next() ([]byte, error) {
+	if !r.expelled {
+		select {
+		case data, ok := <-r.conn.payload:
+			if !ok {
+				return nil, r.conn.cause
+			}
+			return data, nil
+		case <-r.session.Done():
+			r.expelled = true
+			r.conn.disconnect()
+		}
+	}
+	data, ok := <-r.conn.payload
+	if !ok {
+		return nil, broadcast.ErrExpelled
+	}
+	return data, nil
 }

@@ -225,13 +225,19 @@ func (sess *session) receive() error {
 		case <-ticker.C:
 			sess.requestKeyframe()
 		case <-sess.ingestSession.Done():
+			sess.writeQueued()
 			return broadcast.ErrExpelled
 		case <-sess.ctx.Done():
-			for range len(sess.input) {
-				_ = sess.write(<-sess.input) // the session ends either way
-			}
+			sess.writeQueued()
 			return context.Cause(sess.ctx)
 		}
+	}
+}
+
+// writeQueued passes on the packets that are queued when the session ends.
+func (sess *session) writeQueued() {
+	for range len(sess.input) {
+		_ = sess.write(<-sess.input) // the session ends either way
 	}
 }
 

@@ -3,11 +3,13 @@ package remote
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
 	"shoal/ingest"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 
@@ -124,13 +126,14 @@ type pacer struct {
 	slewSign time.Duration        // 1 to slow down, -1 to speed up
 }
 
-// run returns nil when all inputs are closed and empty.
+// run returns nil when all inputs are closed and empty. If ctx ends because the server has ended the
+// session, run offers the sink what has been downloaded, without waiting until it is due.
 func (p *pacer) run(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	for ctx.Err() == nil {
+	for {
 		in, err := p.choose()
-		if in == nil || ctx.Err() != nil {
+		if in == nil {
 			return cmp.Or(err, ctx.Err())
 		}
 		e := in.pop()
@@ -140,14 +143,15 @@ func (p *pacer) run(ctx context.Context) error {
 			select {
 			case <-timer.C:
 			case <-ctx.Done():
-				return ctx.Err()
 			}
+		}
+		if ctx.Err() != nil && !errors.Is(context.Cause(ctx), broadcast.ErrExpelled) {
+			return ctx.Err()
 		}
 		if err := p.send(e); err != nil {
 			return err
 		}
 	}
-	return ctx.Err()
 }
 
 // peek waits for an input's next frame, and returns nil at its end.

@@ -1,12 +1,15 @@
 package remote
 
 import (
+	"context"
+	"encoding/binary"
 	"fmt"
 	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"shoal/internal/live/broadcast"
 	"shoal/internal/live/jobs"
 )
 
@@ -63,6 +66,23 @@ func TestFullRadioKeepsBuffer(t *testing.T) {
 			shoutcast(w, start)
 		}), 30*time.Second).check(t, 0, 0)
 	})
+}
+
+func TestEndDeliversDownloadedMedia(t *testing.T) {
+	for cause, wantsRest := range map[error]bool{broadcast.ErrExpelled: true, context.Canceled: false} {
+		synctest.Test(t, func(t *testing.T) {
+			origin := liveOrigin{newest: 10}
+			ctx, stop := context.WithCancelCause(t.Context())
+			time.AfterFunc(time.Second, func() { stop(cause) })
+			start, r := time.Now(), new(recorder)
+			_ = newSource(t, "/live.m3u8", origin.ServeHTTP).Run(ctx, r)
+			last := binary.BigEndian.Uint32(r.frames[len(r.frames)-1].Data[7:])
+			hasRest := int(last) == (origin.newest+1)*segmentFrames-1
+			if hasRest != wantsRest || r.skips(t) > 0 || time.Since(start) > time.Second {
+				t.Errorf("%v: the last frame is %d, after %v", cause, last, time.Since(start))
+			}
+		})
+	}
 }
 
 func TestNominalLength(t *testing.T) {

@@ -37,7 +37,8 @@ func (s *Source) runSRT(ctx context.Context, sink Sink) error {
 		return jobs.NewError(reasonUnreachable, err)
 	}
 	defer stream.Close()
-	err = mpegts.Demux(ctx, stream, &keyframeGate{Sink: sink}, s.opts.Converter)
+	// The stream ends with ctx. Audio conversion outlasts it, to finish the payload that is left.
+	err = mpegts.Demux(context.WithoutCancel(ctx), stream, &keyframeGate{Sink: sink}, s.opts.Converter)
 	if _, ok := errors.AsType[*mpegts.Error](err); ok {
 		return formatError(err)
 	}

@@ -87,7 +87,9 @@ func (a *actor) end(ctx context.Context, reason EndReason) error {
 		return err
 	}
 	a.adoptRollover(ctx)
-	if s != nil {
+	if s != nil && reason == ReasonEndedByUser {
+		s.drain(ctx)
+	} else if s != nil {
 		s.evict(ctx, time.Second)
 	}
 	a.mu.Lock()

@@ -285,9 +285,10 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 	}
 }
 
-// End disconnects the encoder and ends the broadcast. It returns once the end and the replay are
-// committed. If ctx ends first, the work continues in the background. End returns ErrNotRunning if
-// there is no broadcast, and a RemoteNodeError if another node is responsible for it.
+// End disconnects the encoder and ends the broadcast, which keeps all media that has reached this
+// machine. It returns once the end and the replay are committed. If ctx ends first, the work
+// continues in the background. End returns ErrNotRunning if there is no broadcast, and a
+// RemoteNodeError if another node is responsible for it.
 func (l *Lives) End(ctx context.Context, id media.LiveID) error {
 	if err := l.takeOverEarly(ctx, id); err != nil {
 		return err

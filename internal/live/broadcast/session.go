@@ -77,6 +77,8 @@ type Session struct {
 	inDropout      atomic.Bool // this fallback is not recorded, because a show's source may return
 	pendingSwitch  atomic.Pointer[epochSwitch]
 	lastUnitNanos  atomic.Int64 // when the last unit came, in nanoseconds after openedAt
+	receivedNanos  atomic.Int64 // the duration of the media so far
+	draining       atomic.Bool  // a user has ended the broadcast; see drain
 	openedAt       time.Time
 	disconnectOnce *sync.Once
 	done           chan struct{} // see Done
@@ -101,8 +103,8 @@ func newSession(a *actor, stream *live.Stream, epoch media.Epoch, r Request, lim
 	return s
 }
 
-// Done returns a channel that is closed when the server ends the session. The caller must then call
-// Close.
+// Done returns a channel that is closed when the server ends the session. The caller must then stop
+// receiving, pass on the media that it holds until that fails, and call Close.
 func (s *Session) Done() <-chan struct{} { return s.done }
 
 // Name returns the stream's name, for logs.
@@ -110,8 +112,8 @@ func (s *Session) Name() string { return s.actor.liveName() }
 
 // Begin starts a run: a sequence of units (frames) with the same tracks and continuous timestamps.
 func (s *Session) Begin(b media.Begin) error {
-	if err := s.closedErr(); err != nil {
-		return err
+	if s.refusesMedia() {
+		return ErrExpelled
 	}
 	if s.begun && !s.actor.allowRun(time.Now()) {
 		return fmt.Errorf("more than %d discontinuities in %v: %w", maxRuns, runsWindow, ErrTooManyDiscontinuities)
@@ -136,15 +138,17 @@ func (s *Session) Begin(b media.Begin) error {
 
 // Unit accepts the next audio or video frame.
 func (s *Session) Unit(u media.Unit) error {
-	if err := s.closedErr(); err != nil && !s.flushing {
-		return err
+	if s.refusesMedia() && !s.flushing {
+		return ErrExpelled
 	}
 	now := time.Now()
 	s.lastUnitNanos.Store(int64(now.Sub(s.openedAt)))
-	if !s.flushing {
+	s.countReceived(&u)
+	isMetered := !s.flushing && !s.draining.Load()
+	if isMetered {
 		s.actor.vitals.Unit(&u, now)
 	}
-	if !s.flushing && !u.Repeat && !s.bitRateLimiter.allow(int64(len(u.Payload))*8, now) {
+	if isMetered && !u.Repeat && !s.bitRateLimiter.allow(int64(len(u.Payload))*8, now) {
 		return fmt.Errorf("more than %d bits in %v: %w", s.bitRateLimiter.limit, bitRateWindow, ErrBitRate)
 	}
 	if pending := s.pendingSwitch.Load(); pending != nil && s.canSwitchAt(&u, pending, now) {

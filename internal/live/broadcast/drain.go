@@ -1,0 +1,68 @@
+package broadcast
+
+import (
+	"context"
+	"time"
+
+	"shoal/internal/media"
+)
+
+const (
+	// A source's pace is measured over paceSteps sleeps of paceStep. A pause of the whole process
+	// then counts as one step, and is not mistaken for a time in which the source had nothing to send.
+	paceStep, paceSteps = 20 * time.Millisecond, 6
+	// backlogPace is the multiple of real time above which a source is delivering a backlog. Even a
+	// slow board reads a backlog several times faster.
+	backlogPace = 2
+	// maxQuietSteps is how long drain waits for a source's next frame.
+	maxQuietSteps = 25
+	// maxBacklogRounds limits how often the pace is measured, for a source that never slows down.
+	maxBacklogRounds = 16
+	// handOverTimeout is how long a disconnected source has to pass on the media that it holds.
+	handOverTimeout = 2 * time.Second
+)
+
+// drain is like evict, but first takes all media that has reached this machine.
+//
+// A busy node can be seconds behind its source. That backlog is spread over the queues of the
+// kernel, of libraries and of child processes, so drain recognizes it by its pace: the source stays
+// connected until it delivers no faster than real time. The session then still accepts what the
+// source holds on purpose, such as SRT's latency buffer, and passes on as it closes.
+func (s *Session) drain(ctx context.Context) {
+	if !s.request.Fallback {
+		s.draining.Store(true)
+		s.awaitBacklog(ctx)
+	}
+	s.evict(ctx, handOverTimeout)
+}
+
+// awaitBacklog returns when the source has caught up, sends nothing or has closed the session.
+func (s *Session) awaitBacklog(ctx context.Context) {
+	before := s.receivedNanos.Load()
+	for step := 0; s.receivedNanos.Load() == before; step++ {
+		if step == maxQuietSteps {
+			return
+		}
+		s.wait(ctx, paceStep)
+	}
+	for range maxBacklogRounds {
+		for range paceSteps {
+			s.wait(ctx, paceStep)
+		}
+		received := s.receivedNanos.Load()
+		if time.Duration(received-before) < backlogPace*paceSteps*paceStep {
+			return
+		}
+		before = received
+	}
+}
+
+// countReceived adds a unit to s.receivedNanos. Each track has an equal share.
+func (s *Session) countReceived(u *media.Unit) {
+	if t := s.track(u.Track); t != nil {
+		s.receivedNanos.Add(int64(media.TicksToDuration(u.Duration, t.Timescale)) / int64(len(s.run.Tracks)))
+	}
+}
+
+// refusesMedia reports whether the server has ended the session and wants no more of its media.
+func (s *Session) refusesMedia() bool { return s.closedErr() != nil && !s.draining.Load() }
