@@ -218,6 +218,9 @@ func sameCodec(a, b media.Codec) bool {
 
 // handleSample handles an access unit whose codec parameters are known.
 func (n *Normalizer) handleSample(s sample) error {
+	if err := n.splitIfRequested(&s); err != nil {
+		return err
+	}
 	switch {
 	case !n.run.open:
 		return n.handleBeforeStart(s)

@@ -70,6 +70,9 @@ type tappedSink struct {
 	tap *ladder.Tap
 }
 
+// Without this method, the normalizer would never let the feed go live or start a break.
+var _ interface{ Split(bool) (bool, error) } = tappedSink{}
+
 func (s tappedSink) Begin(b media.Begin) error {
 	err := s.Feed.Begin(b)
 	if err == nil {

@@ -67,7 +67,6 @@ func newFeatures(o *outputs) *features {
 		},
 	}, n.jobs, n.limiter(pull.Name), n.converter))
 	n.mount(breaks.Routes(n.lives, n.upgradedTo(state.CommandSet030)))
-	n.serve(task("breaks", func(ctx context.Context) { breaks.Watch(ctx, n.settings, n.lives) }))
 	deadAir := n.attachDeadAir(n.station)
 	n.monitor = n.attachStreamMonitor(deadAir)
 	n.attachAlerts(deadAir)

@@ -23,6 +23,7 @@ import (
 	"shoal/internal/event/livecaptions"
 	"shoal/internal/event/talks"
 	"shoal/internal/live/audience"
+	"shoal/internal/live/breaks"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/broadcast/register"
 	"shoal/internal/live/broadcast/remote"
@@ -183,6 +184,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	o := broadcast.Options{
 		Config: n.cfg.Broadcast, Hub: n.hub, Claims: n.claims, Recorder: n.recorder, HasMemory: n.capacity.AdmitStream,
 		Register: n.languages, HasFallback: station.HasFallback(n.stations), BreakTimeout: n.languages.BreakTimeout,
+		PausedBroadcast: breaks.PausedBroadcast(n.settings),
 		NewCutter: n.newCutter, InUnrecordedTalk: n.library.InUnrecordedTalk, TalkStart: n.library.TalkStart,
 		OnAir: func(s broadcast.Status) {
 			if n.relay != nil {

@@ -59,16 +59,13 @@ func Message(ctx context.Context, settings *streamconfig.Store, id media.LiveID)
 	return ""
 }
 
-// Watch passes the list of paused broadcasts to Lives.SetPaused whenever the list changes, until
-// ctx ends.
-func Watch(ctx context.Context, settings *streamconfig.Store, lives *broadcast.Lives) {
-	settings.Watch(ctx, settingName, func(entries []streamconfig.Entry) {
-		var sessions []string
-		for _, e := range entries {
-			if s := (stored{}); e.Decode(&s) == nil {
-				sessions = append(sessions, s.Session)
-			}
+// PausedBroadcast returns a function for broadcast.Options.PausedBroadcast. The store answers it from
+// memory until the replicated state changes.
+func PausedBroadcast(settings *streamconfig.Store) func(context.Context, media.LiveID) string {
+	return func(ctx context.Context, id media.LiveID) string {
+		if s, _ := streamconfig.Get[stored](ctx, settings, id, settingName); s != nil {
+			return s.Session
 		}
-		lives.SetPaused(sessions)
-	})
+		return ""
+	}
 }

@@ -22,7 +22,7 @@ type AlternateCutter interface {
 func (s *Session) Alternate(t *media.Track, u media.Unit) {
 	c, ok := s.cutter.(AlternateCutter)
 	switch {
-	case !ok || s.refusesMedia():
+	case !ok, s.refusesMedia(), !s.skippingSince.IsZero():
 	case s.alternateLimiter.allow(int64(len(u.Payload))*8, time.Now()):
 		if c.Alternate(t, u); c.Misaligned(t.ID) {
 			s.actor.vitals.Misaligned(time.Now())

@@ -2,7 +2,6 @@ package broadcast
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"shoal/internal/media"
@@ -15,30 +14,19 @@ const absencePollInterval = 5 * time.Second
 // resumeTimeout is the minimum time that an encoder is given to resume publishing after a pause.
 const resumeTimeout = keyframeWait + goLiveRetryDelay + 2*absencePollInterval
 
-// SetPaused sets the UUIDs of the broadcasts that their owners have paused. A paused broadcast
-// stays open without an encoder. While it is paused, Register.ByKey must return the stream's
-// rehearsal, and the encoder moves to that rehearsal.
-func (l *Lives) SetPaused(sessions []string) { l.paused.Store(&sessions) }
-
 // IsPaused reports whether a stream has an open broadcast on any node and the stream's owner has
 // paused it.
 func (l *Lives) IsPaused(id media.LiveID) bool {
 	s, _ := l.Get(id)
-	return s.State.IsOpen() && l.isPaused(s.Session)
+	return s.State.IsOpen() && l.isPaused(id, s.Session)
 }
 
-func (l *Lives) isPaused(session string) bool {
-	all := l.paused.Load()
-	return all != nil && slices.Contains(*all, session)
+func (l *Lives) isPaused(id media.LiveID, session string) bool {
+	return session != "" && l.PausedBroadcast(l.workCtx, id) == session
 }
 
-// isPaused reports whether the owner has paused the actor's broadcast. It does no I/O. The caller
-// must not hold a.mu.
-func (a *actor) isPaused() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.lives.isPaused(a.broadcastUUID)
-}
+// isPaused reports whether the owner has paused the actor's broadcast. The caller must not hold a.mu.
+func (a *actor) isPaused() bool { return a.lives.isPaused(a.id, a.currentBroadcast()) }
 
 // breakTimeout calls Options.BreakTimeout, if it is set.
 func (l *Lives) breakTimeout(id media.LiveID) (time.Duration, error) {
@@ -57,6 +45,7 @@ func (a *actor) extendBreak(reason EndReason) bool {
 		return false
 	}
 	timeout, err := a.lives.breakTimeout(a.id)
+	isPaused := a.isPaused()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.state != Interrupted || a.stopped || a.takenOver {
@@ -65,7 +54,7 @@ func (a *actor) extendBreak(reason EndReason) bool {
 	if a.hadNoMedia && a.stream != nil && a.stream.Info().Init == nil {
 		return false // nothing was broadcast, so this does not count as a break
 	}
-	if a.lives.isPaused(a.broadcastUUID) {
+	if isPaused {
 		a.pausedAt = time.Now()
 	}
 	remaining := timeout - time.Since(a.stateChangedAt)

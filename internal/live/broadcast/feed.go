@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,8 +13,8 @@ import (
 )
 
 const (
-	// goLivePollInterval is how often a feed checks whether the owner has pressed "Go live", paused
-	// the broadcast or revoked the key.
+	// goLivePollInterval is how often a feed checks whether the owner has pressed "Go live" or
+	// revoked the key. It notices a break at the next frame.
 	goLivePollInterval = 200 * time.Millisecond
 	// goLiveRetryDelay is the wait after a broadcast could not be opened, for example at a limit.
 	goLiveRetryDelay = 5 * time.Second
@@ -23,21 +24,25 @@ const (
 
 // Feed forwards one encoder's media to its current Session. If the session belongs to a
 // rehearsal, the feed moves to a session of the public stream at the first keyframe after the owner
-// presses "Go live", without the encoder noticing. While the broadcast is paused, the feed moves
-// back to the rehearsal. A language's feed moves whenever Register.ByKey names another stream. A
-// Feed has the same concurrency rules as a Session.
+// presses "Go live", without the encoder noticing. When the broadcast is paused, the feed moves
+// back to the rehearsal at once. A language's feed moves whenever Register.ByKey names another
+// stream. The caller must call Split before each frame. A Feed has the same concurrency rules as a
+// Session.
 type Feed struct {
 	lives   *Lives
 	stream  media.LiveID
+	parent  media.LiveID // the stream whose breaks apply: stream, or the one that a language follows
 	request Request
 	session atomic.Pointer[Session]
+	next    *Session // takes over at the next Begin
 
-	announced   vitals.Announcement
-	isLanguage  bool
-	rehearsing  bool
-	onBreak     bool // the encoder feeds the rehearsal because the broadcast is paused
-	nextPoll    time.Time
-	pendingMove *epochSwitch // set while a move waits for a keyframe; only its time is used
+	announced       vitals.Announcement
+	isLanguage      bool
+	rehearsing      bool
+	onBreak         bool   // the encoder feeds the rehearsal because the broadcast is paused
+	pausedBroadcast string // the last result of Options.PausedBroadcast
+	nextPoll        time.Time
+	moveDueSince    time.Time // zero unless the feed must move
 }
 
 // Connect is like Publish, but returns a Feed, which can move between a stream and its rehearsal.
@@ -54,94 +59,124 @@ func (l *Lives) Connect(ctx context.Context, r Request) (*Feed, error) {
 	if publicID := s.actor.settings.RehearsalOf; publicID != "" {
 		f.stream, f.rehearsing = publicID, true
 	}
+	f.parent = cmp.Or(s.actor.settings.LanguageOf, f.stream)
 	return f, nil
 }
 
-// Unit accepts the next audio or video frame.
-func (f *Feed) Unit(u media.Unit) error {
-	if s := f.session.Load(); !s.flushing && s.closedErr() == nil {
-		if err := f.moveIfDue(s, &u); err != nil {
-			return err
+// Split reports whether a new run must begin with the next frame, at which playback can start if
+// canStart is true. If so, the caller must finish the current run and call Begin, which completes a
+// move. An error means that the encoder must be disconnected.
+func (f *Feed) Split(canStart bool) (bool, error) {
+	current, now := f.session.Load(), time.Now()
+	if current.closedErr() != nil {
+		if current.actor.isPaused() {
+			return false, ErrExpelled // even if the session is draining
 		}
+		return false, nil
 	}
-	return f.session.Load().Unit(u)
+	if err := f.pollIfDue(current, now); err != nil {
+		return false, err
+	}
+	if f.mayMove(canStart, now) {
+		err := f.openNext(current)
+		if f.next != nil && !canStart && !f.rehearsing {
+			f.next.skippingSince = now
+		}
+		return f.next != nil, err
+	}
+	if since := current.skippingSince; !since.IsZero() && (canStart || now.Sub(since) > keyframeWait) {
+		current.skippingSince = time.Time{}
+		return true, nil
+	}
+	return false, nil
 }
 
-// moveIfDue moves the feed between the rehearsal and the broadcast if a move is pending and a
-// decoder can start at the unit u. It returns an error only if the encoder must be disconnected.
-func (f *Feed) moveIfDue(current *Session, u *media.Unit) error {
-	now := time.Now()
-	if !now.Before(f.nextPoll) {
-		f.nextPoll = now.Add(goLivePollInterval)
-		if err := f.poll(current, now); err != nil {
-			return err
-		}
+// mayMove reports whether the feed must move, and can do so at the next frame.
+func (f *Feed) mayMove(canStart bool, now time.Time) bool {
+	switch {
+	case f.moveDueSince.IsZero():
+		return false
+	case canStart, !f.rehearsing: // leaving the air needs no keyframe
+		return true
 	}
-	if f.pendingMove != nil && f.rehearsing && !f.onBreak {
-		// A recording that starts without a keyframe cannot be decoded, so this wait has no limit.
-		f.pendingMove.requestedAt = now
-	}
-	if f.pendingMove == nil || !current.canSwitchAt(u, f.pendingMove, now) {
-		return nil
-	}
+	// A recording that starts without a keyframe cannot be decoded, so only a break stops waiting.
+	return f.onBreak && now.Sub(f.moveDueSince) > keyframeWait
+}
+
+// openNext sets f.next, unless the feed stays where it is for now.
+func (f *Feed) openNext(current *Session) error {
 	ctx, cancel := context.WithTimeout(f.lives.workCtx, goLiveTimeout)
 	defer cancel()
-	f.pendingMove, f.request.previous = nil, current
+	f.moveDueSince, f.request.previous = time.Time{}, current
 	next, err := f.lives.Publish(ctx, f.request)
 	switch {
+	case err == nil:
+		f.next = next
 	case errors.Is(err, errWithdrawn):
-		return nil
 	case errors.Is(err, ErrKeyInUse), errors.Is(err, ErrStopping), errors.Is(err, errDraining):
 		return err
-	case err != nil && !f.rehearsing: // a paused broadcast must not stay on the air
+	case !f.rehearsing: // a paused broadcast must not stay on the air
 		return fmt.Errorf("start break: %w", err)
-	case err != nil:
+	default:
 		f.lives.Log.Warn("failed to go live; rehearsal continues", "live", current.Name(), "error", err)
 		f.nextPoll = time.Now().Add(goLiveRetryDelay)
-		return nil
-	}
-	current.paused = !f.rehearsing && !f.isLanguage
-	current.Close(CleanStop)
-	f.session.Store(next)
-	f.rehearsing, f.onBreak = current.paused, current.paused
-	f.Announced(f.announced)
-
-	// The next session's clock starts at u.
-	run, shift := current.run, time.Duration(0)
-	if t := current.track(u.Track); t != nil {
-		shift = media.TicksToDuration(u.DTS, t.Timescale)
-	}
-	run.Reason, run.Origin = "released", run.Origin+shift
-	err = next.Begin(run)
-	next.run, next.shift = current.run, shift
-	return err
-}
-
-// poll updates f.pendingMove. The register is read only for a rehearsal or a language, so that a
-// slow read cannot delay a public broadcast.
-func (f *Feed) poll(current *Session, now time.Time) error {
-	var shouldMove bool
-	if f.rehearsing || f.isLanguage {
-		ctx, cancel := context.WithTimeout(f.lives.workCtx, statusTimeout)
-		defer cancel()
-		settings, err := f.lives.Register.ByKey(ctx, f.request.Key)
-		_, refused := errors.AsType[*Refusal](err)
-		isRevoked := refused || errors.Is(err, ErrUnknownKey)
-		if isRevoked || f.rehearsing && f.endedDuringBreak() {
-			current.disconnect()
-			return ErrExpelled
-		}
-		shouldMove = err == nil && settings.ID != current.StreamID()
-	} else if shouldMove = current.actor.isPaused(); shouldMove && f.request.Fallback {
-		current.disconnect()
-		return ErrExpelled
-	}
-	if !shouldMove {
-		f.pendingMove = nil
-	} else if f.pendingMove == nil {
-		f.pendingMove = &epochSwitch{requestedAt: now}
 	}
 	return nil
+}
+
+// completeMove closes the current session and continues with f.next, if that is set.
+func (f *Feed) completeMove() {
+	if f.next == nil {
+		return
+	}
+	current := f.session.Load()
+	current.paused = !f.rehearsing && !f.isLanguage
+	current.Close(CleanStop)
+	f.session.Store(f.next)
+	f.next, f.rehearsing, f.onBreak = nil, current.paused, current.paused
+	f.Announced(f.announced)
+}
+
+// pollIfDue updates f.moveDueSince every goLivePollInterval, and when a break starts or ends.
+func (f *Feed) pollIfDue(current *Session, now time.Time) error {
+	paused := f.lives.PausedBroadcast(f.lives.workCtx, f.parent)
+	if paused == f.pausedBroadcast && now.Before(f.nextPoll) {
+		return nil
+	}
+	f.pausedBroadcast, f.nextPoll = paused, now.Add(goLivePollInterval)
+	shouldMove, err := f.shouldMove(current)
+	if err != nil {
+		current.disconnect()
+		return err
+	}
+	if !shouldMove {
+		f.moveDueSince = time.Time{}
+	} else if f.moveDueSince.IsZero() {
+		f.moveDueSince = now
+	}
+	return nil
+}
+
+// shouldMove reports whether the encoder belongs to another stream by now, or returns ErrExpelled.
+// The register is read only for a rehearsal or a language, so that a slow read cannot delay a public
+// broadcast.
+func (f *Feed) shouldMove(current *Session) (bool, error) {
+	if !f.rehearsing && !f.isLanguage {
+		isPaused := current.actor.isPaused()
+		if isPaused && f.request.Fallback {
+			return false, ErrExpelled
+		}
+		return isPaused, nil
+	}
+	ctx, cancel := context.WithTimeout(f.lives.workCtx, statusTimeout)
+	defer cancel()
+	settings, err := f.lives.Register.ByKey(ctx, f.request.Key)
+	_, refused := errors.AsType[*Refusal](err)
+	isRevoked := refused || errors.Is(err, ErrUnknownKey)
+	if isRevoked || f.rehearsing && f.endedDuringBreak() {
+		return false, ErrExpelled
+	}
+	return err == nil && settings.ID != current.StreamID(), nil
 }
 
 // endedDuringBreak reports whether the paused broadcast has ended, for example at its duration
@@ -149,7 +184,7 @@ func (f *Feed) poll(current *Session, now time.Time) error {
 // must not start the next broadcast.
 func (f *Feed) endedDuringBreak() bool {
 	s, _ := f.lives.Get(f.stream)
-	f.onBreak = f.onBreak || s.State.IsOpen() && f.lives.isPaused(s.Session)
+	f.onBreak = f.onBreak || s.State.IsOpen() && f.lives.isPaused(f.stream, s.Session)
 	return f.onBreak && !s.State.IsOpen()
 }
 
@@ -177,8 +212,14 @@ func (f *Feed) StreamID() media.LiveID { return f.stream }
 // IsLanguage reports whether the encoder's key belongs to a language, which carries only audio.
 func (f *Feed) IsLanguage() bool { return f.isLanguage }
 
-// Begin calls Session.Begin on the current session.
-func (f *Feed) Begin(b media.Begin) error { return f.session.Load().Begin(b) }
+// Begin starts a run, on the next session if Split has opened one.
+func (f *Feed) Begin(b media.Begin) error {
+	f.completeMove()
+	return f.session.Load().Begin(b)
+}
+
+// Unit calls Session.Unit on the current session.
+func (f *Feed) Unit(u media.Unit) error { return f.session.Load().Unit(u) }
 
 // Alternate calls Session.Alternate on the current session.
 func (f *Feed) Alternate(t *media.Track, u media.Unit) { f.session.Load().Alternate(t, u) }
@@ -189,8 +230,11 @@ func (f *Feed) EndAlternate(track uint32) { f.session.Load().EndAlternate(track)
 // Flush calls Session.Flush on the current session.
 func (f *Feed) Flush(flush func() error) { f.session.Load().Flush(flush) }
 
-// Close closes the current session.
-func (f *Feed) Close(d DisconnectReason) { f.session.Load().Close(d) }
+// Close closes the feed's sessions.
+func (f *Feed) Close(d DisconnectReason) {
+	f.completeMove()
+	f.session.Load().Close(d)
+}
 
 // Done returns a channel that is closed when the server disconnects the encoder. The channel stays
 // the same when the feed moves to another session.

@@ -35,7 +35,10 @@ type rehearsal struct {
 	feed     *Feed
 	frames   int64
 	onAir    int
+	paused   atomic.Value // the UUID of the paused broadcast
 }
+
+var videoRun = media.Begin{Tracks: []media.Track{{ID: 1, Timescale: 1, Codec: &codec.H264{}}}}
 
 func newRehearsal(t *testing.T) *rehearsal {
 	r := &rehearsal{fixture: newFixture(t)}
@@ -45,11 +48,13 @@ func newRehearsal(t *testing.T) *rehearsal {
 			r.onAir++
 		}
 	}
+	r.paused.Store("")
+	r.lives.PausedBroadcast = func(context.Context, media.LiveID) string { return r.paused.Load().(string) }
 	var err error
 	if r.feed, err = r.lives.Connect(t.Context(), Request{Key: "secret"}); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.feed.Begin(media.Begin{Tracks: []media.Track{{ID: 1, Timescale: 1, Codec: &codec.H264{}}}}); err != nil {
+	if err := r.feed.Begin(videoRun); err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -59,7 +64,15 @@ func newRehearsal(t *testing.T) *rehearsal {
 func (r *rehearsal) send(frames string) error {
 	for _, c := range []byte(frames) {
 		time.Sleep(time.Second)
-		if err := r.feed.Unit(media.Unit{Track: 1, DTS: r.frames, PTS: r.frames, Key: c < 'a', Payload: []byte{c}}); err != nil {
+		isKey := c < 'a'
+		split, err := r.feed.Split(isKey)
+		if split {
+			err = r.feed.Begin(videoRun)
+		}
+		if err != nil {
+			return err
+		}
+		if err := r.feed.Unit(media.Unit{Track: 1, DTS: r.frames, PTS: r.frames, Key: isKey, Payload: []byte{c}}); err != nil {
 			return err
 		}
 		r.frames++
@@ -172,12 +185,12 @@ func TestFeedDisconnects(t *testing.T) {
 
 // pause starts or ends a break, as the catalog and package breaks do.
 func (r *rehearsal) pause(paused bool) {
-	var sessions []string
-	if s, _ := r.lives.Get(id); paused {
-		sessions = []string{s.Session}
+	s, _ := r.lives.Get(id)
+	if !paused {
+		s.Session = ""
 	}
 	r.register.released.Store(!paused)
-	r.lives.SetPaused(sessions)
+	r.paused.Store(s.Session)
 }
 
 func TestPause(t *testing.T) {
@@ -186,9 +199,10 @@ func TestPause(t *testing.T) {
 		while string // the frames that are sent during the break
 		want  string
 	}{
-		{"from keyframe to keyframe", "aXxYy", "AaaBb"},
-		{"withdrawn before the keyframe", "a", "AaazBb"},
-		{"longer than the longest break", "aX" + strings.Repeat("x", 600), "AaaBb"},
+		{"between keyframes", "xXxYy", "AaBb"},
+		{"at a keyframe", "Xx", "AaBb"},
+		{"shorter than a keyframe interval", "x", "AaBb"},
+		{"longer than the longest break", "xX" + strings.Repeat("x", 600), "AaBb"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -218,6 +232,24 @@ func TestPause(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPreviewOfBreakStartsAtKeyframe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRehearsal(t)
+		defer r.close()
+		r.register.released.Store(true)
+		err := r.send("Aa")
+		r.pause(true)
+		if err := errors.Join(err, r.send("xxYy")); err != nil {
+			t.Fatal(err)
+		}
+		r.feed.Close(CleanStop)
+		preview, _ := r.hub.Stream(rehearsalID)
+		if got := payloads(preview.Window(media.Main).Last()); got != "Yy" {
+			t.Errorf("the preview shows %q, want %q", got, "Yy")
+		}
+	})
 }
 
 func TestEndDuringPauseDisconnects(t *testing.T) {

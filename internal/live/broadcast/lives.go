@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -33,6 +32,10 @@ type Options struct {
 	// BreakTimeout returns how long a stream's broadcast stays open without an encoder, even after
 	// a clean stop. If it returns 0, only Config.Grace applies. May be nil.
 	BreakTimeout func(context.Context, media.LiveID) (time.Duration, error)
+	// PausedBroadcast returns the UUID of a stream's broadcast that its owner has paused, or "". A
+	// paused broadcast stays open without an encoder. Meanwhile, Register.ByKey must return the
+	// stream's rehearsal, and the encoder moves there. It is called for every frame. May be nil.
+	PausedBroadcast func(context.Context, media.LiveID) string
 	// Rollovers splits long recordings into replays. May be nil.
 	Rollovers Rollovers
 	// InUnrecordedTalk reports whether a stream is in a talk that must not be recorded. It is called
@@ -94,7 +97,6 @@ type Lives struct {
 	orphans      map[media.LiveID]time.Time
 
 	openCache openCache
-	paused    atomic.Pointer[[]string] // see SetPaused
 
 	journal    *journal
 	commitLock chan struct{} // lock for committing journaled broadcasts
@@ -114,6 +116,9 @@ func New(o Options) *Lives {
 	}
 	if o.Queue == nil {
 		o.Queue = noQueue{}
+	}
+	if o.PausedBroadcast == nil {
+		o.PausedBroadcast = func(context.Context, media.LiveID) string { return "" }
 	}
 	f := obs.Must(o.Metrics)
 	l := &Lives{

@@ -73,6 +73,9 @@ type Session struct {
 	run              media.Begin   // the current run
 	shift            time.Duration // subtracted from timestamps if the cutter started in mid-run
 	talk             talkFlag
+	// skippingSince is set while the session drops its media, because a break began between two
+	// keyframes. Feed.Split clears it.
+	skippingSince time.Time
 
 	inDropout      atomic.Bool // this fallback is not recorded, because a show's source may return
 	pendingSwitch  atomic.Pointer[epochSwitch]
@@ -122,6 +125,9 @@ func (s *Session) Begin(b media.Begin) error {
 	s.actor.lives.Log.Info("media started", "live", s.Name(), "epoch", s.epoch.String(), "reason", b.Reason, "tracks", len(b.Tracks))
 	s.actor.vitals.Begin(b, time.Now())
 	s.run, s.shift = b, 0
+	if !s.skippingSince.IsZero() {
+		return nil
+	}
 	if pending := s.pendingSwitch.Load(); pending != nil {
 		if err := s.switchEpoch(pending); err != nil {
 			return err
@@ -150,6 +156,9 @@ func (s *Session) Unit(u media.Unit) error {
 	}
 	if isMetered && !u.Repeat && !s.bitRateLimiter.allow(int64(len(u.Payload))*8, now) {
 		return fmt.Errorf("more than %d bits in %v: %w", s.bitRateLimiter.limit, bitRateWindow, ErrBitRate)
+	}
+	if !s.skippingSince.IsZero() {
+		return nil
 	}
 	if pending := s.pendingSwitch.Load(); pending != nil && s.canSwitchAt(&u, pending, now) {
 		if err := s.switchAt(&u, pending); err != nil {

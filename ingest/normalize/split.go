@@ -1,0 +1,28 @@
+package normalize
+
+import "shoal/internal/media"
+
+// splitSink is a Sink that can request a new run, for example to continue on another stream. Both
+// sides of the boundary are then padded as for a reconnect.
+type splitSink interface {
+	// Split is called before each access unit of an open run, and reports whether a new run must
+	// begin there. canStart is true if playback of all tracks can start at that unit.
+	Split(canStart bool) (bool, error)
+}
+
+// splitIfRequested begins a new run at s if the sink requests it.
+func (n *Normalizer) splitIfRequested(s *sample) error {
+	sink, ok := n.sink.(splitSink)
+	if !ok || !n.run.open {
+		return nil
+	}
+	origin, canStart := s.time, s.independent()
+	if s.kind == media.Audio {
+		origin, canStart = s.time+n.audio.shift, n.run.video == nil
+	}
+	split, err := sink.Split(canStart)
+	if !split || err != nil {
+		return err
+	}
+	return n.beginRun("released", origin)
+}
