@@ -11,6 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"shoal/ingest"
+	"shoal/ingest/internal/deferred"
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/vitals"
@@ -20,6 +21,9 @@ import (
 // Authorize checks the stream key and returns a plain session, without limits or metrics. It is for
 // listeners that enforce the publishing limits and count refusals themselves. It fills in the
 // request's Protocol, Remote and MaxBitRate. It returns the errors of ingest.Open; see [Reason].
+//
+// If the request has AwaitsMedia set, the session may go on the air only at its first packet. The
+// context must then last as long as the connection.
 func (p *Peer) Authorize(ctx context.Context, r broadcast.Request) (s ingest.Session, err error) {
 	l := p.limiter
 	r.Key, r.Protocol, r.Remote, r.MaxBitRate = ingest.TrimKey(r.Key), l.protocol, p.remote, int64(l.cfg.MaxBitRate)
@@ -27,6 +31,9 @@ func (p *Peer) Authorize(ctx context.Context, r broadcast.Request) (s ingest.Ses
 		s, err = l.open(ctx, r)
 		return err
 	})
+	if errors.Is(err, broadcast.ErrDeferred) {
+		s, err = deferred.New(func() (ingest.Session, error) { return p.takeOver(ctx, r) }), nil
+	}
 	if err == nil {
 		p.Authenticated()
 		l.Mistakes.forget(p)
@@ -34,13 +41,31 @@ func (p *Peer) Authorize(ctx context.Context, r broadcast.Request) (s ingest.Ses
 	return s, err
 }
 
+// takeOver repeats a deferred request, now that the source's media has arrived.
+func (p *Peer) takeOver(ctx context.Context, r broadcast.Request) (ingest.Session, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx) // the source has left, and is passing on its last packets
+	}
+	r.AwaitsMedia = false
+	s, err := p.Authorize(ctx, r)
+	if err != nil {
+		p.countRefusal(err)
+	}
+	return s, err
+}
+
+// countRefusal counts and logs an error of Authorize.
+func (p *Peer) countRefusal(err error) {
+	if reason, _ := Reason(err); !errors.Is(err, ErrThrottled) {
+		p.RefuseEncoder(reason, err)
+	}
+}
+
 // Open is like Authorize, but counts and logs a refusal, and applies the limits to the session.
 func (p *Peer) Open(ctx context.Context, r broadcast.Request) (*Session, error) {
 	inner, err := p.Authorize(ctx, r)
 	if err != nil {
-		if reason, _ := Reason(err); !errors.Is(err, ErrThrottled) {
-			p.RefuseEncoder(reason, err)
-		}
+		p.countRefusal(err)
 		return nil, err
 	}
 	l := p.limiter
@@ -112,6 +137,7 @@ func (s *Session) Packet(p ingest.Packet) error {
 	}
 	switch {
 	case err == nil, errors.Is(err, live.ErrStaleEpoch), errors.Is(err, broadcast.ErrExpelled), errors.Is(err, broadcast.ErrStopping):
+	case errors.Is(err, deferred.ErrRefused): // there is no broadcast to report it to
 	case errors.Is(err, broadcast.ErrBitRate):
 		s.Reject(vitals.Rejection{Code: vitals.RejectedBitRate})
 	case errors.Is(err, broadcast.ErrTooManyDiscontinuities):

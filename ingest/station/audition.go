@@ -2,13 +2,12 @@ package station
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"shoal/ingest"
+	"shoal/ingest/internal/deferred"
 	"shoal/ingest/internal/playout"
 	"shoal/internal/live/broadcast"
-	"shoal/internal/live/vitals"
 	"shoal/internal/media"
 )
 
@@ -23,57 +22,46 @@ const (
 // discards the audio until there is sound, and then asks to go on the air. Refusing the source would
 // lock out a studio that was only muted, and accepting it would bring the silence back.
 type audition struct {
+	*deferred.Session
 	audible func(frames []byte) bool
-	admit   func() (ingest.Session, error)
 
-	announcement ingest.Announcement
-	codecs       map[media.Kind]media.Codec
-	framer       playout.Framer
-	frames       []byte
-	measuredAt   time.Time
-	interval     time.Duration
-
-	session      ingest.Session // nil until there is sound
-	done, closed chan struct{}
-	watcher      sync.WaitGroup
+	codecs     map[media.Kind]media.Codec
+	framer     playout.Framer
+	frames     []byte
+	measuredAt time.Time
+	interval   time.Duration
 }
 
 func (s *Service) audition(ctx context.Context, st *streamState, name string, r broadcast.Request, open ingest.Open) *audition {
 	ctx = context.WithoutCancel(ctx) // it ends when the source has been answered
 	st.auditioning.Store(name, true)
+	r.AwaitsMedia = false
+	admit := func() (ingest.Session, error) {
+		ctx, cancel := context.WithTimeout(ctx, auditionTimeout)
+		defer cancel()
+		st.refusals.unblock(name)
+		return s.admit(ctx, r, open)
+	}
 	return &audition{
-		codecs: map[media.Kind]media.Codec{}, measuredAt: time.Now(), interval: minAuditionInterval,
-		done: make(chan struct{}), closed: make(chan struct{}),
+		Session: deferred.New(admit),
+		codecs:  map[media.Kind]media.Codec{}, measuredAt: time.Now(), interval: minAuditionInterval,
 		audible: func(frames []byte) bool {
 			st.refusals.renew(name)
 			return s.opts.Audible == nil || s.opts.Audible(ctx, frames)
 		},
-		admit: func() (ingest.Session, error) {
-			ctx, cancel := context.WithTimeout(ctx, auditionTimeout)
-			defer cancel()
-			st.refusals.unblock(name)
-			return s.admit(ctx, r, open)
-		},
-	}
-}
-
-func (a *audition) Announce(announcement ingest.Announcement) {
-	a.announcement = announcement
-	if a.session != nil {
-		a.session.Announce(announcement)
 	}
 }
 
 func (a *audition) Packet(p ingest.Packet) error {
-	if a.session == nil {
+	if !a.IsOpen() {
 		if !a.hasSound(p) {
 			return nil
 		}
-		if err := a.goOnAir(p); err != nil {
+		if err := a.declareCodecs(p); err != nil {
 			return err
 		}
 	}
-	return a.session.Packet(p)
+	return a.Session.Packet(p)
 }
 
 // hasSound collects a packet, and measures the audio when that is due. Audio that cannot be
@@ -95,41 +83,13 @@ func (a *audition) hasSound(p ingest.Packet) bool {
 	return a.audible(frames)
 }
 
-func (a *audition) goOnAir(first ingest.Packet) error {
-	session, err := a.admit()
-	if err != nil {
-		return err
-	}
-	a.session = session
-	a.watcher.Go(func() {
-		select {
-		case <-session.Done():
-			close(a.done)
-		case <-a.closed:
-		}
-	})
-	session.Announce(a.announcement)
+// declareCodecs repeats the codec parameters that came before the first packet with sound.
+func (a *audition) declareCodecs(first ingest.Packet) error {
 	for kind, codec := range a.codecs {
 		first.Kind, first.Codec, first.Data = kind, codec, nil
-		if err := session.Packet(first); err != nil {
+		if err := a.Session.Packet(first); err != nil {
 			return err
 		}
 	}
 	return nil
 }
-
-func (a *audition) Reject(r vitals.Rejection) {
-	if rejecter, ok := a.session.(ingest.Rejecter); ok {
-		rejecter.Reject(r)
-	}
-}
-
-func (a *audition) Close(reason broadcast.DisconnectReason) {
-	close(a.closed)
-	a.watcher.Wait()
-	if a.session != nil {
-		a.session.Close(reason)
-	}
-}
-
-func (a *audition) Done() <-chan struct{} { return a.done }

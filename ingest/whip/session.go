@@ -14,6 +14,7 @@ import (
 	pionrtp "github.com/pion/rtp"
 	pion "github.com/pion/webrtc/v4"
 
+	"shoal/ingest/internal/deferred"
 	"shoal/ingest/limit"
 	"shoal/ingest/rtp"
 	"shoal/internal/live/broadcast"
@@ -84,9 +85,11 @@ func newSession(s *Server, id string) *session {
 	return sess
 }
 
-// start opens the stream and returns the answer. Its errors are meant for the client.
+// start checks the key and returns the answer. Its errors are meant for the client. The client may
+// never manage to connect, so it replaces a stream's source only once its media arrives.
 func (sess *session) start(ctx context.Context, r broadcast.Request, o *offer) (answer []byte, err error) {
-	if sess.ingestSession, err = sess.peer.Open(ctx, r); err != nil {
+	r.AwaitsMedia = true
+	if sess.ingestSession, err = sess.peer.Open(sess.ctx, r); err != nil {
 		return nil, openError(err)
 	}
 	if o.unsupported != nil {
@@ -204,6 +207,8 @@ func (sess *session) run() {
 		sess.close(broadcast.CleanStop)
 	case errors.Is(err, errLost), errors.Is(err, errClosed):
 		sess.close(broadcast.Lost)
+	case errors.Is(err, deferred.ErrRefused):
+		sess.close(broadcast.Lost) // the client may reconnect, and then gets the reason
 	default:
 		if rejection, ok := rtp.Rejection(err); ok {
 			sess.ingestSession.Reject(rejection)

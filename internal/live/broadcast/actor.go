@@ -159,6 +159,11 @@ func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*S
 	if err := a.checkStillOnAir(ctx, settings, r.Key); err != nil {
 		return nil, err
 	}
+	if r.AwaitsMedia && r.previous == nil {
+		if err := a.deferTakeover(ctx, settings); err != nil {
+			return nil, err
+		}
+	}
 	if err := a.displaceEncoder(ctx, settings, r.Fallback); err != nil {
 		return nil, err
 	}
@@ -235,36 +240,6 @@ func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*S
 		})
 	}
 	return s, nil
-}
-
-// displaceEncoder disconnects the current encoder, or returns ErrKeyInUse if that encoder must not
-// be replaced.
-func (a *actor) displaceEncoder(ctx context.Context, settings *Live, isFallback bool) error {
-	if isFallback {
-		return a.admitFallback(ctx)
-	}
-	old, err := a.currentSession()
-	if err != nil {
-		return err
-	}
-	mayReplace := func() bool {
-		return old == nil || old.request.Fallback || settings.NewestWins || old.silence() >= a.lives.Config.Takeover
-	}
-	if !mayReplace() {
-		// An encoder that reconnects at once can arrive before its old connection has closed.
-		old.wait(ctx, disconnectWait)
-		if old, err = a.currentSession(); err != nil {
-			return err
-		}
-	}
-	switch {
-	case !mayReplace():
-		return ErrKeyInUse
-	case old != nil:
-		a.lives.Log.Warn("encoder replaced by a new connection", "live", settings.Name, "silent", old.silence().Round(time.Second))
-		old.evict(ctx, disconnectWait) // its remaining media must come before the new encoder's
-	}
-	return nil
 }
 
 func (a *actor) currentSession() (*Session, error) {

@@ -10,7 +10,6 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/media"
-	"shoal/internal/sys/retry"
 )
 
 const (
@@ -44,23 +43,7 @@ func (a *actor) claim(ctx context.Context, settings *Live, isFallback bool) (med
 	if isFallback {
 		return a.claimForFallback(ctx, c)
 	}
-	veto := func(others []Encoder) error {
-		for _, e := range others {
-			if !settings.NewestWins && e.Silent < a.lives.Config.Takeover {
-				return ErrKeyInUse
-			}
-		}
-		return nil
-	}
-	// ClaimIf makes the claim. It calls veto first, with the stream's encoders on other nodes.
-	e, at, err := c.ClaimIf(ctx, a.id, ClaimConditions{May: veto})
-	if errors.Is(err, ErrKeyInUse) {
-		// As in displaceEncoder, the other encoder may be about to disconnect.
-		if retry.Sleep(ctx, disconnectWait) != nil {
-			return e, at, ctx.Err()
-		}
-		e, at, err = c.ClaimIf(ctx, a.id, ClaimConditions{May: veto})
-	}
+	e, at, err := a.claimFromEncoders(ctx, c, settings, nil)
 	if err != nil && isQuorumError(err) && ctx.Err() == nil && a.lives.Provisional {
 		a.lives.Log.Warn("no quorum; accepting stream provisionally", "live", settings.Name, "error", err)
 		return c.Provisional(ctx, a.id)

@@ -68,6 +68,9 @@ type Request struct {
 	Replace bool
 	// Yield makes this source ignore Live.NewestWins.
 	Yield bool
+	// AwaitsMedia is set for a source that has yet to set up its media transport. It may start a
+	// broadcast, but gets ErrDeferred instead of taking over an open one.
+	AwaitsMedia bool
 
 	previous *Session // set when a Feed moves: the encoder's session before the move
 }
@@ -81,6 +84,10 @@ var (
 	ErrKeyInUse   = errors.New("the stream key is in use by another encoder")
 	ErrStopping   = errors.New("the server is shutting down")
 )
+
+// ErrDeferred means that a Request with AwaitsMedia would be accepted, and that nothing has changed.
+// The source must repeat the Request without that field when its media arrives.
+var ErrDeferred = errors.New("the source takes over when its media arrives")
 
 // Refusal is an error that rejects a Request for a reason that has no sentinel error, such as a
 // limit or an ended stream.
