@@ -66,7 +66,7 @@ func FirstSegment(gate Gate, id media.LiveID) (buffered, recorded uint64) {
 // AdmittedWindow returns the newest window of a rendition without the segments that the gate
 // withholds, or nil if none are left. The gate may be nil.
 func AdmittedWindow(gate Gate, s *live.Stream, r media.RenditionID) *live.Window {
-	w := s.Window(r)
+	w := s.RequestWindow(r)
 	if g, ok := gate.(WindowGate); w == nil || ok && !g.AdmitEpoch(s.ID(), w.Last().Init.Epoch, w.Ended) {
 		return nil
 	}

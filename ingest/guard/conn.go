@@ -62,6 +62,7 @@ type Conn struct {
 	deleted         bool      // the stream was deleted
 	lastMediaAt     time.Time // arrival of the last media message
 	deadline        time.Time // as set on the socket
+	bytesAtTick     uint64    // bytes received before the last pause
 	err             error
 
 	// Acknowledgements.
@@ -137,9 +138,8 @@ func (c *Conn) readHandshake(p []byte) (int, error) {
 
 // processChunk reads one chunk and handles the message that it completes, if any.
 func (c *Conn) processChunk() error {
-	// Sleep until the next multiple of Tick, to batch socket reads (see Config.Tick).
 	if c.accepted && c.cfg.Tick > 0 && c.in.drained() {
-		time.Sleep(c.cfg.Tick - time.Duration(time.Now().UnixNano())%c.cfg.Tick)
+		c.awaitTick()
 	}
 	s, err := c.chunks.readChunk()
 	for ; c.chunks.abortedCount > 0; c.chunks.abortedCount-- {

@@ -188,6 +188,12 @@ func (c *connection) Received(n int, at time.Time) error {
 	return nil
 }
 
+// IsWatched lets the guard read less often while nothing waits for the session's frames.
+func (c *connection) IsWatched() bool {
+	s, ok := c.session.(interface{ IsWatched() bool })
+	return !ok || s.IsWatched()
+}
+
 // Dropped implements guard.Watcher.
 func (c *connection) Dropped(reason guard.Drop) { c.drop(string(reason)) }
 

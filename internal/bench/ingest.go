@@ -18,7 +18,7 @@ import (
 	"shoal/internal/sys/proc"
 )
 
-// ingestProtocol is a way to publish that both the node and MediaMTX accept.
+// ingestProtocol is a way to publish that both the node and its peer accept.
 type ingestProtocol struct {
 	section string
 	// listener names the node's flag and its entry in addresses.json.
@@ -135,11 +135,12 @@ func (p ingestProtocol) measure(ctx context.Context, b *bench, clip string, serv
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	group, ctx := errgroup.WithContext(ctx)
-	for i := range b.opt.streams {
+	streamCount := len(servers[0].lives)
+	for i := range streamCount {
 		for _, s := range servers {
 			group.Go(func() error {
 				// Stagger the starts, so that the streams' keyframes do not coincide.
-				_ = sleep(ctx, time.Second+time.Duration(i)*time.Second/time.Duration(b.opt.streams))
+				_ = sleep(ctx, time.Second+time.Duration(i)*time.Second/time.Duration(streamCount))
 				args := []string{"-v", "error", "-nostdin", "-re", "-stream_loop", "-1", "-i", clip, "-c", "copy"}
 				out, err := exec.CommandContext(ctx, "ffmpeg", append(args, p.output(s.addr, streamKey(s.lives[i]))...)...).CombinedOutput()
 				if ctx.Err() != nil {

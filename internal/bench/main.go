@@ -111,6 +111,7 @@ var sections = []section{
 	{"push", "CPU time, latency and memory of moq-lite, compared with one write per viewer and part, MediaMTX and an earlier release", (*bench).push},
 	{"crowd", "latency and memory at the target viewer count for one core", (*bench).fullLoad},
 	{"inputs", "CPU time of ingesting and segmenting streams", (*bench).inputs},
+	{"unwatched", "CPU time of one recorded stream without viewers, compared with nginx-rtmp", (*bench).unwatched},
 	{"srt", "CPU time of SRT ingest, compared with MediaMTX if it is in PATH", srtProtocol.compare},
 	{"rtsp", "CPU time of RTSP ingest over TCP, compared with MediaMTX if it is in PATH", rtspTCP.compare},
 	{"rtsp-udp", "the same over UDP", rtspUDP.compare},

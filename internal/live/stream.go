@@ -68,6 +68,7 @@ type Stream struct {
 	changed      chan struct{}
 	readers      []*Reader
 	viewers      []*Viewer
+	requestedAt  time.Time // see RequestWindow; used only in the root stream
 	frameOrder   frameOrder
 	captions     closedCaptions
 	breaks       breakState
@@ -97,6 +98,10 @@ func (s *Stream) ID() media.LiveID { return s.id }
 func (s *Stream) Window(id media.RenditionID) *Window {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.window(id)
+}
+
+func (s *Stream) window(id media.RenditionID) *Window {
 	if r := s.streamOf(id).findRendition(id); r != nil {
 		return r.window
 	}

@@ -257,7 +257,7 @@ qemu)
 	;;
 bench)
 	need_go
-	packages ffmpeg nginx-light icecast2 liquidsoap mpv
+	packages ffmpeg nginx-light libnginx-mod-rtmp icecast2 liquidsoap mpv
 	link_cache
 	miniupnpd_daemon
 	mediamtx_server

@@ -65,9 +65,9 @@ func (r *windowReader) window(ctx context.Context) *live.Window {
 		return nil
 	}
 	if init := stream.Info().Init; init != nil && init.Data[media.AudioOnly] != nil {
-		return stream.Window(media.AudioOnly)
+		return stream.RequestWindow(media.AudioOnly)
 	}
-	return stream.Window(media.Main)
+	return stream.RequestWindow(media.Main)
 }
 
 // fetchBurst loads the last burstDuration of segments whose bytes are on another node.

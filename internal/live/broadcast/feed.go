@@ -20,6 +20,9 @@ const (
 	goLiveRetryDelay = 5 * time.Second
 	// goLiveTimeout bounds how long opening the broadcast can hold up the encoder.
 	goLiveTimeout = 5 * time.Second
+	// firstViewerWait is how long a new session counts as watched, because guests may be waiting for
+	// its first frames.
+	firstViewerWait = 5 * time.Second
 )
 
 // Feed forwards one encoder's media to its current Session. If the session belongs to a
@@ -239,6 +242,13 @@ func (f *Feed) Close(d DisconnectReason) {
 // Done returns a channel that is closed when the server disconnects the encoder. The channel stays
 // the same when the feed moves to another session.
 func (f *Feed) Done() <-chan struct{} { return f.session.Load().Done() }
+
+// IsWatched reports whether anything waits for the encoder's next frame. If not, its protocol may
+// save CPU time by delivering frames in batches.
+func (f *Feed) IsWatched() bool {
+	s := f.session.Load()
+	return time.Since(s.openedAt) < firstViewerWait || s.draining.Load() || s.stream.IsWatched()
+}
 
 // Name returns the stream's name, for logs.
 func (f *Feed) Name() string { return f.session.Load().Name() }
