@@ -521,24 +521,45 @@ func TestWatcherEnds(t *testing.T) {
 	}
 }
 
+// watchedRecorder is a Watcher that knows its audience.
+type watchedRecorder struct {
+	recorder
+	isWatched bool
+}
+
+func (r *watchedRecorder) IsWatched() bool { return r.isWatched }
+
 func TestTick(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		server, client := net.Pipe()
-		defer client.Close()
-		cfg := testConfig
-		cfg.Tick = 20 * time.Millisecond
-		c := New(server, cfg, &recorder{})
-		defer c.Close()
-		c.Accept()
-		c.in.w, c.handshakeLeft = 0, 0 // as after the handshake
-		time.Sleep(7 * time.Millisecond)
-		go func() { _, _ = c.Read(make([]byte, 100)) }()
-		began := time.Now()
-		if _, err := client.Write(make([]byte, 1)); err != nil {
-			t.Fatal(err)
-		}
-		if late := time.Since(began); time.Now().UnixNano()%int64(cfg.Tick) != 0 || late >= cfg.Tick {
-			t.Errorf("read %v later, not on a tick", late)
-		}
-	})
+	const tick = 20 * time.Millisecond
+	for _, tt := range []struct {
+		name     string
+		watcher  Watcher
+		received uint64 // bytes since the last pause
+		want     time.Duration
+	}{
+		{"unknown audience", &recorder{}, 0, tick},
+		{"watched", &watchedRecorder{isWatched: true}, 0, tick},
+		{"unwatched", &watchedRecorder{}, 0, 5 * tick},
+		{"unwatched at a high bit rate", &watchedRecorder{}, quietBytes, tick},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			server, client := net.Pipe()
+			defer client.Close()
+			cfg := testConfig
+			cfg.Tick = tick
+			began := time.Now()
+			c := New(server, cfg, tt.watcher)
+			defer c.Close()
+			c.Accept()
+			c.in.w, c.handshakeLeft, c.in.totalBytes = 0, 0, tt.received // as after the handshake
+			time.Sleep(7 * time.Millisecond)
+			go func() { _, _ = c.Read(make([]byte, 100)) }()
+			if _, err := client.Write(make([]byte, 1)); err != nil {
+				t.Fatal(err)
+			}
+			if got := time.Since(began); got != tt.want {
+				t.Errorf("%s: read after %v, want %v", tt.name, got, tt.want)
+			}
+		})
+	}
 }

@@ -34,7 +34,10 @@ type session struct {
 	tap *ladder.Tap
 }
 
-var _ ingest.Rejecter = session{}
+var (
+	_ ingest.Rejecter               = session{}
+	_ interface{ IsWatched() bool } = session{} // see package rtmp
+)
 
 // Announce passes on the encoder's metadata.
 func (s session) Announce(a ingest.Announcement) {

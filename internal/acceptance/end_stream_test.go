@@ -21,9 +21,9 @@ import (
 // noiseInput is a minute of audio in which all frames differ.
 const noiseInput = "-f lavfi -i anoisesrc=r=48000:seed=1:d=60 "
 
-// firstTrackSums returns the checksums of the frames in a file's first track.
-func firstTrackSums(t *testing.T, file string) (sums []string) {
-	out, err := checksumCommand(t, "-i", file, "-map", "0:0").Output()
+// trackSums returns the checksums of the frames in a file's track, given as ffmpeg's stream specifier.
+func trackSums(t *testing.T, file, track string) (sums []string) {
+	out, err := checksumCommand(t, "-i", file, "-map", "0:"+track).Output()
 	fatalIf(t, err)
 	scanPacketSums(bytes.NewReader(out), func(p packetSum) { sums = append(sums, p.sum) })
 	return sums
@@ -108,10 +108,9 @@ func TestEndKeepsArrivedFrames(t *testing.T) {
 	ending.Wait()
 	testenv.Within(t, "ending all streams", time.Since(pressed), 2*time.Second)
 
-	encoded := map[string][]string{flv: firstTrackSums(t, flv), mp3: firstTrackSums(t, mp3), opus: firstTrackSums(t, opus)}
+	encoded := map[string][]string{flv: trackSums(t, flv, "0"), mp3: trackSums(t, mp3, "0"), opus: trackSums(t, opus, "0")}
 	for _, s := range sources {
-		v, _ := h.awaitVideo(s.uuid, "a replay", func(v video) bool { return isReplay(v) && len(v.StreamingPlaylists[0].Files) > 0 })
-		got, sent := firstTrackSums(t, v.StreamingPlaylists[0].Files[0].Download), encoded[s.file]
+		got, sent := trackSums(t, h.awaitDownload(s.uuid), "0"), encoded[s.file]
 		got = slices.DeleteFunc(got, func(sum string) bool { return !slices.Contains(sent, sum) }) // padding
 		first := slices.Index(sent, got[0])
 		t.Logf("%s: %d frames were sent 0.3 s before the press, and the replay ends with frame %d", s.name, s.beforeEnd, first+len(got))

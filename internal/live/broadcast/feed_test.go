@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 )
@@ -160,6 +161,21 @@ func TestGoLive(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFeedIsWatched(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRehearsal(t)
+		defer r.close()
+		atStart := r.feed.IsWatched()
+		time.Sleep(firstViewerWait)
+		later := r.feed.IsWatched()
+		preview, _ := r.hub.Stream(rehearsalID)
+		defer preview.Watch(live.ViewerOptions{}).Close()
+		if withViewer := r.feed.IsWatched(); !atStart || later || !withViewer {
+			t.Errorf("watched is %v at the start, %v later and %v with a viewer", atStart, later, withViewer)
+		}
+	})
 }
 
 func TestFeedDisconnects(t *testing.T) {

@@ -3,6 +3,7 @@ package repack
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"os/exec"
@@ -14,6 +15,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -112,6 +114,47 @@ func TestSilenceContinuesTheAudio(t *testing.T) {
 	}
 	if got := media.TicksToDuration(next, 44100) - end; (got - 200*time.Second).Abs() > 27*time.Millisecond {
 		t.Errorf("100 fillers last %v", got)
+	}
+}
+
+// A decoder ignores timestamps, so the fillers must hold as many samples as their timeline lasts.
+func TestDecodedSilenceFillsItsTime(t *testing.T) {
+	const rate, fillers = 48000, 10
+	aac, aacErr := codec.ParseAAC([]byte{0x11, 0x90})
+	opus, opusErr := codec.NewOpus(2)
+	mp3, mp3Err := codec.NewMP3([]byte{0xff, 0xfb, 0x94, 0x00})
+	if err := errors.Join(aacErr, opusErr, mp3Err); err != nil {
+		t.Fatal(err)
+	}
+	decodedSamples := func(file []byte) int64 {
+		return int64(len(clips.Convert(t, file, "-i input -ac 1 -f s8 -")))
+	}
+	for encoder, c := range map[string]media.Codec{"aac": aac, "libopus -frame_duration 60": opus, "libmp3lame": mp3} {
+		file := clips.Encode(t, "-f lavfi -i sine=r=48000:d=1 -ac 2 -c:a "+encoder+" -movflags empty_moov+default_base_moof+skip_trailer clip.mp4")
+		segment := file[bytes.Index(file, []byte("moof"))-4:]
+		f, err := NewFiller([]media.Track{{ID: 1, Codec: c, Timescale: rate}}, nil, segment, time.Second)
+		if err != nil {
+			t.Fatal(err)
+		}
+		before, next := decodedSamples(file), f.tracks[0].end
+		for n := uint32(1); n <= fillers; n++ {
+			data, err := f.Segment(n, 2*time.Second)
+			if err != nil {
+				t.Fatal(err)
+			}
+			file = append(file, data...)
+			for chunk := range media.Chunks(data) {
+				for s := range chunk.Samples() {
+					if s.DTS != next {
+						t.Fatalf("%s: filler %d has a frame at %d, want %d", c.Name(), n, s.DTS, next)
+					}
+					next += c.FrameTicks(rate)
+				}
+			}
+		}
+		if got, want := decodedSamples(file)-before, next-f.tracks[0].end; got != want || next < (1+2*fillers)*rate {
+			t.Errorf("%s: the fillers end at %d and decode to %d samples, want %d", c.Name(), next, got, want)
+		}
 	}
 }
 
