@@ -129,7 +129,7 @@ func TestDecodedSilenceFillsItsTime(t *testing.T) {
 	decodedSamples := func(file []byte) int64 {
 		return int64(len(clips.Convert(t, file, "-i input -ac 1 -f s8 -")))
 	}
-	for encoder, c := range map[string]media.Codec{"aac": aac, "libopus -frame_duration 60": opus, "libmp3lame": mp3} {
+	for encoder, c := range map[string]media.Codec{"aac": aac, "libopus -frame_duration 60": opus, "libmp3lame -q:a 5": mp3} {
 		file := clips.Encode(t, "-f lavfi -i sine=r=48000:d=1 -ac 2 -c:a "+encoder+" -movflags empty_moov+default_base_moof+skip_trailer clip.mp4")
 		segment := file[bytes.Index(file, []byte("moof"))-4:]
 		f, err := NewFiller([]media.Track{{ID: 1, Codec: c, Timescale: rate}}, nil, segment, time.Second)
