@@ -57,6 +57,7 @@ func TestBreaksKeepLipSync(t *testing.T) {
 	const video = "-c:v libx264 -preset ultrafast -x264-params bframes=3:b-adapt=0 "
 	breaks := testenv.Scale(3, 12)
 	n := node.Start(t, node.Options{Args: []string{"--srt", "127.0.0.1:0"}})
+	logInAsRoot(t, n).allowStreams(20)
 	for name, audio := range map[string]string{"AAC": "-c:a aac -aac_coder fast", "MP3": "-c:a libmp3lame", "Opus": "-c:a libopus"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

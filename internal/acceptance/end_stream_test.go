@@ -50,6 +50,7 @@ func TestEndKeepsArrivedFrames(t *testing.T) {
 	mp3 := clips.File(t, noiseInput+"-c:a libmp3lame -b:a 48k -write_xing 0 clip.mp3")
 	opus := clips.File(t, noiseInput+"-c:a libopus -b:a 32k -compression_level 0 clip.ogg")
 	h := newSite(t, node.Options{Args: []string{"--rtsp", "127.0.0.1:0", "--srt", "127.0.0.1:0", "--icecast", "127.0.0.1:0", "--webrtc", "127.0.0.1:0"}})
+	h.allowStreams(20)
 	camera := node.Start(t, node.Options{Lives: []string{"camera"}, Args: rtspFlags})
 
 	type source struct {

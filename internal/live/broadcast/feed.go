@@ -37,7 +37,10 @@ type Feed struct {
 	parent  media.LiveID // the stream whose breaks apply: stream, or the one that a language follows
 	request Request
 	session atomic.Pointer[Session]
-	next    *Session // takes over at the next Begin
+
+	// Split sets these for the next Begin. Until then, the padding of the current run may follow.
+	next          *Session
+	stopsSkipping bool // see Session.skippingSince
 
 	announced       vitals.Announcement
 	isLanguage      bool
@@ -87,11 +90,9 @@ func (f *Feed) Split(canStart bool) (bool, error) {
 		}
 		return f.next != nil, err
 	}
-	if since := current.skippingSince; !since.IsZero() && (canStart || now.Sub(since) > keyframeWait) {
-		current.skippingSince = time.Time{}
-		return true, nil
-	}
-	return false, nil
+	since := current.skippingSince
+	f.stopsSkipping = !since.IsZero() && (canStart || now.Sub(since) > keyframeWait)
+	return f.stopsSkipping, nil
 }
 
 // mayMove reports whether the feed must move, and can do so at the next frame.
@@ -218,7 +219,11 @@ func (f *Feed) IsLanguage() bool { return f.isLanguage }
 // Begin starts a run, on the next session if Split has opened one.
 func (f *Feed) Begin(b media.Begin) error {
 	f.completeMove()
-	return f.session.Load().Begin(b)
+	s := f.session.Load()
+	if f.stopsSkipping {
+		f.stopsSkipping, s.skippingSince = false, time.Time{}
+	}
+	return s.Begin(b)
 }
 
 // Unit calls Session.Unit on the current session.

@@ -62,13 +62,15 @@ func newRehearsal(t *testing.T) *rehearsal {
 }
 
 // send sends a frame per second. Each letter is a frame's payload, and capitals are keyframes.
+// Like a normalizer, it pads the end of each run, with ".".
 func (r *rehearsal) send(frames string) error {
 	for _, c := range []byte(frames) {
 		time.Sleep(time.Second)
 		isKey := c < 'a'
 		split, err := r.feed.Split(isKey)
 		if split {
-			err = r.feed.Begin(videoRun)
+			padding := media.Unit{Track: 1, DTS: r.frames, PTS: r.frames, Repeat: true, Payload: []byte(".")}
+			err = errors.Join(r.feed.Unit(padding), r.feed.Begin(videoRun))
 		}
 		if err != nil {
 			return err
@@ -215,10 +217,10 @@ func TestPause(t *testing.T) {
 		while string // the frames that are sent during the break
 		want  string
 	}{
-		{"between keyframes", "xXxYy", "AaBb"},
-		{"at a keyframe", "Xx", "AaBb"},
-		{"shorter than a keyframe interval", "x", "AaBb"},
-		{"longer than the longest break", "xX" + strings.Repeat("x", 600), "AaBb"},
+		{"between keyframes", "xXxYy", "Aa.Bb"},
+		{"at a keyframe", "Xx", "Aa.Bb"},
+		{"shorter than a keyframe interval", "x", "Aa.Bb"},
+		{"longer than the longest break", "xX" + strings.Repeat("x", 600), "Aa.Bb"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -282,8 +284,8 @@ func TestEndDuringPauseDisconnects(t *testing.T) {
 		if err := r.send("Yy"); !errors.Is(err, ErrExpelled) {
 			t.Errorf("got %v, want the encoder to be disconnected", err)
 		}
-		if got := r.broadcast(); got != "Aa" {
-			t.Errorf("broadcast %q, want %q", got, "Aa")
+		if got := r.broadcast(); got != "Aa." {
+			t.Errorf("broadcast %q, want %q", got, "Aa.")
 		}
 	})
 }

@@ -74,7 +74,7 @@ type Session struct {
 	shift            time.Duration // subtracted from timestamps if the cutter started in mid-run
 	talk             talkFlag
 	// skippingSince is set while the session drops its media, because a break began between two
-	// keyframes. Feed.Split clears it.
+	// keyframes. Its Feed clears it.
 	skippingSince time.Time
 
 	inDropout      atomic.Bool // this fallback is not recorded, because a show's source may return
