@@ -48,6 +48,7 @@ func TestEndKeepsArrivedFrames(t *testing.T) {
 	flv := clips.File(t, "-f lavfi -i testsrc2=160x90:r=25:d=60,noise=alls=20:allf=t "+noiseInput+
 		"-c:v libx264 -preset ultrafast -g 25 -b:v 200k -c:a aac -aac_coder fast -b:a 48k clip.flv")
 	mp3 := clips.File(t, noiseInput+"-c:a libmp3lame -b:a 48k -write_xing 0 clip.mp3")
+	aac := clips.File(t, noiseInput+"-c:a aac -aac_coder fast -b:a 48k clip.flv")
 	opus := clips.File(t, noiseInput+"-c:a libopus -b:a 32k -compression_level 0 clip.ogg")
 	h := newSite(t, node.Options{Args: []string{"--rtsp", "127.0.0.1:0", "--srt", "127.0.0.1:0", "--icecast", "127.0.0.1:0", "--webrtc", "127.0.0.1:0"}})
 	h.allowStreams(20)
@@ -79,8 +80,9 @@ func TestEndKeepsArrivedFrames(t *testing.T) {
 		client.send(opus)
 		return func() int { return int(client.sent.Load()) }
 	})
-	add("pulled camera", flv, func(uuid string, _ sourceInput) func() int {
-		sent := sendCounted(t, flv, "-f flv "+camera.PublishURL("camera"))
+	// With video, the other node would send everything up to a keyframe interval late.
+	add("pulled camera", aac, func(uuid string, _ sourceInput) func() int {
+		sent := sendCounted(t, aac, "-f flv "+camera.PublishURL("camera"))
 		_, err := camera.AwaitFile(waitContext(t), "camera", "master.m3u8")
 		fatalIf(t, err)
 		h.setCamera(uuid, playURL(t, camera, "", camera.ID("camera")))
@@ -109,7 +111,10 @@ func TestEndKeepsArrivedFrames(t *testing.T) {
 	ending.Wait()
 	testenv.Within(t, "ending all streams", time.Since(pressed), 2*time.Second)
 
-	encoded := map[string][]string{flv: trackSums(t, flv, "0"), mp3: trackSums(t, mp3, "0"), opus: trackSums(t, opus, "0")}
+	encoded := map[string][]string{}
+	for _, file := range []string{flv, mp3, aac, opus} {
+		encoded[file] = trackSums(t, file, "0")
+	}
 	for _, s := range sources {
 		got, sent := trackSums(t, h.awaitDownload(s.uuid), "0"), encoded[s.file]
 		got = slices.DeleteFunc(got, func(sum string) bool { return !slices.Contains(sent, sum) }) // padding

@@ -8,16 +8,16 @@ import (
 )
 
 const (
-	// A source's pace is measured over paceSteps sleeps of paceStep. A pause of the whole process
-	// then counts as one step, and is not mistaken for a time in which the source had nothing to send.
-	paceStep, paceSteps = 20 * time.Millisecond, 6
+	// A source's pace is measured over paceSteps sleeps of paceStep. A sleep counts for at most
+	// maxPaceStep, so that a pause of the whole process is not mistaken for a quiet source.
+	paceStep, maxPaceStep, paceSteps = 20 * time.Millisecond, 100 * time.Millisecond, 6
 	// backlogPace is the multiple of real time above which a source is delivering a backlog. Even a
 	// slow board reads a backlog several times faster.
-	backlogPace = 2
-	// maxQuietSteps is how long drain waits for a source's next frame.
-	maxQuietSteps = 25
-	// maxBacklogRounds limits how often the pace is measured, for a source that never slows down.
-	maxBacklogRounds = 16
+	backlogPace = 1.5
+	// quietTimeout is how long drain waits for a source's next frame.
+	quietTimeout = 500 * time.Millisecond
+	// backlogTimeout ends the wait for a source that never slows down.
+	backlogTimeout = 2 * time.Second
 	// handOverTimeout is how long a disconnected source has to pass on the media that it holds.
 	handOverTimeout = 2 * time.Second
 )
@@ -38,19 +38,26 @@ func (s *Session) drain(ctx context.Context) {
 
 // awaitBacklog returns when the source has caught up, sends nothing or has closed the session.
 func (s *Session) awaitBacklog(ctx context.Context) {
+	var waited time.Duration
+	sleep := func() {
+		start := time.Now()
+		s.wait(ctx, paceStep)
+		waited += min(max(time.Since(start), paceStep), maxPaceStep)
+	}
 	before := s.receivedNanos.Load()
-	for step := 0; s.receivedNanos.Load() == before; step++ {
-		if step == maxQuietSteps {
+	for s.receivedNanos.Load() == before {
+		if waited >= quietTimeout {
 			return
 		}
-		s.wait(ctx, paceStep)
+		sleep()
 	}
-	for range maxBacklogRounds {
+	for waited < backlogTimeout {
+		start := waited
 		for range paceSteps {
-			s.wait(ctx, paceStep)
+			sleep()
 		}
 		received := s.receivedNanos.Load()
-		if time.Duration(received-before) < backlogPace*paceSteps*paceStep {
+		if float64(received-before) < backlogPace*float64(waited-start) {
 			return
 		}
 		before = received

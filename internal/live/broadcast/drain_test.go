@@ -24,7 +24,7 @@ func TestEndKeepsWhatHasArrived(t *testing.T) {
 		{name: "stalled reader", stall: 400 * time.Millisecond, backlog: 50, deadline: time.Second},
 		{name: "latency buffer", held: 50, deadline: 200 * time.Millisecond},
 		{name: "silent source", stall: time.Hour, held: 5, deadline: 500 * time.Millisecond},
-		{name: "never slows down", backlog: always, deadline: 2 * time.Second},
+		{name: "never slows down", backlog: always, deadline: 2200 * time.Millisecond},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
