@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"net/http"
 	"testing"
@@ -71,15 +70,24 @@ func TestFullRadioKeepsBuffer(t *testing.T) {
 func TestEndDeliversDownloadedMedia(t *testing.T) {
 	for cause, wantsRest := range map[error]bool{broadcast.ErrExpelled: true, context.Canceled: false} {
 		synctest.Test(t, func(t *testing.T) {
-			origin := liveOrigin{newest: 10}
+			const duration = 15 * time.Second
 			ctx, stop := context.WithCancelCause(t.Context())
-			time.AfterFunc(time.Second, func() { stop(cause) })
+			time.AfterFunc(duration, func() { stop(cause) })
 			start, r := time.Now(), new(recorder)
-			_ = newSource(t, "/live.m3u8", origin.ServeHTTP).Run(ctx, r)
-			last := binary.BigEndian.Uint32(r.frames[len(r.frames)-1].Data[7:])
-			hasRest := int(last) == (origin.newest+1)*segmentFrames-1
-			if hasRest != wantsRest || r.skips(t) > 0 || time.Since(start) > time.Second {
-				t.Errorf("%v: the last frame is %d, after %v", cause, last, time.Since(start))
+			_ = newSource(t, "/live.m3u8", func(w http.ResponseWriter, request *http.Request) {
+				liveOrigin{newest: newestSegment(start)}.ServeHTTP(w, request)
+			}).Run(ctx, r)
+			if r.skips(t) > 0 || time.Since(start) > duration {
+				t.Errorf("%v: frames are missing, or Run took %v", cause, time.Since(start))
+			}
+			atEnd := 0
+			for _, frame := range r.frames {
+				if frame.Arrival.Sub(start) == duration {
+					atEnd++
+				}
+			}
+			if hasRest := atEnd >= 2*segmentFrames; hasRest != wantsRest {
+				t.Errorf("%v: %d frames were delivered at the end", cause, atEnd)
 			}
 		})
 	}
