@@ -66,10 +66,14 @@ func TestEndKeepsArrivedFrames(t *testing.T) {
 		sources = append(sources, &source{name: name, file: file, uuid: v.UUID, sent: sent})
 	}
 	addFFmpeg := func(name, file, options, protocol string) {
-		add(name, file, func(_ string, in sourceInput) func() int { return sendCounted(t, file, options+" "+in.field(protocol, "url")) })
+		add(name, file, func(_ string, in sourceInput) func() int {
+			return sendCounted(t, file, options+" "+in.field(protocol, "url"))
+		})
 	}
 	for range testenv.Scale(1, 8) {
-		add("RTMP", flv, func(_ string, in sourceInput) func() int { return sendCounted(t, flv, "-f flv "+in.studio.RTMPURL+"/"+in.key) })
+		add("RTMP", flv, func(_ string, in sourceInput) func() int {
+			return sendCounted(t, flv, "-f flv "+in.studio.RTMPURL+"/"+in.key)
+		})
 	}
 	addFFmpeg("SRT", flv, "-pes_payload_size 0 -f mpegts", "srt")
 	addFFmpeg("RTSP over TCP", flv, "-f rtsp -rtsp_transport tcp", "rtsp")

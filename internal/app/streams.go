@@ -185,7 +185,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		Config: n.cfg.Broadcast, Hub: n.hub, Claims: n.claims, Recorder: n.recorder, HasMemory: n.capacity.AdmitStream,
 		Register: n.languages, HasFallback: station.HasFallback(n.stations), BreakTimeout: n.languages.BreakTimeout,
 		PausedBroadcast: breaks.PausedBroadcast(n.settings),
-		NewCutter: n.newCutter, InUnrecordedTalk: n.library.InUnrecordedTalk, TalkStart: n.library.TalkStart,
+		NewCutter:       n.newCutter, InUnrecordedTalk: n.library.InUnrecordedTalk, TalkStart: n.library.TalkStart,
 		OnAir: func(s broadcast.Status) {
 			if n.relay != nil {
 				defer n.relay.StartDelay(s.ID)
