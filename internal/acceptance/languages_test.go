@@ -100,7 +100,7 @@ func TestListenerCrowd(t *testing.T) {
 	}
 	awaitFrames(1)
 	crowd := dialCrowd(h, h.node.URL(channel.WHEPURL), listenerCrowd-1, whepclient.Options{NoVideo: true, Discard: true})
-	awaitFrames(3)
+	awaitFrames(2)
 	crowd[0].Close()
 	awaitFrames(1)
 	packets := listener.Audio.Packets()

@@ -22,8 +22,9 @@ const (
 
 const (
 	// maxJoinDelay is how much audio may follow the first frame of a joined packet. That frame is
-	// delayed by as much.
-	maxJoinDelay = 40 * time.Millisecond
+	// delayed by as much, and a browser adds up to as much again, because it buffers at least one
+	// packet.
+	maxJoinDelay = 20 * time.Millisecond
 	// ptsTolerance allows for the rounding of timestamps. It is less than one sample.
 	ptsTolerance = 20 * time.Microsecond
 )

@@ -17,7 +17,7 @@ const (
 	// the same whatever its size, but joining adds latency.
 	minCrowd = 20
 	// joinTimeout is how long a packet waits to be joined if the source pauses.
-	joinTimeout = maxJoinDelay + 10*time.Millisecond
+	joinTimeout = 2 * maxJoinDelay
 	// listenerQueueFrames is the capacity of a feed's queue for its listeners, about a second.
 	listenerQueueFrames = 64
 )

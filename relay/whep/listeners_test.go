@@ -58,13 +58,13 @@ func TestJoining(t *testing.T) {
 		want    string // each packet's span, and when it was sent
 	}{
 		{"few listeners", false, []time.Duration{0, 20}, []byte{mono20}, 100, "0-20@0 20-40@20"},
-		{"crowd", true, []time.Duration{0, 20, 40, 60, 80, 100}, []byte{mono20}, 100, "0-60@40 60-120@100"},
-		{"short frames", true, []time.Duration{0, 10, 20, 30, 40}, []byte{mono10}, 50, "0-50@40"},
-		{"pause", true, []time.Duration{0, 20}, []byte{mono20}, 100, "0-40@50"},
-		{"lost packet", true, []time.Duration{0, 40, 60, 80}, []byte{mono20}, 100, "0-20@40 40-100@80"},
-		{"other mode", true, []time.Duration{0, 20, 40, 60}, []byte{mono20, stereo20, stereo20, stereo20}, 100, "0-20@20 20-80@60"},
+		{"crowd", true, []time.Duration{0, 20, 40, 60}, []byte{mono20}, 100, "0-40@20 40-80@60"},
+		{"short frames", true, []time.Duration{0, 10, 20}, []byte{mono10}, 50, "0-30@20"},
+		{"pause", true, []time.Duration{0}, []byte{mono20}, 100, "0-20@40"},
+		{"gap", true, []time.Duration{0, 30, 50}, []byte{mono20}, 100, "0-20@30 30-70@50"},
+		{"other mode", true, []time.Duration{0, 20, 40}, []byte{mono20, stereo20, stereo20}, 100, "0-20@20 20-60@40"},
 		{"already joined", true, []time.Duration{0, 40}, []byte{twoMono20}, 101, "0-40@0 40-80@40"},
-		{"large frames", true, []time.Duration{0, 20, 40}, []byte{mono20}, 500, "0-40@40 40-60@90"},
+		{"large frames", true, []time.Duration{0, 20}, []byte{mono20}, 600, "0-20@20 20-40@60"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			var frames []*frame
@@ -102,7 +102,7 @@ func TestJoinedAudioIsUnchanged(t *testing.T) {
 			}
 		}
 		play(t, original, true, func(_ int, fr *frame, _ time.Duration) { joined = append(joined, fr) })
-		if len(original) < 100 || len(joined) > len(original)*2/5 {
+		if len(original) < 100 || len(joined) > len(original)*3/5 {
 			t.Errorf("%s: %d packets were joined into %d", options, len(original), len(joined))
 		}
 		if want := decode(t, original); len(want) < 2*48000*2 || !slices.Equal(decode(t, joined), want) {
