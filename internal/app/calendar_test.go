@@ -55,6 +55,11 @@ func (s *scheduled) expect(live bool, when string) (status shape.Live) {
 		time.Sleep(media.TicksToDuration(e.samples, uint32(e.rate)))
 		err := e.Packet(ingest.Packet{Kind: media.Audio, Timescale: uint32(e.rate), DTS: e.ticks, PTS: e.ticks, Data: bytes.Clone(e.frame), Arrival: time.Now()})
 		e.ticks += e.samples
+		select {
+		case <-e.Done():
+			err = broadcast.ErrExpelled
+		default:
+		}
 		if err != nil {
 			s.disconnect()
 		}
