@@ -23,7 +23,7 @@ func New(lives *broadcast.Lives, l *ladder.Ladder, m *normalize.Metrics) ingest.
 		}
 		cfg := normalize.Config{Metrics: m, FillGaps: true, Resumed: s.Resumed(), OnUnreadable: s.Unreadable}
 		tap := l.Tap(s.StreamID())
-		return session{s, normalize.New(tappedSink{s, tap}, cfg), tap}, nil
+		return session{s, normalize.New(tappedSink{s, tap}, cfg), tap, newSpareHeader(s.PreviousAudio())}, nil
 	}
 }
 
@@ -31,7 +31,8 @@ func New(lives *broadcast.Lives, l *ladder.Ladder, m *normalize.Metrics) ingest.
 type session struct {
 	*broadcast.Feed
 	*normalize.Normalizer
-	tap *ladder.Tap
+	tap         *ladder.Tap
+	spareHeader *spareHeader
 }
 
 var (
@@ -50,6 +51,11 @@ func (s session) Announce(a ingest.Announcement) {
 func (s session) Packet(p ingest.Packet) error {
 	if p.Kind == media.Video && s.IsLanguage() {
 		return nil
+	}
+	if header, ok := s.spareHeader.before(p); ok {
+		if err := s.Normalizer.Packet(header); err != nil {
+			return err
+		}
 	}
 	err := s.Normalizer.Packet(p)
 	s.tap.Drain(s.Transcoded)

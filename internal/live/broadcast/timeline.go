@@ -13,6 +13,22 @@ import (
 // Resumed reports whether the session continues a broadcast that an earlier session started.
 func (s *Session) Resumed() bool { return s.resumed }
 
+// PreviousAudio returns the audio parameters of the encoder whose broadcast the feed continues. It
+// returns nil if there was none, or if its media is no longer in memory.
+func (f *Feed) PreviousAudio() media.Codec {
+	s := f.session.Load()
+	w := s.stream.Window(media.Main)
+	if !s.resumed || w == nil {
+		return nil
+	}
+	for _, segment := range slices.Backward(w.Retained()) {
+		if audio := segment.Init.Track(media.Audio); audio != nil && segment.Init.Reason != media.ReasonFallback {
+			return audio.Codec
+		}
+	}
+	return nil
+}
+
 // Flush calls the given function, which may add final units to the session even if the session has
 // been expelled.
 func (s *Session) Flush(flush func() error) {

@@ -148,6 +148,13 @@ func (c *AAC) Access(data []byte) (media.ParsedUnit, error) {
 	return media.ParsedUnit{Payload: data, Key: len(data) > 0}, nil
 }
 
+// Fits reports whether a raw frame starts with the element that the channel configuration calls for.
+// That tells mono from stereo. A frame does not reveal its sample rate.
+func (c *AAC) Fits(frame []byte) bool {
+	const elementShift = 5
+	return len(frame) > 0 && len(c.silence) > 0 && frame[0]>>elementShift == c.silence[0]>>elementShift
+}
+
 // Silence returns one silent frame for the channel configuration. The caller must not modify it.
 func (c *AAC) Silence() []byte { return c.silence }
 
