@@ -36,11 +36,16 @@ func (n *Normalizer) Flush() error {
 		// silence would get an HLS part of its own, and its duration would be counted twice.
 		extend(v.dts + v.duration + step)
 		missing := min(end*rate/videoTimescale-a.end, maxTrackSkewMillis*rate/1000)
-		if err := n.appendSilence((missing+a.frameTicks/2)/a.frameTicks, v.arrival); err != nil {
+		if err := n.appendSilence((missing+a.frameTicks-1)/a.frameTicks, v.arrival); err != nil {
 			return err
 		}
+		// hls.js starts the next run where the video ends, and browsers play its audio right after
+		// this run's. Any difference would add up, so shorten the repeated frames to fit exactly.
+		end = max(end, a.end*videoTimescale/rate)
+		remaining := end - v.dts - v.duration
+		step = remaining / ((remaining + step - 1) / step)
 	}
-	return n.repeatUntil(n.run.origin+end/ticksPerMilli, v.arrival)
+	return n.repeatUntil(n.run.origin+end/ticksPerMilli, step, v.arrival)
 }
 
 // padAudio extends audio with silence to a time in video ticks. It is used when video frames cannot

@@ -131,7 +131,7 @@ func (n *Normalizer) repeatIfVideoPaused(s *sample) error {
 	if s.arrival.Before(fill.backoffUntil) {
 		return nil
 	}
-	return n.repeatUntil(fill.overdueUntil, s.arrival)
+	return n.repeatUntil(fill.overdueUntil, v.repeatDuration(), s.arrival)
 }
 
 // resumeVideo fills the rest of a pause before the real frame that ends it.
@@ -140,21 +140,21 @@ func (n *Normalizer) resumeVideo(s *sample) error {
 		return nil
 	}
 	n.fill.still = nil
-	return n.repeatUntil(s.time, s.arrival)
+	return n.repeatUntil(s.time, n.video.repeatDuration(), s.arrival)
 }
 
 func (v *videoTrack) repeatDuration() int64 {
 	return min(max(v.duration, videoTimescale/60), maxRepeatDuration)
 }
 
-// repeatUntil extends video to a time on the encoder's clock, in milliseconds.
-func (n *Normalizer) repeatUntil(until int64, arrival time.Time) error {
+// repeatUntil extends video to a time on the encoder's clock, in milliseconds, with frames of the
+// given duration in ticks.
+func (n *Normalizer) repeatUntil(until, duration int64, arrival time.Time) error {
 	fill, v := &n.fill, &n.video
 	if gap := until - v.time - v.duration/ticksPerMilli; gap > maxTrackSkewMillis || gap > 2*jumpThresholdMillis && !fill.repeated {
 		return nil // the segmenter has already continued with audio alone
 	}
 	end := (until - n.run.origin) * ticksPerMilli
-	duration := v.repeatDuration()
 	for dts := v.dts + v.duration; dts+duration/2 <= end; dts += duration {
 		u := media.Unit{
 			Track: VideoTrack, DTS: dts, PTS: dts + fill.reorderDelay, Duration: duration,

@@ -131,7 +131,7 @@ func TestTracksArePaddedAtAReconnect(t *testing.T) {
 			t.Errorf("cut at %d: video is not presented from 0 to its last decode time", cut)
 		}
 		excess := media.TicksToDuration(a.DTS+a.Duration, 44100) - media.TicksToDuration(v.DTS+v.Duration, videoTimescale)
-		if run.audio[0].DTS != 0 || excess < -12*time.Millisecond || excess > 70*time.Millisecond {
+		if run.audio[0].DTS != 0 || excess.Abs() > time.Millisecond/2 {
 			t.Errorf("cut at %d: audio starts at %d and ends %v after video", cut, run.audio[0].DTS, excess)
 		}
 	}
