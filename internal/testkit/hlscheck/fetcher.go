@@ -219,6 +219,9 @@ func (f *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n i
 		if expectedDTS, ok := f.nextDTS[c.track]; ok && expectedDTS != c.dts {
 			f.checker.recordViolation(ruleTime, where, "track %d continues at %d, want %d", c.track, c.dts, expectedDTS)
 		}
+		if c.audioGaps > 0 {
+			f.checker.recordViolation(ruleTime, where, "%d audio frames from %d on hide a gap or an overlap in their durations", c.audioGaps, c.dts)
+		}
 		f.nextDTS[c.track] = c.dts + c.duration
 		if c.video {
 			video += c.length()

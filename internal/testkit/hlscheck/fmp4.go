@@ -20,6 +20,7 @@ type initSegment struct {
 type track struct {
 	video         bool
 	avc           bool
+	frameTicks    func(frame []byte) uint32 // an audio frame's decoded length; nil if unknown
 	timescale     uint32
 	codec         string // RFC 6381 string or its prefix; empty if unknown
 	width, height int
@@ -64,6 +65,7 @@ func parseInit(data []byte) (*initSegment, error) {
 				t.width, t.height = int(trak.Tkhd.Width>>16), int(trak.Tkhd.Height>>16)
 			}
 		case "soun":
+			t.frameTicks = audioFrameTicks(stsd)
 			if stsd.Mp4a != nil {
 				t.codec = "mp4a.40." // the object type is not checked
 			}
@@ -88,6 +90,8 @@ type chunk struct {
 	key         bool // a sample is an IDR picture, or marked as sync
 	independent bool // key is true, or a sample is a recovery point
 	checksum    [sha256.Size]byte
+	// audioGaps is how many audio frames have a duration other than their decoded length.
+	audioGaps int
 }
 
 func (c *chunk) length() time.Duration { return ticks(c.duration, c.timescale) }
@@ -155,6 +159,9 @@ func parseChunk(init *initSegment, f *mp4.Fragment) (c chunk, err error) {
 		c.duration += uint64(s.Dur)
 		if !t.video {
 			c.key, c.independent = true, true
+			if t.frameTicks != nil && t.frameTicks(s.Data) != s.Dur {
+				c.audioGaps++
+			}
 			continue
 		}
 		key, recovery := !mp4.DecodeSampleFlags(s.Flags).SampleIsNonSync, false
