@@ -40,7 +40,9 @@ func TestSourceRTSP(t *testing.T) {
 	)
 	basic := ffmpegRTSP("ffmpeg", "tcp", bFrames+aac)
 	basic.soak = false
-	testSources(t, basic,
+	dropouts := ffmpegRTSP("dropouts", "tcp", h264+"-c:a libopus")
+	dropouts.dropouts = true
+	testSources(t, basic, dropouts,
 		ffmpegRTSP("UDP", "udp", h264+aac),
 		ffmpegRTSP("H.265 and Opus", "tcp", h265+"-c:a libopus"),
 		ffmpegRTSP("LATM", "tcp", h264+aac, "-rtpflags", "latm"),

@@ -25,6 +25,12 @@ func TestSourceSRT(t *testing.T) {
 		withCodecs("MP2", "-c:v libx264 -preset ultrafast -c:a mp2"),
 		withCodecs("AC-3", "-c:v libx264 -preset ultrafast -c:a ac3"),
 		sourceCase{
+			name: "dropouts", soak: true, flags: flags, dropouts: true, wrongKey: "failed",
+			command: func(in sourceInput) []string {
+				return in.ffmpeg("-pes_payload_size", "0", "-f", "mpegts", in.field("srt", "url"))
+			},
+		},
+		sourceCase{
 			name: "GStreamer with a passphrase", soak: true, wrongKey: "(?i)error|warning",
 			flags: append(flags, "--srt-passphrase", "correct-horse-battery"),
 			command: func(in sourceInput) []string {

@@ -3,19 +3,19 @@
 package acceptance
 
 import (
-	"cmp"
+	"bytes"
 	"math"
 	"net/http"
-	"os/exec"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/clips"
+	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -29,6 +29,8 @@ type sourceCase struct {
 	// and AAC in clip.flv.
 	encode, file string
 	audioOnly    bool
+	// dropouts removes some of the clip's audio. The client must give each frame its own timestamp.
+	dropouts bool
 	// command returns the command line of a client that sends in.file in real time.
 	command func(in sourceInput) []string
 	// wrongKey matches the client's output after it has tried a wrong key.
@@ -79,7 +81,7 @@ func (h *site) studioOf(uuid string) (s studioReply) {
 
 func TestSourceRTMP(t *testing.T) {
 	testSources(t, sourceCase{
-		name: "ffmpeg", wrongKey: "invalid stream key",
+		name: "ffmpeg", dropouts: true, wrongKey: "invalid stream key",
 		command: func(in sourceInput) []string { return in.ffmpeg("-f", "flv", in.studio.RTMPURL+"/"+in.key) },
 	}, sourceCase{
 		name: "GStreamer", soak: true, wrongKey: "(?i)denied",
@@ -89,6 +91,24 @@ func TestSourceRTMP(t *testing.T) {
 				" flvmux name=m streamable=true ! rtmp2sink location=" + in.studio.RTMPURL + "/" + in.key)
 		},
 	})
+}
+
+// Some encoders send their AAC header only on their first connection.
+func TestReconnectWithoutAudioHeader(t *testing.T) {
+	parallel(t, 6*time.Second)
+	h := newSite(t, node.Options{})
+	v, w := h.createLive("No header", nil)
+	source, err := encoder.LoadFLV(bytes.NewReader(clips.Pulses{Seconds: 3}.Bytes(t)))
+	fatalIf(t, err)
+	first := encoder.Publisher{URL: w.address(), Source: encoder.Apply(source.Once(), encoder.Until(time.Second)), Abort: true}
+	fatalIf(t, first.Run(t.Context()))
+	h.waitFor("the stream is interrupted", func() bool { return h.studioOf(v.UUID).State == "interrupted" })
+
+	packets := slices.DeleteFunc(slices.Collect(source.Once()), func(p encoder.Packet) bool { return p.Type == encoder.Audio && p.IsHeader() })
+	second := encoder.Publisher{URL: w.address(), Source: slices.Values(packets)}
+	fatalIf(t, second.Run(t.Context()))
+	v, _ = h.awaitVideo(v.UUID, "a replay", func(v video) bool { return isReplay(v) && len(v.StreamingPlaylists[0].Files) > 0 })
+	checkPulses(t, v.StreamingPlaylists[0].Files[0].Download, false, 3, 1)
 }
 
 // testSources has each client try a wrong key, publish, lose its connection, reconnect and stop.
@@ -109,7 +129,11 @@ func (c sourceCase) run(t *testing.T) {
 	const partSeconds = 4
 	h := newSite(t, node.Options{Args: c.flags})
 	v, _ := h.createLive(c.name, nil)
-	in := sourceInput{file: pulseClip(t, c.file, c.encode, c.audioOnly), node: h.node, studio: h.studioOf(v.UUID)}
+	pulses := clips.Pulses{Seconds: 60, AudioOnly: c.audioOnly, Encode: c.encode, Name: c.file}
+	if c.dropouts {
+		pulses.Dropout = 100 * time.Millisecond
+	}
+	in := sourceInput{file: pulses.File(t), node: h.node, studio: h.studioOf(v.UUID)}
 	send := func(key string) *program {
 		in.key = key
 		args := c.command(in)
@@ -158,60 +182,35 @@ func (c sourceCase) run(t *testing.T) {
 // pulseClip writes a minute of black video and silence, with a flash and a beep in every second.
 func pulseClip(t *testing.T, name, encode string, audioOnly bool) string {
 	t.Helper()
-	const pulse = "'between(mod(t,1),0.519,0.719)'"
-	args := "-f lavfi -i sine=1000:r=48000:samples_per_frame=240,volume=4*" + pulse + ":eval=frame "
-	if !audioOnly {
-		args += "-f lavfi -i color=black:160x90:r=25,negate=enable=" + pulse + " -g 25 -pix_fmt yuv420p "
-	}
-	args += cmp.Or(encode, "-c:v libx264 -preset ultrafast -c:a aac -aac_coder fast -b:a 48k")
-	return clips.File(t, args+" -t 60 "+cmp.Or(name, "clip.flv"))
+	return clips.Pulses{Seconds: 60, AudioOnly: audioOnly, Encode: encode, Name: name}.File(t)
 }
 
-var (
-	beepStart   = regexp.MustCompile(`silence_end: ([\d.]+)`)
-	flashStart  = regexp.MustCompile(`black_end:([\d.]+)`)
-	decodeError = regexp.MustCompile(`\[(error|fatal)\].*`)
-)
-
-// checkPulses decodes a recording of pulseClip. It must have at least want pulses, a second apart
-// except at the given number of cuts, and each flash must be within 50 ms of its beep.
+// checkPulses decodes a recording of pulseClip, with its audio frames back to back. It must have at
+// least want pulses, a second apart except at the given number of cuts, and each flash must be
+// within 50 ms of its beep.
 func checkPulses(t *testing.T, url string, audioOnly bool, want, cuts int) {
 	t.Helper()
-	args := []string{"-v", "level+info", "-nostats", "-copyts", "-i", url, "-af", "silencedetect=n=-25dB:d=0.1"}
-	if !audioOnly {
-		args = append(args, "-vf", "blackdetect=d=0.1", "-enc_time_base:v", "-1") // frames that pad a cut are one tick apart
-	}
-	out, err := exec.CommandContext(waitContext(t), "ffmpeg", append(args, "-f", "null", "-")...).CombinedOutput()
-	if err != nil || decodeError.Match(out) {
-		t.Fatalf("decode %s: %v\n%s", url, err, out)
-	}
-	times := func(re *regexp.Regexp) (all []float64) {
-		for _, m := range re.FindAllSubmatch(out, -1) {
-			at, _ := strconv.ParseFloat(string(m[1]), 64)
-			all = append(all, at)
+	p, err := mediacheck.DecodePulses(waitContext(t), url)
+	fatalIf(t, err)
+	checkRhythm := func(pulses []time.Duration) {
+		var seconds []float64
+		for _, at := range pulses {
+			seconds = append(seconds, at.Seconds())
 		}
-		all = all[:max(0, len(all)-1)] // the filters also report the end of the file
-		if len(all) < want || countCuts(all) > cuts {
-			t.Fatalf("pulses at %v: want at least %d, a second apart except at %d cuts\n%s", all, want, cuts, out)
+		if len(pulses) < want || countCuts(seconds) > cuts {
+			t.Fatalf("pulses at %v: want at least %d, a second apart except at %d cuts", pulses, want, cuts)
 		}
-		return all
 	}
-	beeps := times(beepStart)
+	checkRhythm(p.Beeps)
 	if audioOnly {
 		return
 	}
-	flashes := times(flashStart)
+	checkRhythm(p.Flashes)
 	// A cut or the end can fall between a flash and its beep, which leaves one without the other.
-	var offsets []float64
-	for _, flash := range flashes {
-		if i := slices.IndexFunc(beeps, func(beep float64) bool { return math.Abs(beep-flash) <= 0.05 }); i >= 0 {
-			offsets = append(offsets, math.Round((beeps[i]-flash)*1000))
-		}
+	if err := p.CheckSync(50*time.Millisecond, want-cuts-1, cuts+1); err != nil {
+		t.Error(err)
 	}
-	if len(offsets) < len(flashes)-cuts-1 {
-		t.Errorf("audio and video differ by more than 50 ms: flashes at %v, beeps at %v", flashes, beeps)
-	}
-	t.Logf("audio follows video by %v ms", offsets)
+	t.Logf("audio follows video by %v", p.Offsets())
 }
 
 // countCuts counts the places where pulses are not a second apart. A cut can remove the B-frames
