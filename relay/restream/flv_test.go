@@ -8,7 +8,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/network/rtmp"
-	"shoal/segmenter/cmaf"
+	"shoal/internal/testkit/segments"
 )
 
 // The tracks of a run start and end at different times. Played back to back, the audio must still
@@ -40,7 +40,7 @@ func TestAudioIsContiguousAcrossRestarts(t *testing.T) {
 		return nil
 	}}
 	write := func(track uint32, dts, duration int64, payload byte, restart bool) {
-		data := cmaf.Chunk(nil, 1, track, dts, []cmaf.Sample{{Duration: duration, Sync: true, Payload: []byte{0, 0, 0, 1, payload}}})
+		data := segments.Chunk(track, dts, duration, []byte{0, 0, 0, 1, payload})
 		c := &media.Chunk{Track: track, DTS: dts, Duration: duration, Timescale: 48000, Independent: true, Data: data}
 		if err := m.write(live.Item{Init: init, Chunk: c, Restart: restart}); err != nil {
 			t.Fatal(err)

@@ -4,6 +4,7 @@ package segments
 
 import (
 	"shoal/internal/media"
+	"shoal/segmenter/cmaf"
 	"shoal/segmenter/cutter"
 )
 
@@ -13,4 +14,9 @@ type Cutter = cutter.Cutter
 // NewCutter returns a Cutter with the default settings.
 func NewCutter(id media.LiveID, epoch media.Epoch, at media.Position, out cutter.Output) *Cutter {
 	return cutter.New(id, epoch, at, out, cutter.Config{})
+}
+
+// Chunk returns a CMAF chunk with one frame at which decoding can start.
+func Chunk(track uint32, dts, duration int64, payload []byte) []byte {
+	return cmaf.Chunk(nil, 1, track, dts, []cmaf.Sample{{Duration: duration, Sync: true, Payload: payload}})
 }
