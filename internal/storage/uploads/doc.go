@@ -9,11 +9,11 @@
 // lost. A file that failed for a reason other than its contents is kept for a day, so that it can
 // be retried.
 //
-// H.264 and AAC are copied as they are, unless the video has long pauses. Everything else is
-// transcoded by ffmpeg to a constant frame rate, with limits on time, size and memory. The format
-// is detected from the file's first bytes and passed explicitly to ffmpeg, and ffmpeg is not
-// allowed to open any other input. A playlist that is disguised as a media file therefore has no
-// effect.
+// H.264 and AAC are copied as they are, unless the video has long pauses or the audio is in ADTS
+// frames. Everything else is transcoded by ffmpeg to a constant frame rate, with limits on time,
+// size and memory. The format is detected from the file's first bytes and passed explicitly to
+// ffmpeg, and ffmpeg is not allowed to open any other input. A playlist that is disguised as a
+// media file therefore has no effect.
 //
 // Files are sorted into lanes (separate queues) by the amount of work that they need, so a short
 // clip never waits for a day-long video. Within a lane, users take turns. Each lane processes one

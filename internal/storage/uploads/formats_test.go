@@ -119,6 +119,15 @@ func TestFrameRate(t *testing.T) {
 	}
 }
 
+func TestADTSIsNotCopied(t *testing.T) {
+	r := probeResult{Streams: []probedStream{{Kind: "audio", Codec: "aac", Profile: "LC", Channels: 2, SampleRate: "48000"}}}
+	for format, want := range map[string]bool{"mov": true, "flv": true, "mpegts": false, "aac": false} {
+		if _, copies, err := r.ffmpegArgs(format); err != nil || copies != want {
+			t.Errorf("%s: copies = %t, %v", format, copies, err)
+		}
+	}
+}
+
 func TestInterleaving(t *testing.T) {
 	for _, tt := range []struct {
 		version, audioDuration string

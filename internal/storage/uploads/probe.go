@@ -200,8 +200,13 @@ func (s *probedStream) deinterlaceFilter() string {
 	return ""
 }
 
-// canCopyAudio reports whether an audio stream can be copied.
-func (s *probedStream) canCopyAudio() bool {
+// canCopyAudio reports whether an audio stream in the given container can be copied.
+func (s *probedStream) canCopyAudio(format string) bool {
+	// In these formats, any frame can change the sample rate or channels, as television does between
+	// programs. A copy would keep the first frame's settings.
+	if format == "mpegts" || format == "aac" {
+		return false
+	}
 	return s.Codec == "aac" && s.Profile == "LC" && s.Channels <= 2 && slices.Contains([]string{"44100", "48000"}, s.SampleRate)
 }
 
@@ -244,7 +249,7 @@ func (r *probeResult) ffmpegArgs(format string) (args []string, copiesAnyStream 
 	}
 	if audio != nil {
 		args = append(args, "-map", audioInput+strconv.Itoa(audio.Index))
-		canCopy, encoder := audio.canCopyAudio(), "-c:a aac -b:a 160k -ac 2 -ar 48000"
+		canCopy, encoder := audio.canCopyAudio(format), "-c:a aac -b:a 160k -ac 2 -ar 48000"
 		if r.asMP3 && video == nil {
 			canCopy = audio.Codec == "mp3" && audio.Channels == 2 && audio.SampleRate == "44100"
 			encoder = "-c:a libmp3lame -b:a 160k -ac 2 -ar 44100"
