@@ -148,14 +148,13 @@ func TestDownload(t *testing.T) {
 	if len(f.Tracks) != 2 || f.Fragments == 0 {
 		t.Fatalf("mp4box: %+v", f)
 	}
-	// Gaps are expected where an epoch's tracks differ in length, and from rounding to another
-	// sample rate.
+	// The video has gaps where an epoch's tracks differ in length.
 	for _, c := range f.Errors {
 		var track uint32
 		var begins, ended int64
 		if _, err := fmt.Sscanf(c, "track %d: a fragment begins at %d, the one before ended at %d", &track, &begins, &ended); err != nil {
 			t.Errorf("mp4box: %s", c)
-		} else if hole := media.TicksToDuration(begins-ended, f.Tracks[track-1].Timescale); hole < 0 || hole > 150*time.Millisecond {
+		} else if hole := media.TicksToDuration(begins-ended, f.Tracks[track-1].Timescale); hole < 0 || hole > 150*time.Millisecond || track != 1 {
 			t.Errorf("mp4box: %s: a hole of %v", c, hole)
 		}
 	}

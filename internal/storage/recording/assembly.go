@@ -42,6 +42,8 @@ type placedChunk struct {
 	dstOffset    int64 // offset in the assembly, including any parameter sets
 	size         int64 // total size of the chunk's samples in bytes
 	hasParamSets bool  // parameter sets precede the samples
+
+	generated []byte // the samples, if they are not in the file
 }
 
 // Sizes in bytes of the boxes that an assembly writes.
@@ -65,6 +67,7 @@ func assemblySize(t tally, trackCount, paramSetBytes int) int64 {
 // read builds the assembly of a segment from its chunks' headers.
 func (a *assembly) read(s *scanner, piece *downloadPiece, e *entry) error {
 	a.begin(piece)
+	a.addSilence(piece, e)
 	var found tally
 	for at := e.Offset; at < e.end(); {
 		c, err := s.readChunkHeader(at, e.end())
@@ -91,7 +94,7 @@ func (a *assembly) read(s *scanner, piece *downloadPiece, e *entry) error {
 		a.placeBare()
 		return nil
 	}
-	a.size = assemblySize(found, len(a.tracks), len(piece.paramSets))
+	a.size = piece.sizeOf(e.total()) - piece.sizeOf(e.priorCounts)
 	return a.buildHeader(piece, e)
 }
 
@@ -166,21 +169,21 @@ func (a *assembly) buildHeader(piece *downloadPiece, e *entry) error {
 }
 
 // appendTraf appends the track's traf box, for samples that start at the given offset in the
-// assembly. An empty track gets a free box of the same size, so that the total size stays
+// assembly. An empty or muted track gets a free box of the same size, so that the total size stays
 // predictable.
 func (t *assembledTrack) appendTraf(b []byte, piece *downloadPiece, dataOffset int64) ([]byte, error) {
-	if len(t.samples) == 0 {
-		b = appendBoxHeader(b, trafBytes, "free")
-		return append(b, make([]byte, trafBytes-boxHeaderSize)...), nil
+	entriesSize := int64(len(t.samples)) * trunEntrySize
+	if len(t.samples) == 0 || t.mapping.track == mutedTrack {
+		b = appendBoxHeader(b, trafBytes+entriesSize, "free")
+		return append(b, make([]byte, trafBytes+entriesSize-boxHeaderSize)...), nil
 	}
 	outputTrack := t.mapping.track
-	shift := ticksCeil(piece.shift, outputTrack.timescale)
+	shift := ticksCeil(piece.shift, outputTrack.timescale) + t.mapping.offset
 	toOutputTime := func(dts int64) int64 { return rescale(dts, t.mapping.timescale, outputTrack.timescale) + shift }
 	outputDTS := toOutputTime(t.samples[0].dts)
 	if outputDTS < 0 {
 		return nil, fmt.Errorf("negative decode time: %w", ErrDamaged)
 	}
-	entriesSize := int64(len(t.samples)) * trunEntrySize
 	b = appendBoxHeader(b, trafBytes+entriesSize, "traf")
 	b = appendBoxHeader(b, tfhdBytes, "tfhd")
 	b = appendUint32s(b, tfhdBaseIsMoof|tfhdDescription, outputTrack.id, t.mapping.description)

@@ -14,10 +14,14 @@ func (m *MP4) Fingerprint() string {
 	for i := range m.pieces {
 		p := &m.pieces[i]
 		// Hash a run boundary only if it affects the download's bytes. That is the case at a
-		// discontinuity. It is also the case if sidx references cover several segments, because a
-		// reference never spans two runs.
-		if i == 0 || p.segmentsPerRef > 1 || !p.continues(&m.pieces[i-1]) {
-			fmt.Fprintln(h, p.run.Epoch, p.run.Index, p.run.First, p.offset, p.shift, p.begin, p.segmentsPerRef)
+		// discontinuity and where silence is inserted. It is also the case if sidx references cover
+		// several segments, because a reference never spans two runs.
+		if i > 0 && p.segmentsPerRef <= 1 && p.silence.frames == 0 && p.continues(&m.pieces[i-1]) {
+			continue
+		}
+		fmt.Fprintln(h, p.run.Epoch, p.run.Index, p.run.First, p.offset, p.shift, p.begin, p.segmentsPerRef)
+		if audio := p.audio(); audio != nil && (audio.offset != 0 || p.silence.frames > 0) {
+			fmt.Fprintln(h, audio.offset, p.silence.frames, p.silence.segments)
 		}
 	}
 	last := &m.pieces[len(m.pieces)-1].last

@@ -56,6 +56,7 @@ type runSpec struct {
 	step        time.Duration // of the wall clock
 	audioAhead  time.Duration // how much earlier audio starts than video
 	audioLonger int           // audio chunks after the last video frame
+	fallback    bool
 }
 
 func unhex(t testing.TB, s string) []byte {
@@ -74,6 +75,9 @@ func (k *runSpec) init(t testing.TB) *media.Init {
 		Epoch: media.Epoch{N: k.epoch}, Index: k.index, Segment: k.first, Discontinuity: true,
 		Date: date.Add(time.Duration(k.first)*2*time.Second + k.step), Start: k.start, Data: map[media.RenditionID][]byte{},
 	}
+	if k.fallback {
+		i.Reason = media.ReasonFallback
+	}
 	if k.avcC != "" {
 		c, err := codec.ParseH264(unhex(t, k.avcC))
 		if err != nil {
@@ -86,7 +90,7 @@ func (k *runSpec) init(t testing.TB) *media.Init {
 		if err != nil {
 			t.Fatal(err)
 		}
-		i.Tracks = append(i.Tracks, media.Track{ID: 2, Codec: c, Timescale: uint32(c.SampleRate()), Channels: 2})
+		i.Tracks = append(i.Tracks, media.Track{ID: 2, Codec: c, Timescale: uint32(c.SampleRate()), Channels: c.Channels()})
 	}
 	for _, r := range []media.RenditionID{media.Main, media.AudioOnly} {
 		var init fmp4.Init

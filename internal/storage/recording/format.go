@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -9,11 +10,21 @@ import (
 )
 
 // Format is a pair of video and audio codecs, such as "avc1" and "mp4a.40.2". Players can play
-// media of one Format as a single file, even if the resolution, video profile or sample rate
-// changes. The codec of a missing track is "".
+// media of one Format as a single file, even if the resolution or video profile changes. The codec
+// of a missing track is "".
 type Format struct {
 	Video string `json:"video,omitempty"`
 	Audio string `json:"audio,omitempty"`
+	// AAC is zero for other codecs. With AAC, the zero value matches any configuration, as in the
+	// formats that releases up to 0.5.0 stored.
+	AAC AACConfig `json:"aac,omitzero"`
+}
+
+// AACConfig holds the parameters that AAC frames do not carry, unlike those of MP3 and Opus. ffmpeg
+// reads them only from a file's first sample description, and so do the programs built on it.
+type AACConfig struct {
+	SampleRate int `json:"sampleRate"` // decoded, in Hz
+	Channels   int `json:"channels"`
 }
 
 // codecNames maps the codec identifiers in a Format to their common names.
@@ -35,7 +46,8 @@ func (f Format) String() string {
 	return strings.Join(names, ", ")
 }
 
-// format returns the codecs of the run.
+// format returns the run's format. The fallback matches any AAC configuration, so that a short
+// dropout does not split a replay; see isMutedIn.
 func (r *Run) format() (f Format) {
 	for codec := range strings.SplitSeq(r.Codecs, ",") {
 		if family, _, _ := strings.Cut(codec, "."); family == "mp4a" || family == "opus" {
@@ -44,32 +56,89 @@ func (r *Run) format() (f Format) {
 			f.Video = family
 		}
 	}
+	if r.Feed != FeedFallback {
+		f.AAC = r.aacConfig()
+	}
 	return f
 }
 
-// includes reports whether, for every track in o, f has the same codec.
+// aacConfig returns the zero value unless the run has AAC.
+func (r *Run) aacConfig() (c AACConfig) {
+	t := r.track(media.Audio)
+	if t == nil {
+		return c
+	}
+	for codec := range strings.SplitSeq(r.Codecs, ",") {
+		switch codec {
+		case "mp4a.40.2":
+			c.SampleRate = int(t.Timescale)
+		case "mp4a.40.5", "mp4a.40.29": // the timescale is the rate of HE-AAC's core
+			c.SampleRate = 2 * int(t.Timescale)
+		}
+	}
+	if c.SampleRate != 0 {
+		c.Channels = t.Channels
+	}
+	return c
+}
+
+// downloadAudio returns the AAC configuration of a download of the given runs. It is the source's,
+// or that of the first run if there is only the fallback.
+func (r *Recording) downloadAudio(runs []Run) (fallback AACConfig) {
+	for _, run := range runs {
+		c := run.aacConfig()
+		if c == (AACConfig{}) || r.Len(run) == 0 {
+			continue
+		}
+		if run.Feed != FeedFallback {
+			return c
+		}
+		fallback = cmp.Or(fallback, c)
+	}
+	return fallback
+}
+
+// isMutedIn reports whether a download with the given configuration has silence instead of the run's
+// audio. That applies to a fallback that would be decoded wrongly and spoil the rest of the file.
+func (r *Run) isMutedIn(download AACConfig) bool {
+	return r.Feed == FeedFallback && !matches(r.aacConfig(), download)
+}
+
+// matches reports whether two values are equal, or one of them is zero.
+func matches[T comparable](a, b T) bool {
+	var zero T
+	return a == b || a == zero || b == zero
+}
+
+// includes reports whether, for every track in o, f has the same codec and configuration.
 func (f Format) includes(o Format) bool {
-	return (o.Video == "" || o.Video == f.Video) && (o.Audio == "" || o.Audio == f.Audio)
+	return (o.Video == "" || o.Video == f.Video) && (o.Audio == "" || o.Audio == f.Audio) && matches(f.AAC, o.AAC)
+}
+
+// Fits reports whether media of both formats can be one file: they agree wherever both have a value.
+func (f Format) Fits(o Format) bool {
+	return matches(f.Video, o.Video) && matches(f.Audio, o.Audio) && matches(f.AAC, o.AAC)
+}
+
+// with returns f, with the values that it lacks taken from o.
+func (f Format) with(o Format) Format {
+	return Format{Video: cmp.Or(f.Video, o.Video), Audio: cmp.Or(f.Audio, o.Audio), AAC: cmp.Or(f.AAC, o.AAC)}
 }
 
 // Formats returns the formats of the main rendition in order of appearance. There is more than one
-// format only if a codec changes. A run with only audio or only video belongs to every format with
-// the same codec for that track.
+// format only if a codec or the AAC configuration changes. A run with only audio or only video
+// belongs to every format with the same codec for that track.
 func (r *Recording) Formats() (all []Format) {
 	for _, run := range r.Runs(media.Main) {
 		f := run.format()
-		if slices.ContainsFunc(all, func(o Format) bool { return o.includes(f) }) || r.Len(run) == 0 {
+		isListed := slices.ContainsFunc(all, func(o Format) bool { return o.with(f) == o && o.Fits(f) })
+		if isListed || r.Len(run) == 0 {
 			continue
 		}
-		// Look for a compatible format, whose codecs match wherever both formats have the track.
-		i := slices.IndexFunc(all, func(o Format) bool {
-			return (f.Video == "" || o.Video == "" || f.Video == o.Video) && (f.Audio == "" || o.Audio == "" || f.Audio == o.Audio)
-		})
-		if i < 0 {
-			all = append(all, f)
+		if i := slices.IndexFunc(all, f.Fits); i >= 0 {
+			all[i] = all[i].with(f)
 		} else {
-			// For each track, max picks the non-empty codec.
-			all[i] = Format{max(all[i].Video, f.Video), max(all[i].Audio, f.Audio)}
+			all = append(all, f)
 		}
 	}
 	return all

@@ -16,7 +16,7 @@ func TestFormats(t *testing.T) {
 		{avcC: avcC180},
 		{avcC: avcC180, aac: aac48},
 		{avcC: avcC180, aac: heAAC},
-		{avcC: avcC360, aac: aac44},
+		{avcC: avcC360, aac: aac48},
 	}
 	for i := range specs {
 		specs[i].epoch, specs[i].first, specs[i].segments = uint64(i+1), uint64(2*i+1), 2
@@ -58,6 +58,38 @@ func TestFormats(t *testing.T) {
 			if !slices.Equal(got, epochs) || copied.Duration(id) != view.Duration(id) {
 				t.Errorf("%s of %v has epochs %v and lasts %v, want %v and %v", id, formats[i], got, copied.Duration(id), epochs, view.Duration(id))
 			}
+		}
+	}
+}
+
+func TestAACConfigs(t *testing.T) {
+	const mono48, heAAC48 = "1188", "2b118800"
+	source := func(aac string) runSpec { return runSpec{aac: aac} }
+	fallback := func(aac string) runSpec { return runSpec{aac: aac, fallback: true} }
+	for name, tt := range map[string]struct {
+		specs []runSpec
+		want  string // each format, and its number of runs
+	}{
+		"back and forth":    {[]runSpec{source(aac48), source(aac44), source(aac48), source(aac44)}, "{48000 2}: 2; {44100 2}: 2; "},
+		"mono":              {[]runSpec{source(aac48), source(mono48)}, "{48000 2}: 1; {48000 1}: 1; "},
+		"HE-AAC":            {[]runSpec{source(heAAC48)}, "{48000 2}: 1; "},
+		"fallback":          {[]runSpec{source(aac48), fallback(aac44), source(aac48)}, "{48000 2}: 3; "},
+		"fallback at first": {[]runSpec{fallback(aac44), source(aac48), source(aac44)}, "{48000 2}: 2; {44100 2}: 2; "},
+	} {
+		for i := range tt.specs {
+			tt.specs[i].epoch, tt.specs[i].first, tt.specs[i].segments = uint64(i+1), uint64(i+1), 1
+		}
+		rec, _ := record(t, tt.specs...)
+		got := ""
+		for _, format := range rec.Formats() {
+			view, err := rec.Section(Section{Format: format})
+			if err != nil {
+				t.Fatal(err)
+			}
+			got += fmt.Sprintf("%v: %d; ", format.AAC, len(view.Runs(media.Main)))
+		}
+		if got != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
 	}
 }

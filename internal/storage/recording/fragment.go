@@ -23,7 +23,8 @@ const (
 	trunFlags      = 0x000400
 	trunOffset     = 0x000800
 
-	nonSync = 0x010000
+	nonSync           = 0x010000
+	independentSample = 0x02000000 // sample_depends_on 2
 )
 
 // Size limits in bytes. The smallest chunk is a moof with its required boxes and an empty mdat.

@@ -116,7 +116,7 @@ func FuzzInit(f *testing.F) {
 			return
 		}
 		var m movie
-		if _, err := m.addInit(i); err != nil {
+		if _, err := m.addInit(i, false); err != nil {
 			return
 		}
 		head, err := m.header(time.Hour)

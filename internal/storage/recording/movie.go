@@ -11,8 +11,8 @@ import (
 	"shoal/internal/media/codec"
 )
 
-// videoHandler is the handler type of video tracks (ISO/IEC 14496-12, section 12.1.2).
-const videoHandler = "vide"
+// Handler types of tracks (ISO/IEC 14496-12, sections 12.1.1 and 12.2.1).
+const videoHandler, audioHandler = "vide", "soun"
 
 // trackInit is a track's description in an init segment.
 type trackInit struct {
@@ -185,6 +185,10 @@ type outTrack struct {
 	entries   [][]byte  // the distinct sample entries of all runs
 }
 
+// mutedTrack receives the samples that a download leaves out. Their bytes stay in the file, because
+// its size is computed from the index, but no box refers to them.
+var mutedTrack = &outTrack{}
+
 // movie builds the header of a download.
 type movie struct {
 	ftyp, mvhd []byte
@@ -193,13 +197,18 @@ type movie struct {
 }
 
 // addInit merges the next run's init segment into the movie, and maps each of the run's tracks to a
-// track and sample entry of the movie. The movie has one track per handler type.
-func (m *movie) addInit(parsed *movieInit) ([]trackMapping, error) {
+// track and sample entry of the movie. The movie has one track per handler type. If mute is set,
+// the run's audio is mapped to mutedTrack.
+func (m *movie) addInit(parsed *movieInit, mute bool) ([]trackMapping, error) {
 	if m.ftyp == nil {
 		m.ftyp, m.mvhd, m.timescale = bytes.Clone(parsed.ftyp), bytes.Clone(parsed.mvhd), parsed.timescale
 	}
 	var mappings []trackMapping
 	for _, t := range parsed.tracks {
+		if mute && t.handler == audioHandler {
+			mappings = append(mappings, trackMapping{id: t.id, track: mutedTrack})
+			continue
+		}
 		trackIndex := slices.IndexFunc(m.tracks, func(output *outTrack) bool { return output.handler == t.handler })
 		if trackIndex < 0 {
 			t.trak, t.trex = bytes.Clone(t.trak), bytes.Clone(t.trex)
@@ -232,6 +241,7 @@ type trackMapping struct {
 	description uint32 // sample_description_index
 	timescale   uint32 // the recorded timescale
 	paramSets   []byte // parameter sets in sample format; nil unless H.264 or H.265
+	offset      int64  // added to decode times, in the download's timescale; see joinAudio
 }
 
 // parameterSets returns the parameter sets of an H.264 or H.265 sample entry (ISO/IEC 14496-15,

@@ -40,7 +40,7 @@ func (r *Recording) planMP3(id media.RenditionID) (m *MP4, info mpegaudio.Info, 
 	if slices.ContainsFunc(r.Runs(id), func(run Run) bool { return !run.isMP3() && r.Len(run) > 0 }) {
 		return nil, info, ErrNotMP3
 	}
-	if m, err = r.MP4(id); err != nil {
+	if m, _, err = r.planTimeline(id); err != nil {
 		return nil, info, err
 	}
 	for i := range m.pieces {
@@ -54,7 +54,7 @@ func (r *Recording) planMP3(id media.RenditionID) (m *MP4, info mpegaudio.Info, 
 	}
 	track := m.pieces[0].run.Tracks[0]
 	info.SampleRate, info.Channels = int(track.Timescale), track.Channels
-	m.sidx, m.size = nil, int64(len(info.Frame()))+info.Bytes
+	m.size = int64(len(info.Frame()))+info.Bytes
 	return m, info, nil
 }
 

@@ -34,7 +34,9 @@ type downloadPiece struct {
 	segmentCount int            // number of segments
 	last         entry          // the run's last index entry
 	start        time.Duration  // decode time of the first segment, as recorded
+	init         []byte         // the run's init segment
 	mappings     []trackMapping // one per track
+	silence      silence        // fills the hole before the run's audio
 	paramSets    []byte         // parameter sets to insert before each keyframe
 	bare         bool           // the download has the samples without any boxes
 
@@ -50,45 +52,62 @@ type downloadPiece struct {
 	firstReference int // index of its first sidx reference
 }
 
-// MP4 plans a download of the rendition as recorded so far. It reads only the init segment and two
-// index entries of each run. It returns ErrEmpty if there are no segments, and an error wrapping
-// ErrDamaged if a file is corrupt.
+// MP4 plans a download of the rendition as recorded so far. It reads the init segment and two index
+// entries of each run. If runs have to be joined, it also reads the chunk headers at their ends,
+// once. It returns ErrEmpty if there are no segments, and an error wrapping ErrDamaged if a file is
+// corrupt.
 func (r *Recording) MP4(id media.RenditionID) (*MP4, error) { return r.mp4(id, maxReferences) }
 
 // mp4 is like MP4, with a limit on the number of sidx references.
 func (r *Recording) mp4(id media.RenditionID, referenceLimit int) (*MP4, error) {
-	m := &MP4{dir: r.dir, remote: r.remote}
-	var output movie
-	for _, run := range r.Runs(id) {
-		p, err := m.planRun(run, &output)
-		if err != nil {
-			return nil, fmt.Errorf("plan download: %w", err)
-		}
-		if p.segmentCount > 0 {
-			m.pieces = append(m.pieces, *p)
-		}
+	m, output, err := r.planTimeline(id)
+	if err != nil {
+		return nil, err
 	}
-	if len(m.pieces) == 0 {
-		return nil, fmt.Errorf("download %s: %w", id, ErrEmpty)
+	if err := r.joinAudio(m); err != nil {
+		return nil, fmt.Errorf("plan download: %w", err)
 	}
-	mediaSize, err := m.layOut()
+	mediaSize, err := m.layOutBytes()
 	if err != nil {
 		return nil, fmt.Errorf("plan download: %w", err)
 	}
 	if m.head, err = output.header(m.duration); err != nil {
 		return nil, fmt.Errorf("plan download: %w", err)
 	}
-	if r.section.Modified != 0 {
-		m.modified = time.UnixMilli(r.section.Modified)
-	}
 	m.sidx = planSidx(m.pieces, output.tracks, referenceLimit)
 	m.size = m.mediaOffset() + mediaSize
 	return m, nil
 }
 
+// planTimeline returns a download whose pieces have their times and tracks, but no byte offsets.
+func (r *Recording) planTimeline(id media.RenditionID) (*MP4, *movie, error) {
+	m, output := &MP4{dir: r.dir, remote: r.remote}, &movie{}
+	runs := r.Runs(id)
+	audio := r.downloadAudio(runs)
+	for _, run := range runs {
+		p, err := m.planRun(run, output, run.isMutedIn(audio))
+		if err != nil {
+			return nil, nil, fmt.Errorf("plan download: %w", err)
+		}
+		if p.segmentCount > 0 {
+			m.pieces = append(m.pieces, *p)
+		}
+	}
+	if len(m.pieces) == 0 {
+		return nil, nil, fmt.Errorf("download %s: %w", id, ErrEmpty)
+	}
+	if err := m.layOutTimes(); err != nil {
+		return nil, nil, fmt.Errorf("plan download: %w", err)
+	}
+	if r.section.Modified != 0 {
+		m.modified = time.UnixMilli(r.section.Modified)
+	}
+	return m, output, nil
+}
+
 // planRun reads a run's tracks and its first and last entries. For an empty run, the piece has no
 // segments.
-func (m *MP4) planRun(run Run, output *movie) (*downloadPiece, error) {
+func (m *MP4) planRun(run Run, output *movie, mute bool) (*downloadPiece, error) {
 	idx, err := openIndex(m.dir, &run)
 	if err != nil {
 		return nil, err
@@ -115,19 +134,17 @@ func (m *MP4) planRun(run Run, output *movie) (*downloadPiece, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &downloadPiece{run: run, segmentCount: idx.entryCount, last: last, start: first.Start}
-	if p.mappings, err = output.addInit(parsed); err != nil {
+	p := &downloadPiece{run: run, segmentCount: idx.entryCount, last: last, start: first.Start, init: init}
+	if p.mappings, err = output.addInit(parsed, mute); err != nil {
 		return nil, fmt.Errorf("%s: %w", run.Name, err)
 	}
 	return p, nil
 }
 
-// layOut computes each piece's byte offset and time shift, and returns the total size of the media.
-func (m *MP4) layOut() (mediaSize int64, err error) {
-	seq := int64(1)
+// layOutTimes computes each piece's time shift, and the download's duration.
+func (m *MP4) layOutTimes() error {
 	for i := range m.pieces {
 		p := &m.pieces[i]
-		p.chooseParamSets()
 		sameEpoch := i > 0 && !p.run.Discontinuity && m.pieces[i-1].run.Epoch == p.run.Epoch
 		if sameEpoch || i > 0 && p.continues(&m.pieces[i-1]) {
 			p.shift = m.pieces[i-1].shift // continues on the same clock
@@ -141,16 +158,29 @@ func (m *MP4) layOut() (mediaSize int64, err error) {
 			}
 			m.pieces[i-1].end = p.begin
 		}
+		m.duration = max(m.duration, p.end)
+		if m.duration > math.MaxInt64/4 {
+			return fmt.Errorf("index of %s: times out of range: %w", p.run.Name, ErrDamaged)
+		}
+		if endTime := p.last.Date.Add(p.last.Duration); endTime.After(m.modified) {
+			m.modified = endTime
+		}
+	}
+	return nil
+}
+
+// layOutBytes computes each piece's byte offset, and returns the total size of the media.
+func (m *MP4) layOutBytes() (mediaSize int64, err error) {
+	seq := int64(1)
+	for i := range m.pieces {
+		p := &m.pieces[i]
+		p.chooseParamSets()
 		totals := p.last.total()
 		p.firstSequence, p.offset, p.size = seq, mediaSize, p.sizeOf(totals)
 		seq += totals.mediaSegments
 		mediaSize += p.size
-		m.duration = max(m.duration, p.end)
-		if p.size < 0 || mediaSize > math.MaxInt64/4 || m.duration > math.MaxInt64/4 || seq > math.MaxInt64/4 {
+		if p.size < 0 || mediaSize > math.MaxInt64/4 || seq > math.MaxInt64/4 {
 			return 0, fmt.Errorf("index of %s: totals out of range: %w", p.run.Name, ErrDamaged)
-		}
-		if endTime := p.last.Date.Add(p.last.Duration); endTime.After(m.modified) {
-			m.modified = endTime
 		}
 	}
 	return mediaSize, nil
@@ -173,7 +203,7 @@ func (p *downloadPiece) sizeOf(t tally) int64 {
 	if p.bare {
 		return t.payloadBytes
 	}
-	return assemblySize(t, len(p.mappings), len(p.paramSets))
+	return assemblySize(t, len(p.mappings), len(p.paramSets)) + p.silence.sizeIn(t)
 }
 
 // offsetOf returns a segment's offset from the start of the download's media.

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -113,7 +114,7 @@ func TestMP4(t *testing.T) {
 		name    string
 		specs   []runSpec
 		entries map[uint32]int // sample entries by track
-		hole    time.Duration  // longest allowed gap between a track's samples
+		hole    time.Duration  // longest allowed gap between video samples
 	}{
 		{"one run", []runSpec{{epoch: 1, avcC: avcC180, aac: aac48, first: 1, segments: 4}}, map[uint32]int{1: 1, 2: 1}, 0},
 		{"a clock that began long ago", []runSpec{{epoch: 1, avcC: avcC180, aac: aac48, first: 1, segments: 2, start: 50 * time.Hour}}, map[uint32]int{1: 1, 2: 1}, 0},
@@ -164,10 +165,13 @@ func TestMP4(t *testing.T) {
 				var end int64
 				for n, s := range got[id] {
 					hole := media.TicksToDuration(s.dts-end, scale)
-					if n > 0 && (s.dts < end || hole > tt.hole) {
+					if n > 0 && (s.dts < end || hole > tt.hole || kind == 2 && s.dts != end) {
 						t.Errorf("track %d, sample %d: it begins at %d, the one before ended at %d", id, n, s.dts, end)
 					}
 					end = s.dts + s.duration
+				}
+				got[id] = slices.DeleteFunc(got[id], isSilence)
+				for _, s := range got[id] {
 					payload = append(payload, s.payload...)
 				}
 				total = max(total, media.TicksToDuration(end, scale))
@@ -175,7 +179,7 @@ func TestMP4(t *testing.T) {
 					t.Errorf("track %d: the samples differ from those served", id)
 				}
 			}
-			if d := m.Duration() - total; d < -time.Millisecond || d > time.Millisecond {
+			if d := m.Duration() - total; d.Abs() > max(time.Millisecond, maxAudioOffset(len(all)-1)) {
 				t.Errorf("the samples last %v, but Duration is %v", total, m.Duration())
 			}
 			if got := media.TicksToDuration(file.Init.Moov.Mvex.Mehd.FragmentDuration, file.Init.Moov.Mvhd.Timescale); got < m.Duration() || got > m.Duration()+time.Millisecond {
@@ -222,6 +226,19 @@ func checkSidx(t *testing.T, b []byte, file *mp4.File, m *MP4) {
 	}
 }
 
+// maxAudioOffset returns how far a download may move the audio of run n: by rounding in the first
+// run, and by half a frame after a join.
+func maxAudioOffset(n int) time.Duration {
+	const rounding = 50 * time.Microsecond
+	if n == 0 {
+		return rounding
+	}
+	return 512*time.Second/44100 + rounding
+}
+
+// isSilence reports whether a sample was inserted. The recorded ones have at least 50 bytes.
+func isSilence(s sample) bool { return len(s.payload) < 50 }
+
 // checkSync checks that each run keeps its offset between audio and video.
 func checkSync(t *testing.T, file *mp4.File, got map[uint32][]sample, all [][]*media.Segment) {
 	t.Helper()
@@ -254,7 +271,7 @@ func checkSync(t *testing.T, file *mp4.File, got map[uint32][]sample, all [][]*m
 		if v != nil && a != nil {
 			before := v.Start() - a.Start()
 			after := media.TicksToDuration(byKind["vide"][video].dts, scale["vide"]) - media.TicksToDuration(byKind["soun"][audio].dts, scale["soun"])
-			if d := after - before; d < -50*time.Microsecond || d > 50*time.Microsecond {
+			if d := after - before; d.Abs() > maxAudioOffset(n) {
 				t.Errorf("run %d: the audio offset was %v and is now %v", n, before, after)
 			}
 		}
@@ -267,6 +284,8 @@ func TestReader(t *testing.T) {
 	r, _ := record(t,
 		runSpec{epoch: 1, avcC: avcC180, aac: aac48, first: 1, segments: 2},
 		runSpec{epoch: 2, avcC: avcC360, aac: aac48, first: 3, segments: 2},
+		runSpec{epoch: 3, avcC: avcC360, first: 5, segments: 2},
+		runSpec{epoch: 4, avcC: avcC360, aac: aac44, first: 7, segments: 1, fallback: true},
 	)
 	m, err := r.MP4(media.Main)
 	if err != nil {

@@ -121,6 +121,9 @@ func (r *Reader) readSegment(p []byte, offset int64) (int, error) {
 	}
 	c := &a.chunks[r.chunkIndex]
 	offset -= c.dstOffset
+	if c.generated != nil {
+		return copy(p, c.generated[offset:]), nil
+	}
 	if c.hasParamSets {
 		if offset < int64(len(r.piece.paramSets)) {
 			return copy(p, r.piece.paramSets[offset:]), nil

@@ -34,6 +34,7 @@ type Recording struct {
 	dirModTime time.Time      // the directory's modification time when it was last listed
 	listedAt   time.Time      // when it was last listed
 	hasher     weak.Pointer[hashState]
+	audioSpans map[string]cachedSpan // by the run's name, also in sections
 }
 
 // Open opens the recording in dir, and fails if the directory or an index cannot be read. It ignores

@@ -25,7 +25,7 @@ func (p Position) compare(o Position) int {
 type Section struct {
 	From Position `json:"from,omitzero"` // the first segment; zero for the beginning
 	To   Position `json:"to,omitzero"`   // the segment after the last; zero for the end
-	// Format, if set, leaves out the runs with other codecs.
+	// Format, if set, leaves out the runs of other formats.
 	Format Format `json:"format,omitzero"`
 	// Modified is when the section was chosen, in Unix milliseconds. It changes with every trim, so
 	// it also serves as a version.
@@ -150,7 +150,7 @@ type CutPoint struct {
 
 // CutPoints returns the start of every segment, in order, and the duration of the MP4.
 func (r *Recording) CutPoints() (all []CutPoint, end time.Duration, err error) {
-	m, err := r.MP4(media.Main)
+	m, _, err := r.planTimeline(media.Main)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -1,0 +1,171 @@
+package recording
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"shoal/internal/media"
+	"shoal/internal/media/repack"
+)
+
+// silence is the silent audio that a download inserts before a piece's own audio. It is spread
+// evenly over the piece's first segments. Times are in the timescale of the piece's audio.
+type silence struct {
+	frame      []byte
+	frameTicks int64
+	start      int64 // decode time of the first frame
+	frames     int64
+	segments   int64 // number of segments that share the frames
+}
+
+// framesIn returns the number of silent frames in the segments counted in t.
+func (s *silence) framesIn(t tally) int64 {
+	if s.frames == 0 {
+		return 0
+	}
+	return rescale(s.frames, uint32(s.segments), uint32(min(t.mediaSegments, s.segments)))
+}
+
+// sizeIn returns the bytes that the silence adds to the segments counted in t.
+func (s *silence) sizeIn(t tally) int64 {
+	return s.framesIn(t) * int64(trunEntrySize+len(s.frame))
+}
+
+// joinAudio makes each piece's audio start exactly where the previous audio ends. Players and
+// editors play audio frames back to back, so every hole would move the rest against the video.
+//
+// A hole is filled with whole frames of silence, and the piece's audio is moved by the remainder.
+// That is at most half a frame, and the next join corrects it. Video is not moved.
+func (r *Recording) joinAudio(m *MP4) error {
+	first := slices.IndexFunc(m.pieces, func(p downloadPiece) bool { return p.audio() != nil })
+	if first < 0 || !m.hasJoins() {
+		return nil
+	}
+	source := &m.pieces[first] // whose codec a piece without audio borrows
+	var joiner audioJoiner
+	for i := range m.pieces {
+		p := &m.pieces[i]
+		var span audioSpan
+		if p.audio() != nil {
+			source = p
+			var err error
+			if span, err = r.audioSpanOf(p); err != nil {
+				return err
+			}
+		} else {
+			borrowed := *source.audio()
+			borrowed.id = 0 // no chunk has this ID
+			p.mappings = append(p.mappings, borrowed)
+		}
+		if err := joiner.add(p, span, source.init); err != nil {
+			return fmt.Errorf("%s: %w", p.run.Name, err)
+		}
+	}
+	return nil
+}
+
+// hasJoins reports whether the download has more than one stretch of media.
+func (m *MP4) hasJoins() bool {
+	for i := 1; i < len(m.pieces); i++ {
+		if !m.pieces[i].continues(&m.pieces[i-1]) {
+			return true
+		}
+	}
+	return false
+}
+
+// audioJoiner places the audio of a download's pieces, in order.
+type audioJoiner struct {
+	previous *downloadPiece
+	hadAudio bool                   // the previous piece has audio of its own
+	end      int64                  // of the audio so far, in the download's audio timescale
+	codecs   map[uint32]media.Codec // by sample_description_index
+}
+
+// add places the next piece's audio. The init segment describes its codec.
+func (j *audioJoiner) add(p *downloadPiece, span audioSpan, init []byte) error {
+	audio := p.audio()
+	timescale := audio.track.timescale
+	shift := ticksCeil(p.shift, timescale)
+	hasAudio := span.segments > 0
+	if !hasAudio {
+		end := ticksCeil(p.end-p.shift, audio.timescale)
+		span = audioSpan{start: end, end: end, segments: min(p.last.total().mediaSegments, int64(p.segmentCount))}
+	}
+	switch {
+	case span.segments == 0: // the piece has only gaps
+		return nil
+	case hasAudio && j.previous == nil: // the start of the download
+	case hasAudio && j.hadAudio && p.continues(j.previous):
+		audio.offset = j.previous.audio().offset
+	default:
+		codec, err := j.codecOf(audio.description, init)
+		if err != nil {
+			return err
+		}
+		hole := span.start - rescale(j.end-shift, timescale, audio.timescale)
+		s := silence{frame: codec.Silence(), frameTicks: max(codec.FrameTicks(audio.timescale), 1), segments: span.segments}
+		s.frames = max(hole+s.frameTicks/2, 0) / s.frameTicks
+		s.start = span.start - s.frames*s.frameTicks
+		// Keep a hole of many minutes before one segment, which would take too much memory to fill.
+		if s.frame != nil && s.frames <= s.segments*maxSamples {
+			p.silence = s
+			audio.offset = j.end - shift - rescale(s.start, audio.timescale, timescale)
+		}
+	}
+	j.previous, j.hadAudio = p, hasAudio
+	j.end = rescale(span.end, audio.timescale, timescale) + shift + audio.offset
+	return nil
+}
+
+// codecOf returns the audio codec of an init segment that has the given sample description.
+func (j *audioJoiner) codecOf(description uint32, init []byte) (media.Codec, error) {
+	if c := j.codecs[description]; c != nil {
+		return c, nil
+	}
+	tracks, err := repack.Tracks(init)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	i := slices.IndexFunc(tracks, func(t media.Track) bool { return t.Kind() == media.Audio })
+	if i < 0 {
+		return nil, fmt.Errorf("no audio codec: %w", ErrDamaged)
+	}
+	if j.codecs == nil {
+		j.codecs = map[uint32]media.Codec{}
+	}
+	j.codecs[description] = tracks[i].Codec
+	return tracks[i].Codec, nil
+}
+
+// audio returns the mapping of the piece's audio track, or nil if it has none or is muted.
+func (p *downloadPiece) audio() *trackMapping {
+	for i := range p.mappings {
+		if p.mappings[i].track.handler == audioHandler {
+			return &p.mappings[i]
+		}
+	}
+	return nil
+}
+
+// addSilence adds a segment's share of the piece's silence. It precedes the segment's chunks.
+func (a *assembly) addSilence(p *downloadPiece, e *entry) {
+	s := &p.silence
+	from, to := s.framesIn(e.priorCounts), s.framesIn(e.total())
+	if from == to {
+		return
+	}
+	i := slices.IndexFunc(a.tracks, func(t assembledTrack) bool { return t.mapping.track.handler == audioHandler })
+	t := &a.tracks[i]
+	for n := from; n < to; n++ {
+		dts := s.start + n*s.frameTicks
+		t.samples = append(t.samples, timedSample{
+			fragmentSample: fragmentSample{size: uint32(len(s.frame)), flags: independentSample},
+			dts:            dts,
+			end:            dts + s.frameTicks,
+		})
+	}
+	data := bytes.Repeat(s.frame, int(to-from))
+	t.chunks = append(t.chunks, placedChunk{generated: data, size: int64(len(data))})
+}
