@@ -21,6 +21,15 @@ import (
 func (h *site) publishClips(name string, clips ...*encoder.Clip) video {
 	h.Helper()
 	v, in := h.createLive(name, map[string]any{"absenceTimeout": 600})
+	h.sendClips(v, in, clips...)
+	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
+	v, _ = h.awaitVideo(v.UUID, "a replay", isReplay)
+	return v
+}
+
+// sendClips is like publishClips for an existing stream, whose broadcast it leaves open.
+func (h *site) sendClips(v video, in ingestEndpoint, clips ...*encoder.Clip) {
+	h.Helper()
 	for _, clip := range clips {
 		packets := func(yield func(encoder.Packet) bool) {
 			for p := range clip.Once() {
@@ -32,9 +41,6 @@ func (h *site) publishClips(name string, clips ...*encoder.Clip) video {
 		fatalIf(h.T, (&encoder.Publisher{URL: in.address(), Source: packets}).Run(waitContext(h.T)))
 		h.awaitStudio(v.UUID, "interrupted", "")
 	}
-	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
-	v, _ = h.awaitVideo(v.UUID, "a replay", isReplay)
-	return v
 }
 
 // awaitVideoNamed returns the public video with a name.
@@ -132,8 +138,8 @@ func TestCodecChangeInOldReplay(t *testing.T) {
 		return len(own.Data) == 2
 	})
 	const private = 3
-	if part := own.Data[slices.IndexFunc(own.Data, func(o video) bool { return o.UUID != v.UUID })]; part.Name != "Show (AAC)" || part.Privacy.ID != private || part.Duration != 4 {
-		t.Errorf("the part includes trimmed audio, so it must be private; got %+v", part)
+	if part := own.Data[slices.IndexFunc(own.Data, func(o video) bool { return o.UUID != v.UUID })]; part.Name != "Show (AAC)" || part.Privacy.ID != private || part.Duration != 2 {
+		t.Errorf("the part must be trimmed too, and private because it may be the fallback; got %+v", part)
 	}
 	var trim struct{ Start, End float64 }
 	if h.mustCall(http.MethodGet, path, nil, &trim); math.Abs(trim.Start-4000) > 500 || math.Abs(trim.End-10000) > 500 {

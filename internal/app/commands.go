@@ -61,6 +61,7 @@ func commands(version string) *state.Registry {
 	podcasts.Register(reg)
 	trim.Register(reg)
 	trim.RegisterCuts(reg)
+	trim.RegisterSplits(reg)
 	shortlinks.Register(reg)
 	attendance.Register(reg)
 	stations.Register(reg)

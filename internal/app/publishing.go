@@ -14,6 +14,7 @@ import (
 	"shoal/internal/media/captions"
 	"shoal/internal/network/uplink"
 	"shoal/internal/storage/publishing"
+	"shoal/internal/storage/replica"
 	"shoal/relay/restream"
 	"shoal/relay/vod"
 )
@@ -23,7 +24,7 @@ func (n *outputs) attachPublishing() {
 	queue := publishing.New(publishing.Options{
 		Store:     n.publications(),
 		Catalog:   n.catalog,
-		Media:     publishedMedia{n},
+		Media:     publishedMedia{n: n, info: replica.NewMediaInfo(n.replicas)},
 		Restreams: restream.NewAccounts(n.settings),
 		Uplink:    &uplink.Background{Scheduler: n.uplink, IsLive: n.isAnyStreamLive},
 		Log:       n.log,
@@ -70,11 +71,20 @@ func (c retentionCatalog) DropRecording(ctx context.Context, video, reason strin
 }
 
 // publishedMedia implements publishing.Media.
-type publishedMedia struct{ n *outputs }
+type publishedMedia struct {
+	n    *outputs
+	info *replica.MediaInfo
+}
+
+// errUnsplit delays a copy, because other sites would play the file wrongly from the change on.
+var errUnsplit = errors.New("the replay changes format and has not been split yet")
 
 func (m publishedMedia) Download(w http.ResponseWriter, r *http.Request, v *catalog.Video) (err error) {
 	if len(v.Recordings) == 0 {
 		return catalog.ErrNotFound
+	}
+	if r.Method == http.MethodHead && m.info.Sizes(v.Recordings[0].Session).Mixed {
+		return errUnsplit
 	}
 	export := vod.Export{UUID: v.UUID, Height: v.Recordings[0].Height}
 	if auth.NeedsToken(v) {

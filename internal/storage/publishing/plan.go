@@ -19,7 +19,7 @@ type source struct {
 	name      string
 	privacy   catalog.Privacy // 0 if it has been deleted
 	automatic bool            // its channel is in destination.Automatic
-	media     string          // changes with a trim
+	media     string          // changes with a trim, or a split by AAC configuration
 	details   string          // changes with what remote.Server.Describe sends
 }
 

@@ -117,7 +117,8 @@ WITH automatic (channel) AS (
 		AND EXISTS (SELECT 1 FROM recording WHERE video_id = v.id)
 )
 SELECT l.uuid, coalesce(c.value, '{}'), coalesce(v.name, ''), coalesce(v.privacy, 0), coalesce(v.channel_id IN automatic, 0),
-	(SELECT json_group_array(json_array(r.session, r.duration / 1000, coalesce(t.start_at, 0), coalesce(t.end_at, 0)))
+	(SELECT json_group_array(json_array(r.session || coalesce(t.section -> '$.format.aac', ''), r.duration / 1000,
+			coalesce(t.start_at, 0), coalesce(t.end_at, 0)))
 		FROM recording r LEFT JOIN trim t USING (session) WHERE r.video_id = v.id),
 	json_array(v.name, v.description, v.tags, v.original, v.poster, v.language, v.licence, v.category, v.nsfw, v.download,
 		(SELECT group_concat(language || updated) FROM caption WHERE video_id = v.id))

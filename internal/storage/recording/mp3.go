@@ -54,7 +54,7 @@ func (r *Recording) planMP3(id media.RenditionID) (m *MP4, info mpegaudio.Info, 
 	}
 	track := m.pieces[0].run.Tracks[0]
 	info.SampleRate, info.Channels = int(track.Timescale), track.Channels
-	m.size = int64(len(info.Frame()))+info.Bytes
+	m.size = int64(len(info.Frame())) + info.Bytes
 	return m, info, nil
 }
 

@@ -26,6 +26,8 @@ type FileSizes struct {
 	MP3 bool `json:"mp3,omitempty"`
 	// MP3File is the size of the audio as an MP3 file. It is 0 for other codecs.
 	MP3File int64 `json:"mp3File,omitempty"`
+	// Mixed reports that the recording has several formats, so that it is yet to be split.
+	Mixed bool `json:"mixed,omitempty"`
 }
 
 // cachedSizes is the result of a remote lookup. It stays valid until the recording's replicas or
@@ -137,7 +139,7 @@ func fileSizes(rec *recording.Recording) FileSizes {
 	if err != nil {
 		return FileSizes{}
 	}
-	sizes := FileSizes{Main: main, Qualities: rec.Qualities()}
+	sizes := FileSizes{Main: main, Qualities: rec.Qualities(), Mixed: len(rec.Formats()) > 1}
 	sizes.MP3 = slices.ContainsFunc(rec.Runs(media.Main), func(run recording.Run) bool { return run.UsesTS() })
 	if audio, err := rec.MP4(media.AudioOnly); err == nil && rec.Summary().HasVideo {
 		sizes.Audio = audio.Size()

@@ -99,8 +99,10 @@ func (c *cut) open(ctx context.Context, videos *catalog.Catalog, open func(sessi
 		}
 		formats = append(formats, view.Formats()...)
 	}
-	if len(slices.Compact(formats)) > 1 {
-		return errCutCodecs
+	for _, f := range formats {
+		if slices.ContainsFunc(formats, func(o recording.Format) bool { return !f.Fits(o) }) {
+			return errCutCodecs
+		}
 	}
 	return nil
 }

@@ -15,8 +15,8 @@ import (
 
 var errCutChanged = &state.Refusal{Code: "constraint", Text: "One of the replays has changed. Reload the page and try again."}
 
-// RegisterCuts adds the current commands that move a cut and split a replay, and their table.
-// Register must be called too.
+// RegisterCuts adds the second versions of the commands that move a cut and split a replay, and their
+// table. Register must be called too.
 func RegisterCuts(reg *state.Registry) {
 	catalog.RegisterReplacements(reg)
 	reg.AddSince(state.CommandSet050, moveCutV2{}, splitReplayV2{})

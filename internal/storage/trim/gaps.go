@@ -6,7 +6,7 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// Gap is a period of a recording that a replay leaves out, because the period uses different codecs
+// Gap is a period of a recording that a replay leaves out, because the period has another format
 // (see Splitter).
 type Gap struct {
 	Start  time.Duration `json:"start"` // time in the whole recording

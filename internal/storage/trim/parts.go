@@ -2,28 +2,22 @@ package trim
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
-	"shoal/cluster/state"
 	"shoal/internal/storage/recording"
 )
 
 // commit copies each part of a split replay into a separate recording, and proposes the split
 // command. Several nodes may do this at the same time, and the first command wins. A proposal that
 // timed out may still be applied later, in which case restorePart copies the parts again.
-func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, cmd splitReplay) error {
+func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, cmd splitReplayV3) error {
 	defer s.Replicas.Wake()
 	if len(cmd.Parts) == 0 {
 		_, err := s.proposer.Propose(ctx, cmd)
 		return err
 	}
 	return s.copyParts(ctx, rec, cmd.Parts, func() error {
-		err := s.propose(ctx, splitReplayV2{cmd}, cmd.Parts[0].Session)
-		if errors.Is(err, state.ErrNotYet) {
-			return s.propose(ctx, cmd, cmd.Parts[0].Session)
-		}
-		return err
+		return s.propose(ctx, cmd, cmd.Parts[0].Session)
 	})
 }
 

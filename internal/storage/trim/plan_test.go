@@ -2,6 +2,7 @@ package trim
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"testing"
 	"time"
@@ -23,8 +24,12 @@ const oneSample = "\x00\x00\x00\x64moof\x00\x00\x00\x10mfhd\x00\x00\x00\x00\x00\
 	"\x00\x00\x00\x18trun\x01\x00\x02\x01\x00\x00\x00\x01\x00\x00\x00\x6c\x00\x00\x00\x01" +
 	"\x00\x00\x00\x09mdat\x00"
 
-// record writes a run of 2 s for each letter: o for Opus, a for AAC, and f for an AAC fallback. An
-// older release recorded the capital letters, and another node the dots.
+// sampleDurationOffset is the position of the duration in oneSample.
+const sampleDurationOffset = 48
+
+// record writes a run of 2 s for each letter: o for Opus, a for AAC, l for AAC at a lower sample
+// rate, and f for an AAC fallback. An older release recorded the capital letters, and another node
+// the dots.
 func record(t *testing.T, dir, runs string) *recording.Recording {
 	t.Helper()
 	check := func(err error) {
@@ -35,6 +40,8 @@ func record(t *testing.T, dir, runs string) *recording.Recording {
 	}
 	aac, err := codec.ParseAAC([]byte{0x11, 0x90})
 	check(err)
+	lowAAC, err := codec.ParseAAC([]byte{0x12, 0x10})
+	check(err)
 	opus, err := codec.NewOpus(2)
 	check(err)
 	for n, kind := range runs {
@@ -42,11 +49,14 @@ func record(t *testing.T, dir, runs string) *recording.Recording {
 			continue
 		}
 		track := media.Track{ID: 2, Codec: aac, Timescale: 48000, Channels: 2}
-		if unicode.ToLower(kind) == 'o' {
+		switch unicode.ToLower(kind) {
+		case 'o':
 			track.Codec = opus
+		case 'l':
+			track.Codec, track.Timescale = lowAAC, 44100
 		}
 		var header seekablebuffer.Buffer
-		check((&fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 2, TimeScale: 48000, Codec: track.Codec.SampleEntry()}}}).Marshal(&header))
+		check((&fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 2, TimeScale: track.Timescale, Codec: track.Codec.SampleEntry()}}}).Marshal(&header))
 		init := &media.Init{
 			Epoch: media.Epoch{N: uint64(n + 1)}, Segment: uint64(n), Date: time.Now(), Tracks: []media.Track{track},
 			Data: map[media.RenditionID][]byte{media.Main: bytes.Clone(header.Bytes())}, CountsFillers: unicode.IsLower(kind),
@@ -54,7 +64,8 @@ func record(t *testing.T, dir, runs string) *recording.Recording {
 		if kind == 'f' {
 			init.Reason = media.ReasonFallback
 		}
-		chunk := &media.Chunk{Track: 2, Duration: 96000, Timescale: 48000, Independent: true, Data: []byte(oneSample)}
+		chunk := &media.Chunk{Track: 2, Duration: 2 * int64(track.Timescale), Timescale: track.Timescale, Independent: true, Data: []byte(oneSample)}
+		binary.BigEndian.PutUint32(chunk.Data[sampleDurationOffset:], uint32(chunk.Duration))
 		p := &media.Part{Segment: init.Segment, Duration: 2 * time.Second, Size: len(chunk.Data), Chunks: []*media.Chunk{chunk}}
 		s := &media.Segment{
 			Number: init.Segment, Init: init, Date: init.Date, Discontinuity: true, Complete: true, Independent: true,
@@ -79,6 +90,10 @@ func TestPlanSplit(t *testing.T) {
 		"off":   `2s "0:00 One" false`,
 		"ffo":   `2s "0:00 Two" false`,
 		"ooaff": `4s "0:00 One" false AAC "0:00 Two"`,
+		// Only a sample rate that differs is named.
+		"alalala": `8s "0:00 One\n0:02 Two" false 44.1 kHz "0:00 One\n0:02 Two"`,
+		"aalo":    `4s "0:00 One" false 44.1 kHz "0:00 Two" Opus "0:00 Two"`,
+		"ooal":    `4s "0:00 One" false AAC, 48 kHz "0:00 Two" AAC, 44.1 kHz "0:00 Two"`,
 		// The AAC may be a fallback, whether or not the stream still has one.
 		"OAA":  `2s "0:00 One" true AAC "0:00 One\n0:02 Two"`,
 		"ffO":  `2s "0:00 Two" true`, // after a rollover

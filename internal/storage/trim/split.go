@@ -19,9 +19,9 @@ import (
 // The last argument is true if some runs do not record whether they came from the source or the
 // fallback. In that case chooseFormat picks the first format that may have come from the source,
 // because a broadcast never starts with the fallback.
-func chooseFormat(rec *recording.Recording, section recording.Section, hasUnmarkedRuns bool) (kept recording.Format, keptSummary recording.Summary, err error) {
+func chooseFormat(rec *recording.Recording, formats []recording.Format, section recording.Section, hasUnmarkedRuns bool) (kept recording.Format, keptSummary recording.Summary, err error) {
 	var maxDuration time.Duration
-	for _, section.Format = range rec.Formats() {
+	for _, section.Format = range formats {
 		view, err := rec.Section(section)
 		if err != nil {
 			return kept, keptSummary, err
@@ -37,65 +37,138 @@ func chooseFormat(rec *recording.Recording, section recording.Section, hasUnmark
 	return kept, keptSummary, nil
 }
 
+// splitSource is the untrimmed video that is to be split. After an earlier split, it is already
+// limited to a pair of codecs.
+type splitSource struct {
+	rec    *recording.Recording // the whole recording
+	trim   Trim
+	points []recording.CutPoint
+	length time.Duration
+	// description is the video's base description, whose chapters are relative to descriptionStart.
+	description      string
+	descriptionStart time.Duration
+}
+
 // timeline describes a recording that is limited to one format.
 type timeline struct {
+	format recording.Format
+	view   *recording.Recording
 	points []recording.CutPoint
 	length time.Duration
 	gaps   Gaps
+	// description has the chapters in this timeline, relative to descriptionStart.
+	description      string
+	descriptionStart time.Duration
 }
 
-// convertChapters converts a description's chapter times to this timeline. The input times are
-// relative to the given start time in the whole recording. The converted times are relative to the
-// returned start time.
-func (tl timeline) convertChapters(description string, start, recordingLength time.Duration) (string, time.Duration) {
-	newStart := tl.gaps.ToReplayTime(start)
-	return remapChapters(description, func(t time.Duration) time.Duration { return tl.gaps.ToReplayTime(start+t) - newStart }, recordingLength), newStart
+// timelineOf returns the timeline of one of the source's formats.
+func (s *splitSource) timelineOf(format recording.Format) (tl timeline, err error) {
+	tl.format = format
+	if tl.view, err = s.rec.Section(recording.Section{Format: format}); err != nil {
+		return tl, err
+	}
+	if tl.points, tl.length, err = tl.view.CutPoints(); err != nil {
+		return tl, fmt.Errorf("read cut points: %w", err)
+	}
+	newGaps := findGaps(s.points, tl.points, s.length, tl.length)
+	tl.descriptionStart = newGaps.ToReplayTime(s.descriptionStart)
+	convert := func(t time.Duration) time.Duration {
+		return newGaps.ToReplayTime(s.descriptionStart+t) - tl.descriptionStart
+	}
+	tl.description = remapChapters(s.description, convert, s.length)
+
+	// Captions have the times of the whole broadcast, so the stored gaps include the earlier ones.
+	broadcast := slices.Clone(s.points)
+	for i := range broadcast {
+		broadcast[i].Time = s.trim.Gaps.ToRecordingTime(broadcast[i].Time)
+	}
+	tl.gaps = findGaps(broadcast, tl.points, s.trim.Gaps.ToRecordingTime(s.length), tl.length)
+	return tl, nil
+}
+
+// trimmed returns the command that applies the source's trim to a timeline. It lacks the session
+// and the old description, and its duration is 0 if the trim leaves nothing.
+func (s *splitSource) trimmed(tl timeline, origin string) (setTrim, error) {
+	section := recording.Section{From: s.trim.Section.From, To: s.trim.Section.To, Format: tl.format}
+	limited := section
+	limited.Limited, limited.Limit = s.trim.Section.Limited, s.trim.Section.Limit
+	view, err := s.rec.Section(limited)
+	if err != nil {
+		return setTrim{}, err
+	}
+	trim := setTrim{
+		Section:         storedSection{Section: section, Gaps: tl.gaps, Origin: origin}.encode(),
+		Duration:        view.Summary().Duration,
+		BaseDescription: tl.description,
+		BaseStart:       tl.descriptionStart,
+	}
+	trim.Start, trim.End = tl.bounds(section)
+	trim.NewDescription = shiftChapters(tl.description, tl.descriptionStart-trim.Start, trim.Duration, tl.length)
+	return trim, nil
+}
+
+// addPart adds a new video for a timeline to the command. If the replay is trimmed, so is the part.
+func (s *splitSource) addPart(cmd *splitReplayV3, tl timeline, label string) error {
+	origin := cmd.Trim.Session
+	part := replayPart{
+		Video: uuid.NewString(), Session: uuid.NewString(), Label: label, format: tl.format,
+		Section:     storedSection{Section: recording.Section{Format: tl.format}, Gaps: tl.gaps, Origin: origin}.encode(),
+		Description: shiftChapters(tl.description, tl.descriptionStart, tl.length, tl.length),
+	}
+	cmd.Parts = append(cmd.Parts, part)
+	if s.trim.Start+s.trim.End == 0 {
+		return nil
+	}
+	trim, err := s.trimmed(tl, origin)
+	if err != nil {
+		return err
+	}
+	if trim.Duration == 0 {
+		cmd.Private = true // the owner has trimmed all of this part away
+		return nil
+	}
+	trim.Session, trim.OldDescription = part.Session, part.Description
+	cmd.PartTrims = append(cmd.PartTrims, trim)
+	return nil
 }
 
 // planSplit returns the command that splits a replay by format. The caller must still copy the
 // media of the command's parts. No part is created for a format that occurs only in fallback media.
-func planSplit(v *catalog.Video, rec *recording.Recording, current Trim) (cmd splitReplay, err error) {
-	hasUnmarkedRuns := slices.ContainsFunc(rec.Runs(media.Main), func(r recording.Run) bool { return r.Feed == "" })
-	kept, keptSummary, err := chooseFormat(rec, current.Section, hasUnmarkedRuns)
+func planSplit(v *catalog.Video, rec *recording.Recording, current Trim) (cmd splitReplayV3, err error) {
+	untrimmed, err := rec.Section(recording.Section{Format: current.Section.Format})
 	if err != nil {
 		return cmd, err
 	}
-	allPoints, recordingLength, err := rec.CutPoints()
+	formats := untrimmed.Formats()
+	hasUnmarkedRuns := slices.ContainsFunc(untrimmed.Runs(media.Main), func(r recording.Run) bool { return r.Feed == "" })
+	kept, keptSummary, err := chooseFormat(rec, formats, current.Section, hasUnmarkedRuns)
 	if err != nil {
+		return cmd, err
+	}
+	source := splitSource{rec: rec, trim: current}
+	if source.points, source.length, err = untrimmed.CutPoints(); err != nil {
 		return cmd, fmt.Errorf("read cut points: %w", err)
 	}
-	cmd = splitReplay{
-		Trim:     setTrim{Session: v.Recordings[0].Session, Duration: keptSummary.Duration, OldDescription: v.Description},
-		Modified: current.Section.Modified, Kept: tracksOf(keptSummary),
-		// The new parts are private if they could reveal media that the owner trimmed away, or if
-		// they may consist of fallback media.
-		Private: current.Start+current.End > 0 || current.Section.Limited || hasUnmarkedRuns,
+	source.description, source.descriptionStart = current.baseDescription(v, source.length)
+
+	keptTimeline, err := source.timelineOf(kept)
+	if err != nil {
+		return cmd, err
 	}
-	base, start := current.baseDescription(v, recordingLength)
-	for _, format := range rec.Formats() {
-		view, err := rec.Section(recording.Section{Format: format})
+	if cmd.Trim, err = source.trimmed(keptTimeline, current.Origin); err != nil {
+		return cmd, err
+	}
+	cmd.Trim.Session, cmd.Trim.OldDescription = v.Recordings[0].Session, v.Description
+	cmd.Modified, cmd.Kept = current.Section.Modified, tracksOf(keptSummary)
+	// The new parts are private if they could reveal a hidden talk, or may consist of fallback media.
+	cmd.Private = current.Section.Limited || hasUnmarkedRuns
+	for _, format := range formats {
+		tl, err := source.timelineOf(format)
+		if err == nil && format != kept && tl.view.SourceDuration(kept) > 0 {
+			err = source.addPart(&cmd, tl, label(format, kept, formats))
+		}
 		if err != nil {
 			return cmd, err
-		}
-		var tl timeline
-		if tl.points, tl.length, err = view.CutPoints(); err != nil {
-			return cmd, fmt.Errorf("read cut points: %w", err)
-		}
-		tl.gaps = findGaps(allPoints, tl.points, recordingLength, tl.length)
-		description, descriptionStart := tl.convertChapters(base, start, recordingLength)
-		if format == kept {
-			section := recording.Section{From: current.Section.From, To: current.Section.To, Format: format}
-			cmd.Trim.Section = storedSection{Section: section, Gaps: tl.gaps}.encode()
-			cmd.Trim.Start, cmd.Trim.End = tl.bounds(section)
-			cmd.Trim.BaseDescription, cmd.Trim.BaseStart = description, descriptionStart
-			cmd.Trim.NewDescription = shiftChapters(description, descriptionStart-cmd.Trim.Start, cmd.Trim.Duration, tl.length)
-		} else if view.SourceDuration(kept) > 0 {
-			p := replayPart{
-				Video: uuid.NewString(), Session: uuid.NewString(), Label: format.String(), format: format,
-				Section:     storedSection{Section: recording.Section{Format: format}, Gaps: tl.gaps, Origin: cmd.Trim.Session}.encode(),
-				Description: shiftChapters(description, descriptionStart, tl.length, tl.length),
-			}
-			cmd.Parts = append(cmd.Parts, p)
 		}
 	}
 	return cmd, nil

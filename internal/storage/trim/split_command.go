@@ -114,3 +114,27 @@ func (c splitReplayV2) Apply(tx *state.Tx) (any, error) {
 	_, err = tx.Exec(`UPDATE recording SET bytes = ? WHERE session = ?`, bytes, c.Trim.Session)
 	return nil, err
 }
+
+// RegisterSplits adds the current command that splits a replay. Register must be called too.
+func RegisterSplits(reg *state.Registry) { reg.AddSince(state.CommandSet060, splitReplayV3{}) }
+
+// splitReplayV3 is like splitReplayV2, and also trims the parts. Its formats have an AAC
+// configuration, which earlier releases would ignore.
+type splitReplayV3 struct {
+	splitReplay
+	PartTrims []setTrim `json:"partTrims,omitempty"`
+}
+
+func (splitReplayV3) Kind() string { return "trim.split/3" }
+
+func (c splitReplayV3) Apply(tx *state.Tx) (any, error) {
+	if _, err := (splitReplayV2{c.splitReplay}).Apply(tx); err != nil {
+		return nil, err
+	}
+	for _, trim := range c.PartTrims {
+		if _, err := trim.Apply(tx); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}

@@ -20,6 +20,25 @@ func splitScriptV2(t *testing.T, db *fsmtest.State) {
 	splitTwice(t, db, "1000", func(c splitReplay) state.Command { return splitReplayV2{c} })
 }
 
+func TestCorpusOfSplits(t *testing.T) {
+	registerAll := func(reg *state.Registry) {
+		register(reg)
+		RegisterSplits(reg)
+	}
+	fsmtest.CorpusOf(t, "testdata/splits", *update, registerAll, RegisterSplits, fsmtest.Script{Name: "split-10", Run: splitScriptV3})
+}
+
+func splitScriptV3(t *testing.T, db *fsmtest.State) {
+	splitTwice(t, db, "1000", func(c splitReplay) state.Command {
+		cmd := splitReplayV3{splitReplay: c}
+		for _, p := range c.Parts {
+			trim := setTrim{Session: p.Session, Section: `{"from":{"number":3}}`, Start: 5, Duration: p.Duration}
+			cmd.PartTrims = append(cmd.PartTrims, trim)
+		}
+		return cmd
+	})
+}
+
 // splitTwice takes two parts of 300 bytes from a replay of 1000.
 func splitTwice(t *testing.T, db *fsmtest.State, wantBytes string, command func(splitReplay) state.Command) {
 	const uuid = "00000000-0000-4000-8000-00000000000"

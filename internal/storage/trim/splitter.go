@@ -32,8 +32,8 @@ type Replicas interface {
 	Wake()
 }
 
-// Splitter turns a replay whose codec changes into one replay per format (combination of codecs),
-// because most players stop at such a change. The additional replays are called parts. It checks
+// Splitter turns a replay whose format changes into one replay per format (see recording.Format),
+// because most players fail at such a change. The additional replays are called parts. It checks
 // the recordings on this node, and the recordings that viewers play from the bucket. All exported
 // fields are required.
 type Splitter struct {
@@ -162,10 +162,11 @@ func (s *Splitter) publishFailures() {
 	s.failedSplits = byVideo
 }
 
-// split splits a session's replay by format, if the range that viewers see has a codec change.
+// split splits a session's replay by format, if the range that viewers see has several.
+// That can be so after an earlier split, because releases up to 0.5.0 only compared codecs.
 func (s *Splitter) split(ctx context.Context, session string, current Trim) error {
 	v, err := s.Catalog.VideoOfRecording(ctx, session)
-	if err != nil || len(v.Recordings) != 1 || current.Section.Format != (recording.Format{}) {
+	if err != nil || len(v.Recordings) != 1 {
 		return err
 	}
 	rec, err := s.Replicas.Open(session)
@@ -190,7 +191,7 @@ func (s *Splitter) split(ctx context.Context, session string, current Trim) erro
 	// Before anything is copied, propose an empty split command to find out whether the cluster can
 	// accept such a command. A cluster that is ready rejects the empty command with
 	// catalog.ErrNotFound.
-	if _, err := s.proposer.Propose(ctx, splitReplay{}); !errors.Is(err, catalog.ErrNotFound) {
+	if _, err := s.proposer.Propose(ctx, splitReplayV3{}); !errors.Is(err, catalog.ErrNotFound) {
 		return fmt.Errorf("cluster is not ready: %w", err)
 	}
 	cmd, err := planSplit(&v, rec, current)
@@ -202,7 +203,7 @@ func (s *Splitter) split(ctx context.Context, session string, current Trim) erro
 	}
 	for _, p := range cmd.Parts {
 		s.Thumbnails.Want(p.Video)
-		s.Log.Info("codec changed during broadcast; saved as a separate replay", "video", v.UUID, "part", p.Video, "format", p.Label, "made_private", cmd.Private)
+		s.Log.Info("format changed during broadcast; saved as a separate replay", "video", v.UUID, "part", p.Video, "format", p.Label, "made_private", cmd.Private)
 	}
 	return nil
 }

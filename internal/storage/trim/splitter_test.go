@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -42,7 +44,7 @@ type site struct {
 	db     *fsmtest.State
 	bucket replica.Bucket
 	// onSplit replaces the proposal of a split that has parts, if it is set.
-	onSplit func(splitReplay) error
+	onSplit func(splitReplayV3) error
 	// onMove replaces the proposal that moves a cut, if it is set.
 	onMove func(moveCutV2) error
 
@@ -59,6 +61,7 @@ type siteNode struct {
 func registerSite(reg *state.Registry) {
 	register(reg)
 	RegisterCuts(reg)
+	RegisterSplits(reg)
 	replica.Register(reg)
 }
 
@@ -84,8 +87,8 @@ func (s *site) apply(c state.Command) {
 }
 
 func (s *site) Propose(ctx context.Context, c state.Command) (any, error) {
-	if c, ok := c.(splitReplayV2); ok && len(c.Parts) > 0 && s.onSplit != nil {
-		return nil, s.onSplit(c.splitReplay)
+	if c, ok := c.(splitReplayV3); ok && len(c.Parts) > 0 && s.onSplit != nil {
+		return nil, s.onSplit(c)
 	}
 	if c, ok := c.(moveCutV2); ok && s.onMove != nil {
 		return nil, s.onMove(c)
@@ -138,23 +141,22 @@ func (s *site) record(n *siteNode, runs string) *siteNode {
 }
 
 // videos lists the videos with the duration that a node plays.
-func (s *site) videos(n *siteNode) (text string) {
+func (s *site) videos(n *siteNode) string {
 	s.t.Helper()
 	all, err := n.Catalog.Recordings(s.t.Context(), "", 10) // the replay's session sorts first
 	s.check(err)
-	for i, r := range all {
+	var videos []string
+	for _, r := range all {
 		v, err := n.Catalog.VideoOfRecording(s.t.Context(), r.Session)
 		s.check(err)
 		var played time.Duration
 		if rec, err := n.replicas.OpenTrimmed(r.Session); err == nil {
 			played = rec.Summary().Duration
 		}
-		if i > 0 {
-			text += ", "
-		}
-		text += fmt.Sprintf("%s: %v", v.Name, played)
+		videos = append(videos, fmt.Sprintf("%s: %v", v.Name, played))
 	}
-	return text
+	slices.Sort(videos[1:])
+	return strings.Join(videos, ", ")
 }
 
 // expect has a node check its recordings, and compares the videos and its number of directories.
@@ -210,7 +212,7 @@ func TestSplitKeepsPrivacyAndCaptions(t *testing.T) {
 0:04 Three';
 				INSERT INTO video_password VALUES (100, 0, 'secret'); INSERT INTO caption VALUES (100, 'en', 0, x'01')`, tt.before)})
 			var session string
-			s.onSplit = func(c splitReplay) error {
+			s.onSplit = func(c splitReplayV3) error {
 				session = c.Parts[0].Session
 				s.apply(catalogtest.SQLCommand{SQL: fmt.Sprintf(`UPDATE video SET privacy = %d`, tt.after)})
 				s.apply(c)
@@ -234,17 +236,65 @@ func TestSplitKeepsPrivacyAndCaptions(t *testing.T) {
 	}
 }
 
+// trim trims the replay to a range of seconds.
+func (s *site) trim(n *siteNode, start, end time.Duration) {
+	s.t.Helper()
+	v, err := n.Catalog.Video(s.t.Context(), showVideo)
+	s.check(err)
+	rec, err := n.Files.Open(showSession)
+	s.check(err)
+	s.check(n.Set(s.t.Context(), &v, rec, Request{Start: start * time.Second, End: end * time.Second}))
+}
+
+func TestSplitOfTrimmedReplay(t *testing.T) {
+	for runs, tt := range map[string]struct {
+		videos  string
+		private int
+	}{
+		"lalaal": {"Video: 6s, Video (44.1 kHz): 2s", 0},
+		"oalaal": {"Video: 6s, Video (44.1 kHz): 2s, Video (Opus): 2s", 2}, // the Opus was trimmed away
+	} {
+		t.Run(runs, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, fsmtest.New(t, registerSite))
+			n := s.record(s.start("a", t.TempDir()), runs)
+			s.trim(n, 2, 10)
+			s.expect(n, tt.videos, strings.Count(tt.videos, "Video"))
+			private, err := state.Get(t.Context(), s.db, func(q state.Querier) (n int, err error) {
+				return n, q.QueryRowContext(t.Context(), `SELECT count(*) FROM video WHERE privacy = ?`, catalog.Private).Scan(&n)
+			})
+			if err != nil || private != tt.private {
+				t.Errorf("%d videos are private (%v), want %d", private, err, tt.private)
+			}
+		})
+	}
+}
+
+// TestSplitAgain starts with a replay that 0.5.0 has split by codec only.
+func TestSplitAgain(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, fsmtest.New(t, registerSite))
+	n := s.record(s.start("a", t.TempDir()), "aolaa")
+	s.apply(setTrim{Session: showSession, Section: `{"format":{"audio":"mp4a.40.2"},"gaps":[{"start":2000000000,"length":2000000000}]}`})
+	for range 2 {
+		s.expect(n, "Video: 6s, Video (44.1 kHz): 2s", 2)
+	}
+	parts, err := n.partSessions(t.Context())
+	s.check(err)
+	for session, want := range map[string]string{showSession: "[{2s 4s}]", parts[0]: "[{0s 4s} {6s 4s}]"} {
+		if trim, err := n.Get(t.Context(), session); err != nil || fmt.Sprint(trim.Gaps) != want {
+			t.Errorf("the gaps are %v (%v), want %s", trim.Gaps, err, want)
+		}
+	}
+}
+
 func TestSplitYieldsToTrim(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, fsmtest.New(t, registerSite))
 	n := s.record(s.start("a", t.TempDir()), "oao")
-	s.onSplit = func(c splitReplay) error {
-		v, err := n.Catalog.Video(t.Context(), showVideo)
-		s.check(err)
-		rec, err := n.Files.Open(showSession)
-		s.check(err)
-		s.check(n.Set(t.Context(), &v, rec, Request{End: 2 * time.Second}))
-		_, err = s.db.Propose(t.Context(), c)
+	s.onSplit = func(c splitReplayV3) error {
+		s.trim(n, 0, 2)
+		_, err := s.db.Propose(t.Context(), c)
 		return err
 	}
 	s.expect(n, "Video: 2s", 1)
@@ -254,7 +304,7 @@ func TestSplitYieldsToTrim(t *testing.T) {
 
 func TestSplitWaitsForUpgrade(t *testing.T) {
 	t.Parallel()
-	released := state.Versions{Commands: state.CommandSetSecondRelease, Schemas: map[string]int{"catalog": 13, "trim": 1, "copies": 1}}
+	released := state.Versions{Commands: state.CommandSet050, Schemas: map[string]int{"catalog": 13, "trim": 1, "copies": 1}}
 	s := newSite(t, fsmtest.NewAt(t, registerSite, released))
 	n := s.record(s.start("a", t.TempDir()), "oao")
 	index := s.db.Index()
@@ -293,8 +343,8 @@ func TestSplitLosesLeader(t *testing.T) {
 			t.Parallel()
 			s := newSite(t, fsmtest.New(t, registerSite))
 			n := s.record(s.start("a", t.TempDir()), "oao")
-			var proposed splitReplay
-			s.onSplit = func(c splitReplay) error {
+			var proposed splitReplayV3
+			s.onSplit = func(c splitReplayV3) error {
 				if proposed, s.onSplit = c, nil; outcome == "applied" {
 					s.apply(c)
 				}

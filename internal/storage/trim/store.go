@@ -4,8 +4,8 @@
 // viewer (see recording.Section), so the trim applies equally to replicas, the S3 bucket and
 // restored backups. It can be changed or undone at any time.
 //
-// If a replay's codecs change during the broadcast, the same row also limits the replay to one
-// combination of codecs, and the rest becomes further replays (see Splitter). The Splitter also moves
+// If a replay's codecs or audio settings change during the broadcast, the same row also limits the
+// replay to one format, and the rest becomes further replays (see Splitter). The Splitter also moves
 // the cut between the replays of two talks.
 package trim
 
@@ -31,7 +31,7 @@ const (
 type Trim struct {
 	Section    recording.Section
 	Start, End time.Duration // times in the recording; End is 0 if the end is not trimmed
-	Gaps       Gaps          // periods with other codecs; Start and End exclude these periods
+	Gaps       Gaps          // periods in other formats; Start and End exclude these periods
 	Origin     string        // for a part of a split replay, the session of the original replay
 
 	// description is the video's description as its owner last wrote it, and descriptionStart is
