@@ -89,8 +89,8 @@ func TestAudioFormatChange(t *testing.T) {
 	tube.checkBytes(h, replays...)
 }
 
-// TestDownloadAfterReconnects checks that the joins between runs do not add up to an error.
-func TestDownloadAfterReconnects(t *testing.T) {
+// TestReplayAfterReconnects checks that the joins between runs do not add up to an error.
+func TestReplayAfterReconnects(t *testing.T) {
 	parallelHeavy(t, 10*time.Second)
 	h := newSite(t, node.Options{})
 	for _, codec := range []string{"aac", "libmp3lame"} {
@@ -99,6 +99,13 @@ func TestDownloadAfterReconnects(t *testing.T) {
 		v := h.publishClips(codec, slices.Repeat([]*encoder.Clip{silent, plain, reordered, reordered}, 3)...)
 		h.checkDownloadSync(v, 18, 6)
 	}
+
+	// A playlist has the bytes that were sent live, with the joins that the live path made.
+	const runs = 20
+	v := h.publishClips("Playlist", slices.Repeat([]*encoder.Clip{h.pulseRun(2, "-bf 3 -c:a aac")}, runs)...)
+	p := h.decodePulses(v.StreamingPlaylists[0].PlaylistURL)
+	t.Logf("playlist: audio follows video by %v", p.Offsets())
+	fatalIf(t, p.CheckSync(storedSyncLimit, 2*runs, 0))
 }
 
 // TestCutsKeepSync splits a broadcast with reconnects into talks, moves the cut and trims a replay.
