@@ -29,7 +29,7 @@ const watchPublisher = `{
 const pulsingCamera = `{
 	const audio = new AudioContext(), tone = new OscillatorNode(audio, { frequency: 1000 }), gain = new GainNode(audio, { gain: 0 });
 	const microphone = tone.connect(gain).connect(audio.createMediaStreamDestination());
-	for (let s = 1; s < 60; s++) gain.gain.setValueAtTime(0.5, s).setValueAtTime(0, s + 0.2);
+	for (let s = 1; s < 600; s++) gain.gain.setValueAtTime(0.5, s).setValueAtTime(0, s + 0.2);
 	tone.start();
 	const canvas = Object.assign(document.createElement("canvas"), { width: 160, height: 90 }), pen = canvas.getContext("2d");
 	setInterval(() => {

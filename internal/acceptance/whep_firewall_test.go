@@ -25,6 +25,7 @@ type iceFirewall struct {
 	url                string
 	blockUDP, blockTCP atomic.Bool
 	dropEvery          atomic.Int64 // lose every nth UDP packet to the viewer
+	dropEveryToNode    atomic.Int64 // the same from a publisher
 
 	target  atomic.Value // the node's WebRTC address
 	running sync.WaitGroup
@@ -74,13 +75,16 @@ func newICEFirewall(t *testing.T, n *node.Node) *iceFirewall {
 
 func (f *iceFirewall) forwardUDP(front net.PacketConn) {
 	upstreams, buf := map[string]net.Conn{}, make([]byte, 1500)
-	for {
+	for count := int64(1); ; count++ {
 		n, from, err := front.ReadFrom(buf)
 		if err != nil {
 			return
 		}
 		target, known := f.target.Load().(string)
 		if !known || f.blockUDP.Load() {
+			continue
+		}
+		if every := f.dropEveryToNode.Load(); every > 0 && count%every == 0 {
 			continue
 		}
 		back := upstreams[from.String()]
