@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"shoal/federation/links"
-	"shoal/internal/catalog"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/mediacheck"
@@ -74,7 +72,8 @@ func TestAudioFormatChange(t *testing.T) {
 	}{{"Rates (44.1 kHz)", 4}, {"Rates (22.05 kHz)", 2}, {"Rates", 6}, {"Channels (mono)", 2}, {"Channels (5.1)", 2}, {"Channels", 4}, {"MP3", 6}} {
 		v := h.awaitVideoNamed(want.name)
 		h.checkDownloadSync(v, want.seconds, 0)
-		beeps := h.decodePulses(h.node.URL(links.Episode(&catalog.Video{UUID: v.UUID}))).Beeps
+		episode := fmt.Sprintf("/static/streaming-playlists/hls/%s/%[1]s-audio.m4a", v.UUID)
+		beeps := h.decodePulses(h.node.URL(episode)).Beeps
 		for i := 0; i+1 < len(beeps); i += 2 { // each run has two
 			if interval := beeps[i+1] - beeps[i]; (interval - time.Second).Abs() > 10*time.Millisecond {
 				t.Errorf("a second in the podcast file of %s lasts %v", v.Name, interval)
