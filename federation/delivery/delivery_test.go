@@ -332,6 +332,7 @@ func TestLocalNetworkOutage(t *testing.T) {
 		down.Store(false)
 		o.reset()
 		time.Sleep(40 * time.Minute)
+		synctest.Wait()
 		if len(o.all) != 20 || o.all[19].at.Sub(o.all[0].at) > time.Second {
 			t.Errorf("%d deliveries, from %v to %v", len(o.all), o.all[0].at, o.all[len(o.all)-1].at)
 		}

@@ -46,6 +46,7 @@ func TestDirectActivityOrder(t *testing.T) {
 		_, stop = run(t, leaderOptions(t, w, o))
 		defer stop()
 		time.Sleep(time.Hour)
+		synctest.Wait()
 		checkEqual(t, "accepted by the inbox", accepted, "Follow 1", "Undo 1", "Follow 2", "Undo 2", "Announce v1 1")
 		if h, err := d.Health(t.Context()); err != nil || len(h) != 1 || h[0].Letters != 0 {
 			t.Errorf("%+v, %v", h, err)

@@ -135,6 +135,7 @@ func simulate(t *testing.T, seed uint64) {
 	clear(modes)
 	o.mu.Unlock()
 	time.Sleep(time.Hour)
+	synctest.Wait()
 	want := remoteState{}
 	for video, n := range w.news {
 		if !n.Gone {
