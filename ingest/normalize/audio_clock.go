@@ -17,6 +17,9 @@ const (
 	meanMillis = 450
 	// warmupMillis is how long it takes to measure the jitter.
 	warmupMillis = 320
+	// minWarmupGapMillis is the smallest gap that is filled during that time. The video follows
+	// smaller ones.
+	minWarmupGapMillis = 40
 	// minStepJitter is the smallest gap or overlap, as a multiple of the jitter's spread.
 	minStepJitter = 1.25
 	// roundingMillis is how much rounding alone can make the leads of two frames differ, plus a
@@ -55,7 +58,7 @@ func (c *audioClock) beginRun() {
 // observe records the lead of an emitted frame, and adjusts the correction.
 func (c *audioClock) observe(lead, duration float64) {
 	c.jitter.add(lead)
-	if c.isStep(lead, duration) {
+	if !c.isWarmingUp() && c.isStep(lead, duration) {
 		lead = c.mean // a stall of the encoder must not move the video
 	}
 	c.span += duration
@@ -68,14 +71,19 @@ func (c *audioClock) observe(lead, duration float64) {
 	}
 }
 
+func (c *audioClock) isWarmingUp() bool { return c.span < warmupMillis }
+
 // syncError returns how far the audio plays ahead of the video.
 func (c *audioClock) syncError() float64 { return c.mean - float64(c.correction) }
 
 // isStep reports whether the lead of a frame with the given duration is further from the mean than
 // jitter and drift explain.
 func (c *audioClock) isStep(lead, duration float64) bool {
+	if c.isWarmingUp() {
+		return c.span > 0 && lead-c.mean > minWarmupGapMillis
+	}
 	distance := math.Abs(lead - c.mean)
-	if c.span < warmupMillis || distance <= max(minStepFrames*duration, roundingMillis) {
+	if distance <= max(minStepFrames*duration, roundingMillis) {
 		return false
 	}
 	return distance > minStepJitter*c.jitter.spread()
@@ -83,6 +91,9 @@ func (c *audioClock) isStep(lead, duration float64) bool {
 
 // confirms reports whether a later frame's lead has stayed on the same side of the mean as a step.
 func (c *audioClock) confirms(step, later float64) bool {
+	if c.isWarmingUp() {
+		return math.Abs(later-step) <= roundingMillis // the jitter is unknown, so allow none
+	}
 	margin := max(minStepJitter*c.jitter.spread(), math.Abs(step-c.mean)/2)
 	if step < c.mean {
 		return c.mean-later > margin
@@ -98,7 +109,7 @@ func (c *audioClock) isCatchingUp(step, next, duration float64) bool {
 
 // confirmations returns how many frames must confirm a step. With jitter, a few may by chance.
 func (c *audioClock) confirmations() int {
-	if c.jitter.spread() == 0 {
+	if !c.isWarmingUp() && c.jitter.spread() == 0 {
 		return 1
 	}
 	return 4

@@ -234,6 +234,15 @@ func TestGapsAndOverlapsAreUndone(t *testing.T) {
 	}
 }
 
+// In ffmpeg's fragmented MP4 files, the first audio frame is stretched over the delay of B-frames.
+func TestGapAfterFirstFrame(t *testing.T) {
+	r, _ := play(t, audioAndVideo, without(clip.packets(t), media.Audio, time.Millisecond, 70*time.Millisecond))
+	audio := r.runs[0].audio
+	if first, all := count(audio[:4], silent), count(audio, silent); first != 3 || all != 3 {
+		t.Errorf("got %d silent frames in the gap and %d in all, want 3", first, all)
+	}
+}
+
 func TestStallHidesNoGaps(t *testing.T) {
 	c := soundCard{audioFormat: audioFormats(t)[2], length: 20 * time.Second}
 	c.jitter = func(i int) float64 {

@@ -221,13 +221,14 @@ func testPullURL(t *testing.T, origin pullOrigin, file string, numbers map[uint3
 	pause = max(pause, viewer.watch(h, kinds[0], restartAt*rate, seconds*rate))
 	testenv.Within(t, "the longest pause between frames", pause, 500*time.Millisecond)
 	for _, kind := range kinds {
-		// Padding may surround the restart. Otherwise every frame must follow its predecessor.
+		// Padding may surround the restart. Otherwise every frame must follow its predecessor,
+		// except that the clip's audio has a gap after its first frame.
 		last, matched, cuts := 0, 0, 0
 		for i, n := range viewer.received[kind] {
 			if n == 0 {
 				continue
 			}
-			if last > 0 && n != viewer.received[kind][i-1]+1 {
+			if n > 2 && last > 0 && n != viewer.received[kind][i-1]+1 {
 				t.Logf("%s: frame %d follows frame %d", kind, n, last)
 				if cuts++; n <= last {
 					t.Errorf("%s is repeated", kind)
