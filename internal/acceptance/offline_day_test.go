@@ -375,9 +375,9 @@ func (d *offlineDay) identifyFrames(file []byte) (ranges []frameRange) {
 		from := slices.Index(source, p.sum)
 		ranges = append(ranges, frameRange{from: from, to: from + 1})
 	})
-	// The segmenter repeats a broadcast's last picture in a frame of its own.
-	if n := len(ranges) - 1; n >= 0 && ranges[n].from < 0 {
-		return ranges[:n]
+	// A broadcast ends with repeats of its last picture, which pad the video to the audio's length.
+	for len(ranges) > 0 && ranges[len(ranges)-1].from < 0 {
+		ranges = ranges[:len(ranges)-1]
 	}
 	return ranges
 }
