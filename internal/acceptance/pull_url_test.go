@@ -193,7 +193,8 @@ func TestPullURLs(t *testing.T) {
 }
 
 func testPullURL(t *testing.T, origin pullOrigin, file string, numbers map[uint32]int, seconds int) {
-	const restartAt = 80 // seconds into the clip
+	// In seconds into the clip. Its audio has a gap at the very start, which would be filled.
+	const startAt, restartAt = 3, 80
 	h := newSite(t, node.Options{Args: []string{"--moq.max-connections", "10"}})
 	url, start := origin(t)
 	kinds, rate := []string{"video", "audio"}, 25
@@ -204,7 +205,7 @@ func testPullURL(t *testing.T, origin pullOrigin, file string, numbers map[uint3
 	output, killServer := start()
 	h.setCamera(v.UUID, url)
 	h.awaitCamera(v.UUID, "is awaited", func(s pullStatus) bool { return s.State == "waiting" })
-	killEncoder := sendNoise(t, file, 0, output)
+	killEncoder := sendNoise(t, file, startAt, output)
 	viewer := pushedFrames{numbers: numbers, read: map[string]int{}, received: map[string][]int{}}
 	h.awaitCamera(v.UUID, "is pulled", pulling)
 	h.waitFor("a push viewer connects", func() bool {
@@ -221,14 +222,13 @@ func testPullURL(t *testing.T, origin pullOrigin, file string, numbers map[uint3
 	pause = max(pause, viewer.watch(h, kinds[0], restartAt*rate, seconds*rate))
 	testenv.Within(t, "the longest pause between frames", pause, 500*time.Millisecond)
 	for _, kind := range kinds {
-		// Padding may surround the restart. Otherwise every frame must follow its predecessor,
-		// except that the clip's audio has a gap after its first frame.
+		// Padding may surround the restart. Otherwise every frame must follow its predecessor.
 		last, matched, cuts := 0, 0, 0
 		for i, n := range viewer.received[kind] {
 			if n == 0 {
 				continue
 			}
-			if n > 2 && last > 0 && n != viewer.received[kind][i-1]+1 {
+			if last > 0 && n != viewer.received[kind][i-1]+1 {
 				t.Logf("%s: frame %d follows frame %d", kind, n, last)
 				if cuts++; n <= last {
 					t.Errorf("%s is repeated", kind)
