@@ -187,6 +187,10 @@ func TestLipSyncAfterReconnects(t *testing.T) {
 	for i := range reconnects {
 		encoder.signal(syscall.SIGKILL)
 		h.waitFor("the stream is interrupted", func() bool { return h.studioOf(v.UUID).State == "interrupted" })
+		if i%3 == 0 {
+			// The player gives up WebSocket after 2 s of stalls, unless a long outage explains them.
+			h.sleep(4 * time.Second)
+		}
 		encoder = h.publishFile(file, w)
 		h.waitFor("the stream continues", func() bool { return h.studioOf(v.UUID).State != "interrupted" })
 		h.sleep(2*time.Second + time.Duration(i)*13*time.Millisecond) // so that the runs end differently
