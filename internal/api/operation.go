@@ -74,6 +74,8 @@ type Operation struct {
 	Images bool
 	// Cache is the Cache-Control value for anonymous callers. The default is no-cache.
 	Cache string
+	// Grant is set if the operation saves a setting. It points to Setting.Grant or SiteSetting.Grant.
+	Grant *string
 
 	Query, Body, Reply reflect.Type // nil for none
 	BodyTypes          []string     // accepted content types; set by Handle and HandleJSON

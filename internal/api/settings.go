@@ -22,6 +22,8 @@ type Setting[In, Stored, Out any] struct {
 	Name      string
 	Summary   string // completes "Get a stream's ...", for the OpenAPI document
 	AdminOnly bool   // only administrators may save it
+	// Grant names the kind of package grants that covers the setting, or is NoGrant. A test requires it.
+	Grant string
 	// Save validates a request and returns the value to store. The old argument is the stored
 	// value, or nil if there is none. To reject the request, Save should return an error from
 	// Invalid, or an error that wraps fetch.ErrForbidden.
@@ -35,6 +37,9 @@ type Setting[In, Stored, Out any] struct {
 	// is the same type as Out.
 	Show func(Stored) Out
 }
+
+// NoGrant is the Grant of a setting that neither gives access nor sends data anywhere.
+const NoGrant = "none"
 
 // SettingRequest identifies the stream and the caller of a change.
 type SettingRequest struct {
@@ -61,7 +66,7 @@ type settingReply[Out any] struct {
 // Operations implements Routes.
 func (s Setting[In, Stored, Out]) Operations() []Operation {
 	path, id := "/lives/{id}/"+s.Name, strings.ToUpper(s.Name[:1])+s.Name[1:]+"Setting"
-	put := Operation{ID: "put" + id, Method: "PUT", Path: path, Summary: "Set a stream's " + s.Summary + "."}
+	put := Operation{ID: "put" + id, Method: "PUT", Path: path, Summary: "Set a stream's " + s.Summary + ".", Grant: &s.Grant}
 	if s.AdminOnly {
 		put.Access = Admin
 	}

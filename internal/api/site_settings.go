@@ -14,6 +14,7 @@ import (
 type SiteSetting[In, Stored, Out any] struct {
 	Name    string
 	Summary string // completes "Get the ...", for the OpenAPI document
+	Grant   string // as in Setting
 	// Save validates a request and returns the value to store, or an error from Invalid. The old
 	// argument is the stored value, or nil if there is none. Save is called again if the setting is
 	// changed concurrently.
@@ -35,9 +36,11 @@ func (s SiteSetting[In, Stored, Out]) Operations() []Operation {
 			Method: method, Path: "/settings/" + s.Name, Summary: verb + " the " + s.Summary + ".", Access: Admin,
 		}
 	}
+	put := describe("PUT", "Set")
+	put.Grant = &s.Grant
 	return []Operation{
 		Handle(describe("GET", "Get"), s.get),
-		Handle(describe("PUT", "Set"), s.put),
+		Handle(put, s.put),
 		Handle(describe("DELETE", "Remove"), func(c *Call, _, _ *None) (None, error) {
 			return None{}, c.Server.SiteConfig.Delete(c.Context(), s.Name)
 		}),

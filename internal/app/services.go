@@ -15,6 +15,7 @@ import (
 	"shoal/firmware/firstboot"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/admin/recovery"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
 	"shoal/internal/storage/lifecycle"
@@ -32,6 +33,7 @@ type services struct {
 	federation *federation.Service
 	uploads    *uploads.Uploads
 	updates    *rollout.Service // nil on a standalone node that is not an appliance
+	grants     *grants.Registry
 	revoker    *admin.Revoker
 	backups    *recovery.Scheduler
 	firstBoot  *firstboot.Service // nil unless this is an appliance
@@ -66,6 +68,7 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 		n.updates = n.newUpdates()
 		n.agent.Handle(rollout.PeerService, n.updates.Handle)
 	}
+	n.grants = n.newGrants()
 	if err := n.attachBackups(ctx); err != nil {
 		return nil, err
 	}

@@ -375,7 +375,7 @@ func (c *Catalog) RotateKeys(ctx context.Context, channel int64) (rotated []medi
 		}
 		rotated = append(rotated, media.LiveID(uuid))
 	}
-	return rotated, c.forgetEndedStreams(ctx, channel)
+	return rotated, c.ForgetEndedStreams(ctx, channel)
 }
 
 // ChannelStreams lists a channel's streams, oldest first. It omits those that have become replays.

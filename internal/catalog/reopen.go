@@ -162,9 +162,9 @@ func narrowTo(p, limit Privacy) Privacy {
 	return limit
 }
 
-// forgetEndedStreams keeps Reopen and ResumeAbandoned from restoring the keys of a channel, or of
+// ForgetEndedStreams keeps Reopen and ResumeAbandoned from restoring the keys of a channel, or of
 // all channels for 0.
-func (c *Catalog) forgetEndedStreams(ctx context.Context, channel int64) error {
+func (c *Catalog) ForgetEndedStreams(ctx context.Context, channel int64) error {
 	_, err := state.TableProposer(c.proposer, c.reader, "ended_stream").Propose(ctx, forgetEnded{channel})
 	if errors.Is(err, state.ErrNotYet) {
 		return nil

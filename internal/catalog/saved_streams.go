@@ -10,7 +10,7 @@ import (
 )
 
 // WithSavedStreams returns a WITH clause for what Reopen or ResumeAbandoned could restore. It defines
-// saved_stream (video_id, channel_id, key, settings) and saved_setting (video_id, channel_id, name, value).
+// saved_stream (video_id, channel_id, key, settings) and saved_setting (video_id, channel_id, name, value, admin).
 func WithSavedStreams(ctx context.Context, q state.Querier) (string, error) {
 	sources := []struct{ table, query string }{
 		{table: "ended_stream", query: `SELECT video_id, stream FROM ended_stream`},
@@ -33,8 +33,8 @@ func WithSavedStreams(ctx context.Context, q state.Querier) (string, error) {
 	return `WITH saved_stream (video_id, channel_id, key, settings) AS (
 		SELECT v.id, v.channel_id, stream ->> 'key', nullif(stream ->> 'settings', '')
 		FROM (` + union + `) CROSS JOIN video v ON v.id = video_id WHERE NOT v.is_live
-	), saved_setting (video_id, channel_id, name, value) AS (
-		SELECT video_id, channel_id, s.value ->> 0, s.value ->> 1 FROM saved_stream, json_each(settings) s
+	), saved_setting (video_id, channel_id, name, value, admin) AS (
+		SELECT video_id, channel_id, s.value ->> 0, s.value ->> 1, s.value ->> 2 FROM saved_stream, json_each(settings) s
 	)`, nil
 }
 
@@ -56,7 +56,7 @@ func (c *Catalog) ForgetEndedStreamsWith(ctx context.Context, channel int64, set
 	for _, name := range saved {
 		group := strings.SplitAfter(name, "/")[0]
 		if slices.Contains(settings, group) {
-			return c.forgetEndedStreams(ctx, channel)
+			return c.ForgetEndedStreams(ctx, channel)
 		}
 	}
 	return nil
@@ -83,7 +83,7 @@ func (c *Catalog) ForgetEndedStreamsFrom(ctx context.Context, user int64, settin
 		return err
 	}
 	for _, channel := range channels {
-		if err := c.forgetEndedStreams(ctx, channel); err != nil {
+		if err := c.ForgetEndedStreams(ctx, channel); err != nil {
 			return err
 		}
 	}

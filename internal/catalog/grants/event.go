@@ -1,0 +1,263 @@
+package grants
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/media"
+)
+
+// EventType is a reason to end grants.
+type EventType string
+
+// Types of events.
+const (
+	// CrewLeft concerns the grants of Event.Channel, or only those of Event.Stream if it is set.
+	CrewLeft EventType = "crew left"
+	// AdminLeft concerns the grants that Event.Users may no longer manage. With or without users, it
+	// also ends the grants of authors who have left earlier, which completes a failed attempt.
+	AdminLeft EventType = "administrator left"
+	// Theft concerns all grants.
+	Theft EventType = "theft"
+	// Restore concerns the grants that were revoked after the backup: Event.Revoked and Event.Denials.
+	Restore EventType = "restore"
+)
+
+// EventTypes lists all types of events.
+var EventTypes = []EventType{CrewLeft, AdminLeft, Theft, Restore}
+
+// Event is something that must end grants.
+type Event struct {
+	Type EventType
+
+	// Users are the people who leave, with their new role and block. These need not be stored yet.
+	Users   []catalog.User
+	Channel int64
+	Stream  media.LiveID
+
+	KeepStreamKeys bool // after a theft, leave the kinds with IsStreamSecret to their owners
+
+	Revoked    map[string]bool // by Grant.ID
+	Denials    []Denial
+	KeepAdmins bool // a restore blocks or demotes no administrator
+}
+
+// Outcome is the result of an event. It omits grants that did not work before.
+type Outcome struct {
+	Ended     []Grant
+	Undecided []Grant // they still work, and their owner should decide
+}
+
+// Add merges the outcome of a later event into o.
+func (o *Outcome) Add(later Outcome) {
+	// A link that is replaced twice has two IDs.
+	isSame := func(a Grant) func(Grant) bool {
+		return func(b Grant) bool {
+			return a.Kind == b.Kind && a.Subject == b.Subject && a.Item == b.Item && a.Label == b.Label
+		}
+	}
+	for _, g := range later.Ended {
+		o.Undecided = slices.DeleteFunc(o.Undecided, isSame(g))
+		if !slices.ContainsFunc(o.Ended, isSame(g)) {
+			o.Ended = append(o.Ended, g)
+		}
+	}
+	for _, g := range later.Undecided {
+		if !slices.ContainsFunc(o.Ended, isSame(g)) && !slices.ContainsFunc(o.Undecided, isSame(g)) {
+			o.Undecided = append(o.Undecided, g)
+		}
+	}
+}
+
+// Run applies each kind's action for an event. It continues after an error, returns the first, and
+// can be repeated. It needs quorum, because the grants would still work on the other nodes.
+func (r *Registry) Run(ctx context.Context, e Event) (Outcome, error) {
+	ctx = auth.WithUser(ctx, 0) // only changes that name their user are queued
+	run := run{Registry: r, event: e, notices: map[notice]bool{}}
+	var err error
+	for _, kind := range r.Kinds {
+		err = cmp.Or(err, run.apply(ctx, kind))
+	}
+	if r.Notify != nil && (e.Type == CrewLeft || e.Type == AdminLeft) {
+		for n := range run.notices {
+			r.Notify(ctx, n.stream, n.verdict)
+		}
+	}
+	return run.outcome, err
+}
+
+// run holds the state of Registry.Run.
+type run struct {
+	*Registry
+	event   Event
+	outcome Outcome
+	notices map[notice]bool
+}
+
+type notice struct {
+	stream  media.LiveID
+	verdict Verdict
+}
+
+func (r *run) apply(ctx context.Context, kind *Kind) error {
+	action := r.event.action(kind)
+	if action.Reason != "" {
+		return nil
+	}
+	// Each kind is read only now, because revoking an earlier kind may have changed it.
+	all, err := r.candidates(ctx, kind)
+	for _, g := range all {
+		verdict, judgeErr := r.judge(ctx, action, g)
+		err = cmp.Or(err, judgeErr, r.execute(ctx, verdict, g))
+	}
+	return err
+}
+
+func (e Event) action(kind *Kind) Action {
+	if e.KeepStreamKeys && kind.IsStreamSecret {
+		return AskOwner
+	}
+	return kind.On(e.Type)
+}
+
+// candidates returns the grants of a kind that the event may concern.
+func (r *run) candidates(ctx context.Context, kind *Kind) (all []Grant, err error) {
+	if r.event.Type == Restore && kind.ListRevoked != nil {
+		for _, d := range r.event.Denials {
+			if d.Kind == kind.Name {
+				all = append(all, Grant{Kind: kind, Subject: d.Subject, Label: d.Subject})
+			}
+		}
+		return all, nil
+	}
+	all, err = r.read(ctx, kind)
+	return slices.DeleteFunc(all, func(g Grant) bool { return !r.event.concerns(g) }), err
+}
+
+func (e Event) concerns(g Grant) bool {
+	switch {
+	case e.Type == CrewLeft && e.Stream != "":
+		return g.Stream == e.Stream
+	case e.Type == CrewLeft:
+		return g.Channel == e.Channel
+	case e.Type == Restore:
+		return e.Revoked[g.ID] && !g.Off && !g.Ended
+	}
+	return true
+}
+
+func (r *run) judge(ctx context.Context, action Action, g Grant) (Verdict, error) {
+	if r.event.Type == Theft || r.event.Type == Restore {
+		return action.Others, nil
+	}
+	if g.Suspended || g.Off && action != SuspendOwn {
+		return Kept, nil
+	}
+	verdict := Kept
+	for _, u := range r.event.Users {
+		verdict = max(verdict, r.event.verdictFor(u, action, g))
+	}
+	endsOwn := action.Own >= Suspended
+	if r.event.Type != AdminLeft || !endsOwn || g.Author == 0 {
+		return verdict, nil
+	}
+	author, err := r.Catalog.User(ctx, g.Author)
+	if errors.Is(err, catalog.ErrNotFound) || err == nil && !mayManage(author, g) {
+		return action.Own, nil
+	}
+	return verdict, err
+}
+
+// verdictFor returns what one user's departure does to a grant.
+func (e Event) verdictFor(u catalog.User, action Action, g Grant) Verdict {
+	switch {
+	case e.Type == AdminLeft && mayManage(u, g):
+		return Kept
+	case g.Author == u.ID:
+		return action.Own
+	case g.Author != 0:
+		return action.Others
+	case action == SuspendOwn && !e.mayHaveEntered(u, g):
+		return action.Others
+	}
+	return action.Unknown
+}
+
+// mayHaveEntered reports whether a user may be the author of an address that 0.4.0 or earlier saved.
+func (e Event) mayHaveEntered(u catalog.User, g Grant) bool {
+	if e.Type == AdminLeft {
+		return g.ByAdmin
+	}
+	return !g.ByAdmin || u.Role == catalog.Admin
+}
+
+// mayManage reports whether a user may hold a grant. A blocked owner's grants are kept, because the
+// owner's streams cannot go live.
+func mayManage(u catalog.User, g Grant) bool {
+	if g.Owner == u.ID {
+		return true
+	}
+	return auth.CanAdminister(u) || !u.Blocked && g.Channel != 0 && u.Crew.Contains(g.Channel)
+}
+
+func (r *run) execute(ctx context.Context, verdict Verdict, g Grant) error {
+	if verdict >= Suspended {
+		err := r.end(ctx, verdict, g)
+		switch {
+		case errors.Is(err, ErrKept):
+			verdict = Undecided
+		case errors.Is(err, catalog.ErrNotFound):
+			return nil // it was replaced or deleted meanwhile
+		case err != nil:
+			return fmt.Errorf("revoke %s of %s: %w", g.Kind.Name, g.Subject, err)
+		}
+	}
+	if verdict >= Suspended && g.Stream != "" && !g.Ended {
+		r.notices[notice{stream: g.Stream, verdict: verdict}] = true
+	}
+	switch {
+	case verdict == Kept || !g.works():
+	case verdict == Undecided:
+		r.outcome.Undecided = append(r.outcome.Undecided, g)
+	default:
+		r.outcome.Ended = append(r.outcome.Ended, g)
+	}
+	return nil
+}
+
+func (r *run) end(ctx context.Context, verdict Verdict, g Grant) error {
+	r.Log.Info("revoking access", "event", r.event.Type, "kind", g.Kind.Name, "subject", g.Subject)
+	revocation := Revocation{Registry: r.Registry, Grant: g, Event: r.event}
+	switch {
+	case g.Ended:
+		// Its settings cannot be changed, so the stream must not continue.
+		return r.Catalog.ForgetEndedStreams(ctx, g.Channel)
+	case verdict == Suspended:
+		return g.Kind.Suspend(ctx, revocation)
+	}
+	return g.Kind.Revoke(ctx, revocation)
+}
+
+// Advise returns the kinds' entries in the checklist after a theft. It must be called before Run. If
+// it cannot read a kind's grants, it assumes that there are some.
+func (r *Registry) Advise(ctx context.Context, e Event) (all []Advice) {
+	for _, kind := range r.Kinds {
+		advice := kind.AdviceIfKept
+		if e.action(kind).Others == Revoked {
+			advice = kind.AdviceIfRevoked
+		}
+		if advice == (Advice{}) || slices.Contains(all, advice) {
+			continue
+		}
+		found, err := r.read(ctx, kind)
+		if err != nil || len(found) > 0 {
+			all = append(all, advice)
+		}
+	}
+	return all
+}

@@ -1,0 +1,127 @@
+package grants
+
+import (
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/media"
+)
+
+// Registry lists and revokes the grants of all kinds. It is safe for concurrent use.
+type Registry struct {
+	Kinds []*Kind // in the order of revocation
+
+	Reader     state.Reader   // includes the changes that wait for quorum
+	Proposer   state.Proposer // needs quorum
+	Catalog    *catalog.Catalog
+	Settings   *streamconfig.Store
+	SiteConfig *siteconfig.Store
+	// Notify tells a stream's owner that someone's departure has ended grants of the stream. It may be nil.
+	Notify func(context.Context, media.LiveID, Verdict)
+	Log    *slog.Logger
+}
+
+// List returns the grants that work now, in the order of Kinds.
+func (r *Registry) List(ctx context.Context) ([]Grant, error) {
+	all, err := r.read(ctx, r.Kinds...)
+	return slices.DeleteFunc(all, func(g Grant) bool { return !g.works() }), err
+}
+
+// Revoke ends the grant with an ID from List, and returns it. The error is catalog.ErrNotFound if the
+// grant has been revoked or replaced since, and may wrap ErrKept.
+func (r *Registry) Revoke(ctx context.Context, id string) (Grant, error) {
+	all, err := r.List(ctx)
+	if err != nil {
+		return Grant{}, err
+	}
+	i := slices.IndexFunc(all, func(g Grant) bool { return g.ID == id })
+	if i < 0 {
+		return Grant{}, catalog.ErrNotFound
+	}
+	return all[i], all[i].Kind.Revoke(ctx, Revocation{Registry: r, Grant: all[i]})
+}
+
+// read returns all stored grants of some kinds.
+func (r *Registry) read(ctx context.Context, kinds ...*Kind) ([]Grant, error) {
+	return state.Get(ctx, r.Reader, func(q state.Querier) ([]Grant, error) { return list(ctx, q, kinds) })
+}
+
+func list(ctx context.Context, q state.Querier, kinds []*Kind) (all []Grant, err error) {
+	key, err := ReadSiteKey(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	for _, kind := range kinds {
+		found, err := kind.List(ctx, View{q})
+		if err != nil {
+			return nil, fmt.Errorf("list grants of kind %q: %w", kind.Name, err)
+		}
+		for _, g := range found {
+			g.Kind = kind
+			g.ID = key.Fingerprint(cmp.Or(kind.StoredAs, kind.Name), g.Subject, g.Item, g.Version)
+			all = append(all, g)
+		}
+	}
+	return all, nil
+}
+
+// Denial is a result of Kind.ListRevoked. Its JSON form is stored.
+type Denial struct {
+	Kind    string `json:"kind"`
+	Subject string `json:"subject"`
+}
+
+// Snapshot returns what a later restore needs to know: the IDs of the grants, of which a later
+// snapshot lacks the revoked ones, and the revocations on record. The grants of ended streams are
+// included, because a board that is cut off may still be using them.
+func (r *Registry) Snapshot(ctx context.Context, q state.Querier) (ids []string, denials []Denial, err error) {
+	var compared []*Kind
+	for _, kind := range r.Kinds {
+		if kind.Restore.Others != Revoked {
+			continue
+		}
+		if kind.ListRevoked == nil {
+			compared = append(compared, kind)
+			continue
+		}
+		subjects, err := kind.ListRevoked(ctx, View{q})
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, subject := range subjects {
+			denials = append(denials, Denial{Kind: kind.Name, Subject: subject})
+		}
+	}
+	all, err := list(ctx, q, compared)
+	for _, g := range all {
+		if !g.Off {
+			ids = append(ids, g.ID)
+		}
+	}
+	return ids, denials, err
+}
+
+// SiteKey is a secret that a site has had since its first start. It is only in the database, so a
+// fingerprint cannot be used to guess a password.
+type SiteKey []byte
+
+// ReadSiteKey returns the site's key.
+func ReadSiteKey(ctx context.Context, q state.Querier) (SiteKey, error) {
+	return state.Value[[]byte](ctx, q, "the site's namespace", `SELECT (SELECT value FROM secret WHERE name = 'lives.namespace')`)
+}
+
+// Fingerprint returns a keyed checksum of some fields. Fingerprints are stored, so it must not change.
+func (k SiteKey) Fingerprint(fields ...string) string {
+	mac := hmac.New(sha256.New, k)
+	fmt.Fprintf(mac, "%q", fields)
+	return fmt.Sprintf("%.12x", mac.Sum(nil))
+}

@@ -1,0 +1,105 @@
+package grants
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+)
+
+// View is a consistent view of the replicated state.
+type View struct{ state.Querier }
+
+// Rows lists the results of a query, or none if its newest table is missing, as during an upgrade.
+func Rows[T any](ctx context.Context, v View, table string, scan func(state.Row) (T, error), query string, args ...any) ([]T, error) {
+	exists, err := state.HasTable(ctx, v.Querier, table)
+	if err != nil || !exists {
+		return nil, err
+	}
+	return state.List(ctx, v.Querier, "grants", scan, query, args...)
+}
+
+// Stored is a stream's key or one of its settings.
+type Stored[T any] struct {
+	Place
+	Name    string // of the setting
+	Value   T
+	ByAdmin bool // an administrator saved the setting
+}
+
+// Grant returns a grant whose subject is the stream.
+func (s Stored[T]) Grant(item, version string) Grant {
+	return Grant{Subject: string(s.Stream), Item: item, Version: version, Place: s.Place, ByAdmin: s.ByAdmin}
+}
+
+// streamRows adds the Place to the rows of a query, which selects a video's ID, a name, a value,
+// Stored.ByAdmin and Place.Ended. The query can use the tables of catalog.WithSavedStreams.
+func streamRows(ctx context.Context, v View, table, query string, args ...any) ([]Stored[string], error) {
+	with, err := catalog.WithSavedStreams(ctx, v.Querier)
+	if err != nil {
+		return nil, err
+	}
+	scan := func(row state.Row) (s Stored[string], err error) {
+		err = row.Scan(&s.Stream, &s.Title, &s.Channel, &s.Owner, &s.Name, &s.Value, &s.ByAdmin, &s.Ended)
+		return s, err
+	}
+	return Rows(ctx, v, table, scan, with+`, found (video_id, name, value, admin, ended) AS (`+query+`)
+		SELECT v.uuid, v.name, c.id, coalesce(a.user_id, 0), f.name, f.value, f.admin, f.ended
+		FROM found f CROSS JOIN video v ON v.id = f.video_id
+		CROSS JOIN channel c ON c.id = v.channel_id CROSS JOIN account a ON a.id = c.account_id
+		ORDER BY v.id, f.name`, args...)
+}
+
+// StreamKeys lists the keys of all streams.
+func StreamKeys(ctx context.Context, v View) ([]Stored[string], error) {
+	return streamRows(ctx, v, "live", `SELECT video_id, '', key, 0, 0 FROM live WHERE key <> ''
+		UNION SELECT video_id, '', key, 0, 1 FROM saved_stream WHERE key <> ''`)
+}
+
+// InStreams returns a Kind.List for the per-stream settings whose names match a GLOB pattern.
+func InStreams[T any](pattern string, grantsOf func(Stored[T]) []Grant) func(context.Context, View) ([]Grant, error) {
+	return func(ctx context.Context, v View) (all []Grant, err error) {
+		rows, err := streamRows(ctx, v, "stream_config", `SELECT video_id, name, value, admin, 0 FROM stream_config WHERE name GLOB ?1
+			UNION ALL SELECT video_id, name, value, admin, 1 FROM saved_setting WHERE name GLOB ?1`, pattern)
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range rows {
+			setting := Stored[T]{Place: row.Place, Name: row.Name, ByAdmin: row.ByAdmin}
+			if err := json.Unmarshal([]byte(row.Value), &setting.Value); err != nil {
+				return nil, fmt.Errorf("decode %s setting: %w", row.Name, err)
+			}
+			all = append(all, grantsOf(setting)...)
+		}
+		return all, nil
+	}
+}
+
+// InSite returns a Kind.List for the instance-wide settings whose names match a GLOB pattern. The
+// setting's name becomes the subject of its grants.
+func InSite[T any](pattern string, grantsOf func(T) []Grant) func(context.Context, View) ([]Grant, error) {
+	type setting struct{ name, value string }
+	scan := func(row state.Row) (s setting, err error) {
+		err = row.Scan(&s.name, &s.value)
+		return s, err
+	}
+	return func(ctx context.Context, v View) (all []Grant, err error) {
+		rows, err := Rows(ctx, v, "site_config", scan, `SELECT name, value FROM site_config WHERE name GLOB ? ORDER BY name`, pattern)
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range rows {
+			var value T
+			if err := json.Unmarshal([]byte(row.value), &value); err != nil {
+				return nil, fmt.Errorf("decode %s setting: %w", row.name, err)
+			}
+			for _, g := range grantsOf(value) {
+				g.Subject = row.name
+				all = append(all, g)
+			}
+		}
+		return all, nil
+	}
+}
