@@ -75,6 +75,11 @@ func (a *API) putSetUp(c *call, _ *None, b *shape.SetUp) (None, error) {
 	if settings.SetUp {
 		return None{}, api.CodeErrorf(http.StatusConflict, api.CodeAlreadySetUp, "Setup is already complete. Make further changes in the settings.")
 	}
+	if b.Password != nil {
+		if err := c.RequireLogin("set a password"); err != nil {
+			return None{}, err
+		}
+	}
 	if b.Channel != nil {
 		if err := a.setUpFirstChannel(c, b.Channel); err != nil {
 			return None{}, err

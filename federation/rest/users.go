@@ -83,8 +83,8 @@ func (a *API) getUser(c *call, _ *None, _ *None) (shape.User, error) {
 
 func (a *API) postUser(c *call, _ *None, b *shape.NewUser) (reply shape.CreatedUser, err error) {
 	role := valueOr(optionalEnum[catalog.Role](b.Role), catalog.RegularUser)
-	if !auth.CanGrant(*c.User, role) {
-		return reply, api.CodeErrorf(http.StatusForbidden, api.CodeAdminRequired, "Only administrators can create moderators and administrators.")
+	if err := c.checkNewRole(role); err != nil {
+		return reply, err
 	}
 	settings, err := a.catalog.Settings(c.Context())
 	if err != nil {
@@ -112,14 +112,30 @@ func (a *API) postUser(c *call, _ *None, b *shape.NewUser) (reply shape.CreatedU
 	return reply, err
 }
 
+// checkNewRole rejects a caller who may not give someone a role.
+func (c *call) checkNewRole(role catalog.Role) error {
+	if !auth.CanGrant(*c.User, role) {
+		return api.CodeErrorf(http.StatusForbidden, api.CodeAdminRequired, "Only administrators can create moderators and administrators.")
+	}
+	if role == catalog.Admin { // who could set the password of the token's owner
+		return c.RequireLogin("create an administrator")
+	}
+	return nil
+}
+
 func (a *API) putUser(c *call, _ *None, b *shape.UserChange) (None, error) {
 	change := catalog.UserChange{Email: b.Email, Quota: b.VideoQuota, DailyQuota: b.VideoQuotaDaily}
-	if b.Role != nil {
-		role := catalog.Role(*b.Role)
-		if !auth.CanGrant(*c.User, role) {
-			return None{}, api.CodeErrorf(http.StatusForbidden, api.CodeAdminRequired, "Only administrators can create moderators and administrators.")
+	change.Role = optionalEnum[catalog.Role](b.Role)
+	if change.Role != nil && *change.Role != c.TargetUser.Role {
+		if err := c.checkNewRole(*change.Role); err != nil {
+			return None{}, err
 		}
-		change.Role = &role
+	}
+	changesLogin := b.Password != nil || b.Email != nil && *b.Email != c.TargetUser.Email
+	if changesLogin && c.TargetUser.Role == catalog.Admin {
+		if err := c.RequireLogin("change an administrator's password or email address"); err != nil {
+			return None{}, err
+		}
 	}
 	if b.Password != nil {
 		hash, err := a.auth.Hash(c.Context(), *b.Password)

@@ -3,6 +3,8 @@ package api
 import (
 	"net/http"
 	"slices"
+
+	"shoal/internal/catalog/auth"
 )
 
 // readOnlyOperations lists the operations that need a login and are open to read-only API tokens.
@@ -37,4 +39,13 @@ func (c *Call) checkScope() error {
 	}
 	return CodeErrorf(http.StatusForbidden, "insufficient_scope", // RFC 6750, section 3.1
 		"A read-only API token cannot make changes or read settings and secrets. Use a token with full access.")
+}
+
+// RequireLogin rejects a caller who has an API token. It guards the changes whose effect would outlast
+// the token's revocation. The action completes "An API token cannot ...".
+func (c *Call) RequireLogin(action string) error {
+	if auth.IsAPIToken(auth.AccessTokenFromRequest(c.Request)) {
+		return CodeErrorf(http.StatusForbidden, "insufficient_scope", "An API token cannot %s. Log in with your password.", action)
+	}
+	return nil
 }

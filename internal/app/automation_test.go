@@ -249,3 +249,31 @@ func TestFailingBucketIsListed(t *testing.T) {
 		return nil
 	})
 }
+
+func TestAPITokenCannotTakeOverItsOwner(t *testing.T) {
+	t.Parallel()
+	n := apptest.Start(t, apptest.Config(t))
+	owner := logInAsRoot(t, n)
+	var created struct{ Token bearerToken }
+	owner.must("POST", "/api-tokens", `{"name":"Script"}`, &created)
+	owner.must("POST", "/../users", `{"username":"second","password":"a long password","role":0}`, nil)
+	script := adminClient{t, owner.url, &http.Client{Transport: created.Token}}
+	script.must("POST", "/../users", `{"username":"third","password":"a long password","role":1}`, nil)
+	script.must("PUT", "/../users/3", `{"password":"another password"}`, nil)
+	script.must("PUT", "/../users/1", `{"videoQuota":-1,"role":0}`, nil)
+
+	for _, request := range []struct{ method, path, body string }{
+		{"PUT", "/../users/1", `{"password":"another password"}`},
+		{"PUT", "/../users/1", `{"email":"other@example.org"}`},
+		{"PUT", "/setup", `{"instanceName":"Hall","replays":true,"password":"another password"}`},
+		// Another administrator's login could set the owner's password.
+		{"PUT", "/../users/2", `{"password":"another password"}`},
+		{"PUT", "/../users/3", `{"role":0}`},
+		{"POST", "/../users", `{"username":"fourth","password":"a long password","role":0}`},
+	} {
+		script.wantError("insufficient_scope", request.method, request.path, request.body)
+	}
+	script.wantError("currentPassword", "PUT", "/../users/me", `{"password":"another password"}`)
+	logInAsRoot(t, n)
+	script.must("PUT", "/../users/me", `{"currentPassword":"`+apptest.RootPassword+`","password":"another password"}`, nil)
+}

@@ -165,10 +165,11 @@ func (r BoardRoutes) putBoardClock(c *api.Call, b *BoardClock) (api.None, error)
 // renewExpiredSession issues a new browser session if setting the clock forward has made the
 // caller's session expire.
 func renewExpiredSession(c *api.Call) {
-	if _, ok := auth.BearerToken(c.Request); ok {
+	token := auth.AccessTokenFromRequest(c.Request)
+	if _, isBearer := auth.BearerToken(c.Request); isBearer || auth.IsAPIToken(token) {
 		return
 	}
-	if _, err := c.Server.Auth.Check(c.Context(), auth.AccessTokenFromRequest(c.Request)); !errors.Is(err, auth.ErrInvalidToken) {
+	if _, err := c.Server.Auth.Check(c.Context(), token); !errors.Is(err, auth.ErrInvalidToken) {
 		return
 	}
 	tokens, err := c.Server.Auth.Reissue(c.Context(), *c.User)
