@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+	"sync"
 	"testing"
 
 	"shoal/internal/api"
@@ -79,6 +80,44 @@ func TestSetting(t *testing.T) {
 	}
 	s.do("alice", "DELETE", path, nil).want(http.StatusNoContent)
 	s.do("alice", "GET", path, nil).want(http.StatusOK).wantFields("value", nil)
+}
+
+func TestSettingKeepsConcurrentRevocation(t *testing.T) {
+	t.Parallel()
+	type link struct {
+		Key   string `json:"key"`
+		Label string `json:"label"`
+	}
+	s := newFixture(t, func(o *Options) { o.Jobs = runningJobs{} })
+	v := s.createStream("alice")
+	meanwhile := func() error { return nil }
+	s.api.Mount(Setting[link, link, link]{
+		Name: "link", Summary: "link",
+		Save: func(_ context.Context, _ SettingRequest, in link, old *link) (link, error) {
+			if old != nil {
+				in.Key = old.Key
+			}
+			return in, meanwhile()
+		},
+	})
+	if text, err := s.api.server.Document(); err != nil || json.Unmarshal(text, &s.mounted) != nil {
+		t.Fatalf("invalid OpenAPI document (error: %v)", err)
+	}
+	path := "/api/v1/shoal/lives/" + v.UUID + "/link"
+	s.do("alice", "PUT", path, link{Key: "old"}).want(http.StatusOK)
+
+	meanwhile = sync.OnceValue(func() error {
+		return s.api.Settings.Set(t.Context(), v.LiveID(), "link", link{Key: "new"}, false)
+	})
+	s.do("alice", "PUT", path, link{Label: "edited"}).want(http.StatusOK)
+	s.do("root", "GET", path, nil).want(http.StatusOK).wantFields("value.key", "new", "value.label", "edited")
+
+	meanwhile = func() error {
+		_, err := s.api.catalog.UpdateUser(t.Context(), v.Channel.Account.UserID, catalog.UserChange{Blocked: new(true)})
+		return err
+	}
+	s.do("alice", "PUT", path, link{Label: "blocked"}).want(http.StatusForbidden)
+	s.do("root", "GET", path, nil).want(http.StatusOK).wantFields("value.label", "edited")
 }
 
 func TestEndpoints(t *testing.T) {

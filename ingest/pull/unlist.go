@@ -57,6 +57,9 @@ func (u Unlister) unlistStream(ctx context.Context, entry streamconfig.Entry, s 
 	if !s.UnlistPending {
 		return nil
 	}
-	s.UnlistPending = false
-	return u.Settings.Set(ctx, entry.Stream, Name, s, entry.Admin)
+	_, err = streamconfig.Update(ctx, u.Settings, entry.Stream, Name, func(current *Setting, _ bool) bool {
+		current.UnlistPending = false
+		return true
+	})
+	return err
 }

@@ -26,7 +26,8 @@ type Setting[In, Stored, Out any] struct {
 	Grant string
 	// Save validates a request and returns the value to store. The old argument is the stored
 	// value, or nil if there is none. To reject the request, Save should return an error from
-	// Invalid, or an error that wraps fetch.ErrForbidden.
+	// Invalid, or an error that wraps fetch.ErrForbidden. Save is called again if the setting is
+	// changed concurrently.
 	Save func(ctx context.Context, r SettingRequest, in In, old *Stored) (Stored, error)
 	// KeepsTarget, if set, reports whether a request leaves the setting's address and credentials
 	// unchanged. In that case SettingRequest.Admin describes the user who saved the address,
@@ -98,18 +99,12 @@ func (c *Call) CheckConfigure() error {
 	return nil
 }
 
-// load checks the caller's permission and returns the stored value, or nil. The byAdmin result
-// reports whether the value was saved with an administrator's privileges.
-func (s Setting[In, Stored, Out]) load(c *Call) (stored *Stored, byAdmin bool, err error) {
-	if err := c.CheckConfigure(); err != nil {
-		return nil, false, err
-	}
-	return streamconfig.Lookup[Stored](c.Context(), c.Server.Settings, c.Video.LiveID(), s.Name)
-}
-
 func (s Setting[In, Stored, Out]) get(c *Call, _, _ *None) (settingReply[Out], error) {
 	reply := settingReply[Out]{Status: []JobStatus{}}
-	stored, _, err := s.load(c)
+	if err := c.CheckConfigure(); err != nil {
+		return reply, err
+	}
+	stored, err := streamconfig.Get[Stored](c.Context(), c.Server.Settings, c.Video.LiveID(), s.Name)
 	if stored == nil {
 		return reply, err
 	}
@@ -120,22 +115,26 @@ func (s Setting[In, Stored, Out]) get(c *Call, _, _ *None) (settingReply[Out], e
 
 func (s Setting[In, Stored, Out]) put(c *Call, _ *None, in *In) (settingReply[Out], error) {
 	reply := settingReply[Out]{Status: []JobStatus{}}
-	old, byAdmin, err := s.load(c)
-	if err != nil {
+	if err := c.CheckConfigure(); err != nil {
 		return reply, err
 	}
-	request := SettingRequest{Video: &c.Video, User: c.Caller(), Admin: auth.CanAdminister(c.Caller())}
-	if old != nil && s.KeepsTarget != nil && s.KeepsTarget(*in, *old) {
-		request.Admin = byAdmin
-	}
-	stored, err := s.Save(c.Context(), request, *in, old)
+	err := streamconfig.Modify(c.Context(), c.Server.Settings, c.Video.LiveID(), s.Name, func(old *Stored, byAdmin bool) (*Stored, bool, error) {
+		request := SettingRequest{Video: &c.Video, User: c.Caller(), Admin: auth.CanAdminister(c.Caller())}
+		if old != nil && s.KeepsTarget != nil && s.KeepsTarget(*in, *old) {
+			request.Admin = byAdmin
+		}
+		stored, err := s.Save(c.Context(), request, *in, old)
+		if err != nil {
+			return nil, false, err
+		}
+		reply.Value = redactSetting(s.Show, stored)
+		// Save may have waited for the network, while the caller lost access.
+		return &stored, request.Admin, c.CheckConfigure()
+	})
 	if errors.Is(err, fetch.ErrForbidden) {
 		return reply, CodeErrorf(http.StatusForbidden, CodePrivateAddress, "Only an administrator can use an address on a private network.")
-	} else if err != nil {
-		return reply, err
 	}
-	reply.Value = redactSetting(s.Show, stored)
-	return reply, c.Server.Settings.Set(c.Context(), c.Video.LiveID(), s.Name, stored, request.Admin)
+	return reply, err
 }
 
 // JobStatus is the state of the background work for a stream's setting.

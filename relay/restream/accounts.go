@@ -21,12 +21,11 @@ const accountsSettingName = "restream-accounts"
 // concurrent use.
 type Accounts struct {
 	settings *streamconfig.Store
-	editing  chan struct{}
 }
 
 // NewAccounts returns an Accounts. Its targets need Options.Privacy.
 func NewAccounts(settings *streamconfig.Store) *Accounts {
-	return &Accounts{settings: settings, editing: make(chan struct{}, 1)}
+	return &Accounts{settings: settings}
 }
 
 // Set adds or replaces a target. See Target for the meaning of privacy and admin.
@@ -45,26 +44,18 @@ func (a *Accounts) Remove(ctx context.Context, stream media.LiveID, id string) e
 }
 
 func (a *Accounts) replace(ctx context.Context, stream media.LiveID, id string, with ...Target) error {
-	select {
-	case a.editing <- struct{}{}:
-		defer func() { <-a.editing }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	setting, err := streamconfig.Get[Setting](ctx, a.settings, stream, accountsSettingName)
-	if err != nil {
-		return err
-	}
-	old := cmp.Or(setting, &Setting{}).Targets
-	targets := slices.DeleteFunc(slices.Clone(old), func(t Target) bool { return t.ID == id })
-	targets = append(targets, with...)
-	switch {
-	case slices.Equal(targets, old):
-		return nil
-	case len(targets) == 0:
-		return a.settings.Delete(ctx, stream, accountsSettingName)
-	}
-	return a.settings.Set(ctx, stream, accountsSettingName, Setting{Targets: targets}, false)
+	return streamconfig.Modify(ctx, a.settings, stream, accountsSettingName, func(setting *Setting, _ bool) (*Setting, bool, error) {
+		old := cmp.Or(setting, &Setting{}).Targets
+		targets := slices.DeleteFunc(slices.Clone(old), func(t Target) bool { return t.ID == id })
+		targets = append(targets, with...)
+		switch {
+		case slices.Equal(targets, old):
+			return nil, false, streamconfig.ErrUnchanged
+		case len(targets) == 0:
+			return nil, false, nil
+		}
+		return &Setting{Targets: targets}, false, nil
+	})
 }
 
 // Status returns the state of a target's job, or nil if it has none.

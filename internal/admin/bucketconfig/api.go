@@ -124,6 +124,10 @@ func (s *Service) put(c *api.Call, q *nodeQuery, next *setting) (none api.None, 
 	if s.Commands() < minCommands {
 		return none, state.ErrNotYet
 	}
+	before, err := s.wanted(c.Context())
+	if err != nil {
+		return none, err
+	}
 	result, err := s.test(c, q, next)
 	if err != nil {
 		return none, err
@@ -131,7 +135,14 @@ func (s *Service) put(c *api.Call, q *nodeQuery, next *setting) (none api.None, 
 	if result.Problem != "" {
 		return none, api.CodeErrorf(http.StatusConflict, "bucket_test_failed", "The bucket was not changed: %s.", result.Detail)
 	}
-	return none, s.Store.Set(c.Context(), settingName, next)
+	_, err = siteconfig.Update(c.Context(), s.Store, settingName, func(current *setting) (setting, error) {
+		// The test is slow, and next may hold the keys of a bucket that was disconnected meanwhile.
+		if next.Endpoint != "" && orNone(current).config() != before {
+			return setting{}, siteconfig.ErrConflict
+		}
+		return *next, nil
+	})
+	return none, err
 }
 
 func (s *Service) apply(c *api.Call, _ *nodeQuery, _ *api.None) (api.None, error) {

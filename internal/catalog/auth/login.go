@@ -22,25 +22,42 @@ type TokenPair struct {
 // LogIn checks a username or email address and a password, and issues tokens. It can return
 // ErrInvalidCredentials, ErrBlocked, *ThrottledError or a catalog error.
 func (a *Auth) LogIn(ctx context.Context, name, password string, clientAddr netip.Addr) (TokenPair, error) {
-	u, err := a.authenticate(ctx, name, password, clientAddr)
+	u, hash, err := a.authenticate(ctx, name, password, clientAddr)
 	if err != nil {
 		return TokenPair{}, err
 	}
-	return a.issue(ctx, u)
+	pair, err := a.issue(ctx, u)
+	if err != nil {
+		return TokenPair{}, err
+	}
+	// A new password ends only the logins that exist. Nobody gets the tokens of a later one.
+	if err := a.checkUnchanged(ctx, u.Name, hash); err != nil {
+		return TokenPair{}, err
+	}
+	return pair, nil
 }
 
-// authenticate returns the user with the given name and password.
-func (a *Auth) authenticate(ctx context.Context, name, password string, clientAddr netip.Addr) (catalog.User, error) {
+// checkUnchanged returns ErrInvalidCredentials if a password was replaced while it was being verified.
+func (a *Auth) checkUnchanged(ctx context.Context, name, hash string) error {
+	_, current, err := a.cat.UserByName(ctx, name)
+	if errors.Is(err, catalog.ErrNotFound) || err == nil && current != hash {
+		return ErrInvalidCredentials
+	}
+	return err
+}
+
+// authenticate returns the user with the given name and password, and the password's hash.
+func (a *Auth) authenticate(ctx context.Context, name, password string, clientAddr netip.Addr) (catalog.User, string, error) {
 	name = strings.TrimSpace(name)
 	attempt, wait := a.logins.begin(strings.ToLower(name), clientAddr, a.now())
 	if wait > 0 {
-		return catalog.User{}, a.recordResult("login", &ThrottledError{wait})
+		return catalog.User{}, "", a.recordResult("login", &ThrottledError{wait})
 	}
 	u, hash, err := a.cat.UserByName(ctx, name)
 	unknown := errors.Is(err, catalog.ErrNotFound)
 	if err != nil && !unknown {
 		attempt.cancel()
-		return catalog.User{}, a.recordResult("login", fmt.Errorf("look up user: %w", err))
+		return catalog.User{}, "", a.recordResult("login", fmt.Errorf("look up user: %w", err))
 	}
 	// Hash even for an unknown user, so that it takes as long as a wrong password.
 	correct, err := a.Verify(ctx, password, hash)
@@ -55,7 +72,7 @@ func (a *Auth) authenticate(ctx context.Context, name, password string, clientAd
 			err = ErrBlocked
 		}
 	}
-	return u, a.recordResult("login", err)
+	return u, hash, a.recordResult("login", err)
 }
 
 // recordResult records the result of an attempt in the metrics, and returns err.
@@ -120,11 +137,15 @@ func (a *Auth) ChangePassword(ctx context.Context, accessToken, currentPassword,
 	if err := CheckPassword(nextPassword); err != nil {
 		return catalog.User{}, err
 	}
-	if _, err := a.authenticate(ctx, u.Name, currentPassword, clientAddr); err != nil {
+	_, currentHash, err := a.authenticate(ctx, u.Name, currentPassword, clientAddr)
+	if err != nil {
 		return catalog.User{}, err
 	}
 	hash, err := a.Hash(ctx, nextPassword)
 	if err != nil {
+		return catalog.User{}, err
+	}
+	if err := a.checkUnchanged(ctx, u.Name, currentHash); err != nil {
 		return catalog.User{}, err
 	}
 	change.PasswordHash, change.MustChange = &hash, new(false)

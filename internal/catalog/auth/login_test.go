@@ -1,8 +1,10 @@
 package auth
 
 import (
+	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -254,4 +256,39 @@ func FuzzDigestOf(f *testing.F) {
 			t.Errorf("%q was accepted", token)
 		}
 	})
+}
+
+// racingCatalog calls meanwhile after each read of a password's hash.
+type racingCatalog struct {
+	Catalog
+	meanwhile func()
+}
+
+func (c racingCatalog) UserByName(ctx context.Context, name string) (catalog.User, string, error) {
+	defer c.meanwhile()
+	return c.Catalog.UserByName(ctx, name)
+}
+
+func TestPasswordResetWinsRace(t *testing.T) {
+	for name, use := range map[string]func(s *fixture, token string) error{
+		"log in": func(s *fixture, _ string) error {
+			_, err := s.LogIn(t.Context(), "ada", secret, home)
+			return err
+		},
+		"change password": func(s *fixture, token string) error {
+			_, err := s.ChangePassword(t.Context(), token, secret, "another password", home, catalog.UserChange{})
+			return err
+		},
+	} {
+		s := newFixture(t)
+		token := s.logIn().Access
+		s.Auth.cat = racingCatalog{Catalog: s.cat, meanwhile: sync.OnceFunc(func() {
+			if _, err := s.cat.UpdateUser(t.Context(), s.user.ID, catalog.UserChange{PasswordHash: new("reset")}); err != nil {
+				t.Fatal(err)
+			}
+		})}
+		if err := use(s, token); !errors.Is(err, ErrInvalidCredentials) {
+			t.Errorf("%s with a password that is reset meanwhile: got %v", name, err)
+		}
+	}
 }

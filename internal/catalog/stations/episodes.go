@@ -1,11 +1,11 @@
 package stations
 
 import (
-	"cmp"
 	"context"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
 )
 
@@ -61,11 +61,12 @@ func (s *Store) PublishedMusic(ctx context.Context, id media.LiveID) ([]string, 
 // PublishOnlyShows sets a station's Settings.Publish to PublishShows. It returns catalog.ErrNotFound
 // if the stream is not a station.
 func (s *Store) PublishOnlyShows(ctx context.Context, id media.LiveID) error {
-	stream, err := s.Get(ctx, id)
-	if err != nil || stream.Station == nil {
-		return cmp.Or[error](err, catalog.ErrNotFound)
+	found, err := streamconfig.Update(ctx, s.settings, id, StationSetting, func(settings *Settings, _ bool) bool {
+		settings.Publish = PublishShows
+		return true
+	})
+	if err == nil && !found {
+		return catalog.ErrNotFound
 	}
-	settings := *stream.Station
-	settings.Publish = PublishShows
-	return s.settings.Set(ctx, id, StationSetting, settings, false)
+	return err
 }

@@ -7,7 +7,6 @@ package streamconfig
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -15,9 +14,6 @@ import (
 	"shoal/internal/catalog/internal/watch"
 	"shoal/internal/media"
 )
-
-// ErrConflict is returned by Replace if the setting has changed since it was read.
-var ErrConflict error = &state.Refusal{Code: "constraint", Text: "The setting was changed by someone else. Try again."}
 
 // Store reads and changes settings. It is safe for concurrent use.
 type Store struct {
@@ -70,7 +66,7 @@ func Lookup[T any](ctx context.Context, s *Store, stream media.LiveID, name stri
 
 // Set stores value as JSON. The admin argument records whether an administrator saved it. Set
 // returns catalog.ErrNotFound if there is no such stream, and state.ErrNotYet until all nodes
-// support settings.
+// support settings. A value that depends on the stored one needs Modify instead.
 func (s *Store) Set(ctx context.Context, stream media.LiveID, name string, value any, admin bool) error {
 	data, err := json.Marshal(value)
 	if err != nil {
@@ -78,56 +74,6 @@ func (s *Store) Set(ctx context.Context, stream media.LiveID, name string, value
 	}
 	_, err = s.proposer.Propose(ctx, set{string(stream), name, string(data), admin})
 	return err
-}
-
-// Replace is like Set without an administrator's privileges. It returns ErrConflict unless the setting
-// still has oldJSON, which is "" if it must not exist. It needs command set 9.
-func (s *Store) Replace(ctx context.Context, stream media.LiveID, name, oldJSON string, value any) error {
-	return s.replace(ctx, Entry{Stream: stream, Name: name, JSON: oldJSON}, value)
-}
-
-func (s *Store) replace(ctx context.Context, old Entry, value any) error {
-	data, err := json.Marshal(value)
-	if err != nil {
-		return fmt.Errorf("encode %s setting: %w", old.Name, err)
-	}
-	_, err = s.proposer.Propose(ctx, replace{
-		Stream: string(old.Stream),
-		Name:   old.Name,
-		Old:    old.JSON,
-		Value:  string(data),
-		Admin:  old.Admin,
-	})
-	return err
-}
-
-// Update passes the results of Lookup to change, if the setting exists. If change returns true, Update
-// stores the value and returns true. From command set 9 on, it starts over if the setting has changed
-// meanwhile.
-func Update[T any](ctx context.Context, s *Store, stream media.LiveID, name string, change func(value *T, admin bool) bool) (bool, error) {
-	const maxAttempts = 10
-	for range maxAttempts {
-		entries, err := s.lookup(ctx, stream, name)
-		if err != nil || len(entries) == 0 {
-			return false, err
-		}
-		old := entries[0]
-		value := new(T)
-		if err := old.Decode(value); err != nil {
-			return false, err
-		}
-		if !change(value, old.Admin) {
-			return false, nil
-		}
-		err = s.replace(ctx, old, value)
-		if errors.Is(err, state.ErrNotYet) {
-			err = s.Set(ctx, stream, name, value, old.Admin)
-		}
-		if !errors.Is(err, ErrConflict) {
-			return true, err
-		}
-	}
-	return false, ErrConflict
 }
 
 // Delete removes a setting if it exists.
