@@ -1,6 +1,8 @@
 package app
 
 import (
+	"strings"
+
 	"shoal/cluster/members"
 	"shoal/cluster/session"
 	"shoal/cluster/state"
@@ -34,6 +36,7 @@ import (
 	"shoal/internal/storage/publishing"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/trim"
+	"shoal/internal/sys/effect"
 )
 
 // commands registers every command and schema of the replicated state.
@@ -86,33 +89,35 @@ func commands(version string) *state.Registry {
 	talks.RegisterDetails(reg)
 	publishing.Register(reg)
 	apitokens.Register(reg)
-	reg.MarkEssential(essentialCommands...)
+	markEssential(reg)
 	return reg
 }
 
-// essentialCommands still work when the disk is nearly full. They keep streams on the air and let
-// the owner recover. Do not list a command that lets visitors or remote instances add data.
+// markEssential lets withdrawals, commands that free space and essentialCommands use the disk space
+// that a node keeps in reserve.
+func markEssential(reg *state.Registry) {
+	reg.MarkEssential(essentialCommands...)
+	for kind, d := range effect.ByKind(reg) {
+		if d.Withdraws.Possible() || d.Withdraws == effect.FreesSpace {
+			name, _, _ := strings.Cut(kind, "/")
+			reg.MarkEssential(name)
+		}
+	}
+}
+
+// essentialCommands keep streams on the air and let the owner recover when the disk is nearly full.
+// Do not list a command that lets visitors or remote instances add data.
 var essentialCommands = []string{
 	// Starting a node and staying reachable.
-	"catalog.secret.create", "catalog.live.provision", "catalog.live.release", "redate.shift",
-	"members.node.update", "members.node.drain", "members.node.remove",
+	"catalog.secret.create", "redate.shift", "members.node.update", "members.node.drain",
 	"acme.file.put", "acme.file.remove", "acme.lock.take", "acme.lock.release",
-	// Logging in and withdrawing access.
-	"catalog.token.issue", "catalog.token.refresh", "catalog.token.revoke", "catalog.token.revoke-user",
-	"catalog.user.update", "catalog.video.update", "catalog.live.update", "catalog.live.rotate-key", "trim.set",
-	"moderation.log.note", "members.authority.replace", "catalog.secret.reset", "subscriptions.feed.put", "catalog.session.withhold",
-	"members.node.remove", "catalog.crew.remove", "catalog.live.forget-ended",
-	"siteconfig.set", // holds the list of invited relays
+	// Logging in, and logging what was done.
+	"catalog.token.issue", "catalog.token.refresh", "moderation.log.note",
 	// Broadcasting.
 	"session.live.claim", "session.live.reserve", "session.live.release", "session.live.shadow", "catalog.live.reopen",
 	"catalog.session.begin", "catalog.session.end", "catalog.session.end-empty", "catalog.session.rollover",
-	"catalog.rehearsal.begin", "catalog.rehearsal.end", "catalog.event.update", "streamconfig.set", "streamconfig.assign",
-	"stations.plays.add", "stations.playout.save", "catalog.session.abandon", "offline.queue.commit",
-	"talks.program.save", "talks.talk.start", "talks.session.hold",
-	// Freeing space.
-	"catalog.video.delete", "catalog.channel.delete", "catalog.user.delete", "catalog.recording.drop",
-	"catalog.settings.update", "catalog.upload.fail", "plugins.remove",
-	"copies.copy.drop", "copies.recording.forget", "copies.node.forget",
-	// Recording that a message was sent, so that it is not sent again.
-	"delivery.outcome.note", "webhooks.attempt", "publishing.set",
+	"catalog.rehearsal.begin", "catalog.rehearsal.end", "streamconfig.assign",
+	"stations.plays.add", "stations.playout.save", "catalog.session.abandon",
+	// Recording that work has ended, so that it is not repeated.
+	"catalog.upload.fail", "delivery.outcome.note", "webhooks.attempt",
 }

@@ -26,7 +26,8 @@ func TestReleasedCommandsAreUnchanged(t *testing.T) {
 	releasedSet := 0
 	for _, line := range released {
 		releasedSet = max(releasedSet, commandSet(line))
-		if !slices.Contains(current, line) {
+		isStored := !strings.HasPrefix(line, "effect ")
+		if isStored && !slices.Contains(current, line) {
 			t.Errorf("released, but changed or removed: %s", line)
 		}
 	}

@@ -8,11 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/sys/effect"
 	"shoal/internal/testkit/golden"
 )
 
 // TestCommands compares the Raft commands and schema steps with a golden list. Released commands
 // and steps must never change, and new commands need an unreleased command set (see package state).
+// The list also records what each command declares about itself (see package effect).
 func TestCommands(t *testing.T) {
 	reg := commands("test")
 	var lines []string
@@ -27,6 +29,14 @@ func TestCommands(t *testing.T) {
 			t.Fatal(err)
 		}
 		lines = append(lines, fmt.Sprintf("command %s since %d: %s", kind, reg.Since(kind), jsonShape(reflect.Indirect(reflect.ValueOf(c)).Type())))
+	}
+	declarations := effect.ByKind(reg)
+	for _, kind := range reg.Kinds() {
+		d := declarations[kind]
+		if d.Subject == "" || d.Withdraws == "" {
+			t.Errorf("%s needs a Declare method in its package's effects.go; see package effect", kind)
+		}
+		lines = append(lines, fmt.Sprintf("effect %s: subject=%s withdraws=%s offline=%t", kind, d.Subject, d.Withdraws, d.Offline != nil))
 	}
 	golden.Lines(t, "commands.golden", lines, "if the entry is unreleased, regenerate the list: go test ./internal/app -run TestCommands -update. "+
 		"Otherwise keep it, and register a new command with AddSince")

@@ -51,16 +51,8 @@ func (m *merge) restrictCalendar(e entry) error {
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(e.command)
-	if err != nil {
-		return err
-	}
-	var command struct{ Value string }
-	if err := json.Unmarshal(text, &command); err != nil {
-		return err
-	}
 	var current, refused Overrides
-	if json.Unmarshal([]byte(stored), &current) != nil || json.Unmarshal([]byte(command.Value), &refused) != nil {
+	if json.Unmarshal([]byte(stored), &current) != nil || json.Unmarshal([]byte(e.target().Value), &refused) != nil {
 		return errConflict // the calendar has been removed
 	}
 	current.Restrict(refused)

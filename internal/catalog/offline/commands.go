@@ -1,170 +1,95 @@
 package offline
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"strings"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/sys/effect"
 )
-
-// subject says what a kind of command changes, and thus what it relies on.
-type subject int
-
-const (
-	nothing   subject = iota // the command cannot conflict with anything
-	newStream                // relies on its user
-	stream                   // relies on its user and on the stream's audience
-	setting                  // like stream, and relies on the setting's value
-	video                    // like stream, for a stream or a replay
-	trim                     // relies on the replay's trim
-	session                  // a step of a broadcast; see catalog.SessionStep
-	unguarded                // changes a video, but cannot widen its audience
-)
-
-// rule says how a kind of command is queued.
-type rule struct {
-	subject subject
-	label   string // names a refused change to users; "" if they need not know
-	idField string // the field with the video's numeric ID, if it has no UUID
-
-	released    bool // works before eventCommandSet
-	automatic   bool // is also proposed without a user
-	anyCluster  bool // is also queued with automatic voters
-	bulky       bool // may fill only half of the queue
-	hasDeadline bool // see basis.InTime
-}
-
-// rules lists the commands that can wait for quorum, by their kinds without the version. A batch
-// cannot roll back a single command, so none of them may widen an audience and then be refused.
-var rules = map[string]rule{
-	"moderation.log.note": {released: true, automatic: true, bulky: true},
-	"attendance.save":     {automatic: true, bulky: true},
-	"stations.plays.add":  {released: true, automatic: true, bulky: true},
-
-	"catalog.live.create": {subject: newStream, label: "new stream", released: true},
-	"catalog.live.update": {subject: stream, label: "stream details", released: true},
-	"catalog.live.reopen": {subject: video, label: "continued stream", hasDeadline: true},
-	"streamconfig.set":    {subject: setting, released: true},
-	"shortlinks.add":      {subject: stream, label: "short link", idField: "video", released: true},
-	"shortlinks.remove":   {subject: unguarded, label: "short link", idField: "video", released: true},
-
-	"talks.program.save": {subject: stream, label: "program", idField: "stream"},
-	"talks.talk.start":   {subject: unguarded, label: "talk", released: true, automatic: true, anyCluster: true},
-
-	"catalog.session.begin":     {subject: session, label: "broadcast", automatic: true},
-	"catalog.session.rollover":  {subject: session, label: "broadcast", automatic: true},
-	"catalog.session.end":       {subject: session, automatic: true},
-	"catalog.session.end-empty": {subject: session, automatic: true},
-	"catalog.session.withhold":  {subject: session, automatic: true},
-	"stations.episode.set":      {automatic: true},
-
-	"catalog.video.update":    {subject: video, label: "stream details", released: true, automatic: true},
-	"catalog.video.delete":    {subject: unguarded},
-	"copies.recording.forget": {automatic: true},
-	"catalog.caption.put":     {subject: unguarded, label: "captions", automatic: true, bulky: true},
-	"catalog.caption.drop":    {subject: unguarded},
-	"trim.set":                {subject: trim, label: "trim"},
-}
-
-// nameOf returns a command's kind without its version.
-func nameOf(c state.Command) string {
-	name, _, _ := strings.Cut(c.Kind(), "/")
-	return name
-}
 
 // errNeedsQuorum refuses a change that cannot wait, such as making a video of the cluster more public.
 var errNeedsQuorum = errors.Join(state.ErrUnavailable, state.ErrNoQuorum)
 
-// commandFields are the parts of a command's encoding that say what it changes. A released encoding
-// never changes.
-type commandFields struct {
-	UUID, Session, Name string
-	Create, Update      struct{ UUID string }
-	// These are a UUID, a numeric ID or a setting's value, depending on the command.
-	Stream, Video, Value json.RawMessage
+// rule is the declaration of a command that works offline.
+type rule struct {
+	effect.Offline
+	subject   effect.Subject
+	withdraws effect.Withdraws
+}
+
+// ruleOf returns a command's rule, or false if the command needs quorum.
+func ruleOf(c state.Command) (rule, bool) {
+	d := effect.Of(c)
+	if d.Offline == nil {
+		return rule{}, false
+	}
+	return rule{Offline: *d.Offline, subject: d.Subject, withdraws: d.Withdraws}, true
+}
+
+// target returns the part of the command that names its video.
+func (c *queued) target() effect.Target {
+	r, _ := ruleOf(c.command)
+	return r.Target
+}
+
+// isGuarded reports whether the command relies on its user and on its stream; see guard.
+func (r *rule) isGuarded() bool {
+	return !r.Unguarded && r.subject != effect.Session && r.subject != effect.Trim
+}
+
+// needsStream reports whether the command works offline only on a stream, and not on a replay.
+func (r *rule) needsStream() bool {
+	return r.subject == effect.StreamSetting || r.subject == effect.Stream && !r.Unguarded
 }
 
 // describe fills in the video that an entry's command changes, and the state that it relies on.
-func (e *entry) describe(q state.Querier, r rule, user int64) error {
-	if r.subject == nothing {
+func (e *entry) describe(q state.Querier, r rule, user int64) (err error) {
+	if r.Target == (effect.Target{}) {
 		return nil
 	}
-	var fields commandFields
-	text, err := json.Marshal(e.command)
-	if err == nil {
-		err = json.Unmarshal(text, &fields)
-	}
+	e.Video, err = findVideo(q, r)
 	if err != nil {
 		return err
 	}
-	if e.Video, err = e.findVideo(q, r, &fields); err != nil {
-		return err
-	}
-	e.ByID, e.Label = r.idField != "", r.label
-	name := ""
-	if r.subject == setting {
-		name = fields.Name
-		e.Label, _, _ = strings.Cut(name, "/")
-	}
-	g, err := readGuard(q, user, e.Video, name)
+	e.ByID, e.Label = r.Target.ID != nil, r.Label
+	g, err := readGuard(q, user, e.Video, r.Target.Setting)
 	if err != nil {
 		return err
 	}
 	isStream := g.Audience != ""
-	isAboutStream := r.subject == stream || r.subject == setting
-	lacksBasis := e.Basis == nil && r.subject != newStream
-	needsStream := isAboutStream || lacksBasis
-	if needsStream && !isStream {
+	needsStream := r.needsStream() || e.Basis == nil
+	if needsStream && !isStream && !r.Creates {
 		return errNeedsQuorum
 	}
-	switch r.subject {
-	case newStream, stream, video:
+	if r.isGuarded() {
 		e.Guard = &g
-	case setting:
-		if !takesOffAir(name, string(fields.Value)) {
-			e.Guard = &g
-		}
 	}
 	if e.Basis == nil {
 		return nil
 	}
-	if user == 0 && r.subject != session {
+	if user == 0 && r.subject != effect.Session {
 		e.Label = ""
 	}
 	return e.readBasis(q, r)
 }
 
-// takesOffAir reports whether a setting's new value, in JSON, can only take media off the air.
-func takesOffAir(name, value string) bool {
-	removed := value == "" || value == `""`
-	if name == "break" {
-		return !removed
-	}
-	return removed
-}
-
 // findVideo returns the UUID of the video that a command changes, or "" if there is none.
-func (e *entry) findVideo(q state.Querier, r rule, f *commandFields) (string, error) {
+func findVideo(q state.Querier, r rule) (string, error) {
 	find := func(query string, arg any) (string, error) {
 		return state.One(context.Background(), q, "video", nil, state.ScanColumn[string], query, arg)
 	}
-	ended, begun := e.sessions()
-	switch {
-	case r.subject == trim:
-		return find(`SELECT v.uuid FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session = ?`, f.Session)
-	case r.subject == session && (ended != "" || begun == ""):
-		return find(`SELECT v.uuid FROM session s JOIN video v ON v.id = s.video_id WHERE s.uuid = ?`, cmp.Or(ended, f.Session))
+	switch t := r.Target; {
+	case t.UUID != nil:
+		return *t.UUID, nil
+	case t.ID != nil:
+		return find(`SELECT uuid FROM video WHERE id = ?`, *t.ID)
+	case r.subject == effect.Trim:
+		return find(`SELECT v.uuid FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session = ?`, t.Session)
+	default:
+		return find(`SELECT v.uuid FROM session s JOIN video v ON v.id = s.video_id WHERE s.uuid = ?`, t.Session)
 	}
-	ref := cmp.Or(string(f.Video), string(f.Stream))
-	uuid, isUUID := strings.CutPrefix(ref, `"`)
-	if ref != "" && !isUUID {
-		return find(`SELECT uuid FROM video WHERE id = ?`, ref)
-	}
-	return cmp.Or(strings.TrimSuffix(uuid, `"`), f.UUID, f.Create.UUID, f.Update.UUID), nil
 }
 
 // readBasis fills in the parts of e.Basis that describe the state before the command.
@@ -174,8 +99,8 @@ func (e *entry) readBasis(q state.Querier, r rule) error {
 	if err != nil {
 		return err
 	}
-	b.New, b.IDField = id >= catalog.FirstProvisionalID, r.idField
-	if r.subject == session {
+	b.New, b.IDField = id >= catalog.FirstProvisionalID, r.Target.IDField
+	if r.subject == effect.Session {
 		_, b.Epoch, err = readClaim(q, e.Video)
 		return err
 	}
@@ -184,10 +109,10 @@ func (e *entry) readBasis(q state.Querier, r rule) error {
 	if err != nil || b.Session == "" {
 		return err
 	}
-	switch r.subject {
-	case trim:
+	switch {
+	case r.subject == effect.Trim:
 		b.Trim, err = readTrim(q, b.Session)
-	case video:
+	case r.subject == effect.Video && r.isGuarded():
 		var a catalog.Audience
 		a, err = catalog.ReadAudience(ctx, q, e.Video, b.Session)
 		b.Audience = &a

@@ -39,7 +39,7 @@ type basis struct {
 	// Session is the recording of the entry's video, if that has one. It identifies a replay that the
 	// cluster has created too, under another UUID.
 	Session string `json:"session,omitempty"`
-	IDField string `json:"idField,omitempty"`
+	IDField string `json:"idField,omitempty"` // see effect.Target
 	// New is set if the cluster does not know the entry's video.
 	New bool `json:"new,omitempty"`
 

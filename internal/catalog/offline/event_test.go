@@ -20,6 +20,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/sys/effect"
 )
 
 // registerEvent adds what the commands of an event need. The table claim stands for cluster/session,
@@ -249,7 +250,11 @@ type counted struct {
 
 var countedApplies atomic.Int32
 
-func (counted) Kind() string { return "stations.plays.add/1" } // a kind that can be queued
+func (counted) Kind() string { return "test.counted/1" }
+
+func (*counted) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Log, Withdraws: effect.Never, Offline: &effect.Offline{Automatic: true}}
+}
 
 func (c counted) Apply(tx *state.Tx) (any, error) {
 	countedApplies.Add(1)

@@ -6,6 +6,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/sys/effect"
 )
 
 // snapshot is the state of an entry's video before its command.
@@ -25,7 +26,7 @@ func (e *entry) takeSnapshot(q state.Querier, r rule) (s snapshot, err error) {
 		return s, err
 	}
 	s.audiences, err = sessionAudiences(q, e.Video)
-	if err != nil || r.subject == session {
+	if err != nil || r.subject == effect.Session {
 		return s, err
 	}
 	own, err := catalog.ReadAudience(context.Background(), q, e.Video, e.Basis.Session)
@@ -59,7 +60,7 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 	if e.Basis == nil {
 		return false, checkAudienceUnchanged(q, e.queued)
 	}
-	e.Basis.InTime = r.hasDeadline
+	e.Basis.InTime = r.HasDeadline
 	owner, err := readOwner(q, e.Video)
 	if err != nil {
 		return false, err
@@ -78,7 +79,7 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 			continue
 		}
 		e.Basis.Limits = append(e.Basis.Limits, a)
-		if r.subject != session {
+		if r.subject != effect.Session {
 			e.Basis.Widens = e.Basis.Widens || a.WiderThan(old)
 			withdrawn = true
 		}
@@ -96,7 +97,7 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 		e.Basis.Stream = &stream
 		return false, err
 	}
-	if r.subject == trim {
+	if r.subject == effect.Trim {
 		e.Basis.Trimmed, err = readTrim(q, e.Basis.Session)
 		return true, err
 	}

@@ -1,25 +1,16 @@
 package offline
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/sys/effect"
 )
 
 var errTakenOver = &state.Refusal{Code: "constraint", Text: "The broadcast has continued on another server."}
-
-// A Restrictor is a command of which the part that withdraws media must apply even if the command is
-// refused because of a conflict.
-type Restrictor interface {
-	// Restrict applies that part. It is a step of a Raft command.
-	Restrict(*state.Tx) error
-}
 
 // merge applies a node's entries to a state that the cluster may have changed. In a conflict, the
 // deletion or the narrower audience wins, and otherwise the cluster. It is part of a Raft command.
@@ -40,7 +31,7 @@ type begunSession struct {
 // apply returns the result of an entry's command. The state may have changed even after a refusal.
 func (m *merge) apply(e entry) (value any, err error) {
 	if e.Basis == nil {
-		return m.run(e.queued, "video")
+		return m.run(e.queued)
 	}
 	if step, ok := e.command.(catalog.SessionStep); ok {
 		value, err = m.applySessionStep(e, step)
@@ -67,15 +58,13 @@ func (m *merge) apply(e entry) (value any, err error) {
 }
 
 // run checks a command's guard and applies it.
-func (m *merge) run(c queued, idField string) (any, error) {
-	if c.ByID {
+func (m *merge) run(c queued) (any, error) {
+	if field := c.target().ID; c.ByID && field != nil {
 		id, err := videoID(m.tx, c.Video)
-		if err == nil {
-			err = json.Unmarshal(fmt.Appendf(nil, `{%q:%d}`, idField, id), c.command)
-		}
 		if err != nil {
 			return nil, err
 		}
+		*field = id
 	}
 	if g := c.Guard; g != nil {
 		current, err := readGuard(m.tx, g.By.User, c.Video, g.Setting)
@@ -99,7 +88,7 @@ func (m *merge) applyChange(e entry) (value any, err error) {
 		return value, err
 	}
 	var restrictErr error
-	if r, ok := e.command.(Restrictor); ok {
+	if r, ok := e.command.(effect.Restrictor); ok {
 		restrictErr = r.Restrict(m.tx)
 	} else if e.Guard != nil && e.Guard.Setting == CalendarSetting {
 		restrictErr = m.restrictCalendar(e)
@@ -126,7 +115,7 @@ func (m *merge) runInTime(e entry) (any, error) {
 		defer m.tx.SetNow(m.tx.Now())
 		m.tx.SetNow(state.Time(end))
 	}
-	return m.run(e.queued, cmp.Or(e.Basis.IDField, "video"))
+	return m.run(e.queued)
 }
 
 // checkBasis returns a refusal if the cluster has changed what an entry relies on. It also points the
@@ -157,21 +146,11 @@ func (m *merge) checkBasis(e *entry) error {
 			return errConflict
 		}
 	}
-	return e.renameVideo(current.Video)
-}
-
-// renameVideo makes an entry's command refer to another video.
-func (e *entry) renameVideo(uuid string) error {
-	if uuid == e.Video {
-		return nil
+	e.Video = current.Video
+	if uuid := e.target().UUID; uuid != nil {
+		*uuid = current.Video
 	}
-	text, err := json.Marshal(e.command)
-	if err != nil {
-		return err
-	}
-	text = bytes.ReplaceAll(text, fmt.Appendf(nil, "%q", e.Video), fmt.Appendf(nil, "%q", uuid))
-	e.Video = uuid
-	return json.Unmarshal(text, e.command)
+	return nil
 }
 
 func (m *merge) applySessionStep(e entry, step catalog.SessionStep) (value any, err error) {

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/catalog/auth"
 	"shoal/internal/network/rpc"
 	"shoal/internal/sys/clock"
+	"shoal/internal/sys/effect"
 )
 
 const (
@@ -119,15 +120,15 @@ func (q *Queue) HasSession(session string) bool {
 
 // ruleFor returns the rule by which a command is queued, or false if it needs quorum.
 func (q *Queue) ruleFor(c state.Command, user int64) (rule, bool) {
-	r, ok := rules[nameOf(c)]
-	isAllowed := user != 0 || r.automatic
+	r, ok := ruleOf(c)
+	isAllowed := user != 0 || r.Automatic
 	if !ok || !isAllowed {
 		return r, false
 	}
-	if !r.anyCluster && !q.Enabled() {
+	if !r.AnyCluster && !q.Enabled() {
 		return r, false
 	}
-	return r, r.released || q.hasEventCommands()
+	return r, r.Since040 || q.hasEventCommands()
 }
 
 // Propose implements state.Proposer. A user's change is queued only if the context names the user
@@ -189,7 +190,7 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (a
 	if err != nil {
 		return nil, err
 	}
-	if r.subject == session {
+	if r.subject == effect.Session {
 		e.Basis.MayBeReplay, err = state.Get(ctx, q.Node, func(db state.Querier) (bool, error) { return isRunningOneTime(db, e.Video) })
 		if err != nil {
 			return nil, err
@@ -261,7 +262,7 @@ func lastResult(result any, failure error, r rule) (any, error) {
 	switch last := outcomes[len(outcomes)-1]; {
 	case last.Refusal == nil:
 		return last.value, nil
-	case r.subject == session:
+	case r.subject == effect.Session:
 		return nil, errNeedsQuorum // only the cluster can say what becomes of the recording
 	default:
 		return nil, last.Refusal
@@ -273,7 +274,7 @@ func fits(entries []entry, last rule) bool {
 	for _, e := range entries {
 		size += len(e.Command)
 	}
-	if last.bulky {
+	if last.Bulky {
 		weight = 2
 	}
 	return weight*len(entries) <= maxCommands && weight*size <= maxBytes

@@ -65,8 +65,7 @@ func (c replace) Apply(tx *state.Tx) (any, error) {
 	if err := tx.RequireTable("stream_config"); err != nil {
 		return nil, err
 	}
-	current, err := state.One(context.Background(), tx, "stream setting", nil, state.ScanColumn[string],
-		`SELECT value FROM stream_config WHERE video_id = `+liveID+` AND name = ?2`, c.Stream, c.Name)
+	current, err := readValue(tx, c.Stream, c.Name)
 	if err != nil {
 		return nil, err
 	}

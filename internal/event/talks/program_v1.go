@@ -26,7 +26,7 @@ func (saveProgramV1) Kind() string { return "talks.program.save/1" }
 
 func (c saveProgramV1) Apply(tx *state.Tx) (any, error) { return c.upgrade().Apply(tx) }
 
-// Restrict implements offline.Restrictor.
+// Restrict implements effect.Restrictor.
 func (c saveProgramV1) Restrict(tx *state.Tx) error { return c.upgrade().Restrict(tx) }
 
 func (c saveProgramV1) upgrade() saveProgram {

@@ -2,12 +2,12 @@ package talks
 
 import (
 	"shoal/cluster/state"
-	"shoal/internal/catalog/offline"
+	"shoal/internal/sys/effect"
 )
 
-var _ offline.Restrictor = saveProgram{}
+var _ effect.Restrictor = saveProgram{}
 
-// Restrict implements offline.Restrictor. A board's program can lose against the server's, but its
+// Restrict implements effect.Restrictor. A board's program can lose against the server's, but its
 // speakers' refusals to be recorded still apply.
 func (c saveProgram) Restrict(tx *state.Tx) error {
 	p, err := loadProgram(tx, c.Stream)

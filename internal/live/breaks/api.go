@@ -18,7 +18,7 @@ import (
 
 // settingName is the name of the per-stream setting. catalog.Catalog.Event also reads the setting,
 // so it depends on this name and on the setting's JSON encoding.
-const settingName = "break"
+const settingName = streamconfig.BreakSetting
 
 // notice is the setting as the API accepts and returns it.
 type notice struct {

@@ -1,0 +1,37 @@
+package follows
+
+import "shoal/internal/sys/effect"
+
+func (*forgetActor) Declare() effect.Declaration {
+	return effect.Online(effect.Federation, effect.Never)
+}
+
+func (*markDomainUnconfirmed) Declare() effect.Declaration {
+	return effect.Online(effect.Federation, effect.Never)
+}
+
+func (*setDomain) Declare() effect.Declaration { return effect.Online(effect.Federation, effect.Never) }
+
+func (*decideFollower) Declare() effect.Declaration {
+	return effect.Online(effect.Federation, effect.Sometimes)
+}
+
+func (*putFollower) Declare() effect.Declaration {
+	return effect.Online(effect.Federation, effect.Never)
+}
+
+func (*undoFollower) Declare() effect.Declaration {
+	return effect.Online(effect.Federation, effect.Never)
+}
+
+func (*answerFollowing) Declare() effect.Declaration {
+	return effect.Online(effect.Federation, effect.Never)
+}
+
+func (*dropFollowing) Declare() effect.Declaration {
+	return effect.Online(effect.Federation, effect.Always)
+}
+
+func (*putFollowing) Declare() effect.Declaration {
+	return effect.Online(effect.Federation, effect.Never)
+}

@@ -1,0 +1,243 @@
+package catalog
+
+import (
+	"context"
+
+	"shoal/cluster/state"
+	"shoal/internal/sys/effect"
+)
+
+func (c *dropCaption) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Video, Withdraws: effect.Always, Offline: &effect.Offline{
+		Target:    effect.Target{UUID: &c.UUID},
+		Unguarded: true,
+	}}
+}
+
+func (c *putCaption) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Video, Withdraws: effect.Never, Offline: &effect.Offline{
+		Target:    effect.Target{UUID: &c.UUID},
+		Label:     "captions",
+		Unguarded: true,
+		Automatic: true,
+		Bulky:     true,
+	}}
+}
+
+func (c *createLive) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Stream, Withdraws: effect.Never, Offline: &effect.Offline{
+		Target:   effect.Target{UUID: &c.UUID},
+		Label:    "new stream",
+		Creates:  true,
+		Since040: true,
+	}}
+}
+
+func (c *createLiveV2) Declare() effect.Declaration { return c.Create.Declare() }
+
+func (c *reopenStream) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Video, Withdraws: effect.Never, Offline: &effect.Offline{
+		Target:      effect.Target{UUID: &c.UUID},
+		Label:       "continued stream",
+		HasDeadline: true,
+	}}
+}
+
+func (c *updateLive) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Stream, Withdraws: effect.Sometimes, Offline: &effect.Offline{
+		Target:   effect.Target{UUID: &c.UUID},
+		Label:    "stream details",
+		Since040: true,
+	}}
+}
+
+func (c *updateLiveV2) Declare() effect.Declaration { return c.Update.Declare() }
+
+func (c *beginSession) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Session, Withdraws: effect.Never, Offline: &effect.Offline{
+		Target:    effect.Target{UUID: &c.Video},
+		Label:     "broadcast",
+		Automatic: true,
+	}}
+}
+
+func (c *endSession) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Session, Withdraws: effect.Never, Offline: &effect.Offline{
+		Target:    effect.Target{Session: c.UUID},
+		Automatic: true,
+	}}
+}
+
+func (c *rollOver) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Session, Withdraws: effect.Never, Offline: &effect.Offline{
+		Target:    effect.Target{Session: c.End.UUID},
+		Label:     "broadcast",
+		Automatic: true,
+	}}
+}
+
+func (c *withholdReplay) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Session, Withdraws: effect.Always, Offline: &effect.Offline{
+		Target:    effect.Target{Session: c.Session},
+		Automatic: true,
+	}}
+}
+
+func (c *deleteVideo) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Video, Withdraws: effect.Always, Offline: &effect.Offline{
+		Target:    effect.Target{UUID: &c.UUID},
+		Unguarded: true,
+	}}
+}
+
+func (c *updateVideo) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Video, Withdraws: effect.Sometimes, Offline: &effect.Offline{
+		Target:    effect.Target{UUID: &c.UUID},
+		Label:     "stream details",
+		Find:      c.findWithdrawal,
+		Automatic: true,
+		Since040:  true,
+	}}
+}
+
+// findWithdrawal recognizes a command that only makes a private video private.
+func (c *updateVideo) findWithdrawal(q state.Querier) (effect.Finding, error) {
+	isPrivate := c.Privacy != nil && *c.Privacy == Private
+	if !isPrivate || *c != (updateVideo{UUID: c.UUID, Privacy: c.Privacy, Passwords: c.Passwords}) {
+		return effect.NothingWithdrawn, nil
+	}
+	a, err := ReadAudience(context.Background(), q, c.UUID, "")
+	if a.Privacy == Private {
+		return effect.AlreadyWithdrawn, err
+	}
+	return effect.Withdrawn, err
+}
+
+func (*updateAccount) Declare() effect.Declaration {
+	return effect.Online(effect.Account, effect.Sometimes)
+}
+
+func (*createChannel) Declare() effect.Declaration {
+	return effect.Online(effect.Channel, effect.Never)
+}
+
+func (*deleteChannel) Declare() effect.Declaration {
+	return effect.Online(effect.Channel, effect.Always)
+}
+
+func (*updateChannel) Declare() effect.Declaration {
+	return effect.Online(effect.Channel, effect.Sometimes)
+}
+
+func (*acceptCrew) Declare() effect.Declaration { return effect.Online(effect.Channel, effect.Never) }
+
+func (*inviteCrew) Declare() effect.Declaration { return effect.Online(effect.Channel, effect.Never) }
+
+func (*removeCrew) Declare() effect.Declaration { return effect.Online(effect.Channel, effect.Always) }
+
+func (*dropRemote) Declare() effect.Declaration {
+	return effect.Online(effect.Federation, effect.Always)
+}
+
+func (*pruneRemote) Declare() effect.Declaration {
+	return effect.Online(effect.Federation, effect.FreesSpace)
+}
+
+func (*putRemote) Declare() effect.Declaration { return effect.Online(effect.Federation, effect.Never) }
+
+func (*putRemoteV2) Declare() effect.Declaration {
+	return effect.Online(effect.Federation, effect.Never)
+}
+
+func (*updateEvent) Declare() effect.Declaration {
+	return effect.Online(effect.Stream, effect.Sometimes)
+}
+
+func (*forgetEnded) Declare() effect.Declaration { return effect.Online(effect.Stream, effect.Always) }
+
+func (*provisionStreams) Declare() effect.Declaration {
+	return effect.Online(effect.Stream, effect.Sometimes)
+}
+
+func (*undeclareOrphans) Declare() effect.Declaration {
+	return effect.Online(effect.Stream, effect.Sometimes)
+}
+
+func (*rotateKey) Declare() effect.Declaration { return effect.Online(effect.Stream, effect.Always) }
+
+func (*correctRecording) Declare() effect.Declaration {
+	return effect.Online(effect.Recording, effect.Never)
+}
+
+func (*dropRecording) Declare() effect.Declaration {
+	return effect.Online(effect.Recording, effect.FreesSpace)
+}
+
+func (*recoverRecording) Declare() effect.Declaration {
+	return effect.Online(effect.Recording, effect.Never)
+}
+
+func (*beginRehearsal) Declare() effect.Declaration {
+	return effect.Online(effect.Session, effect.Never)
+}
+
+func (*endRehearsal) Declare() effect.Declaration { return effect.Online(effect.Session, effect.Never) }
+
+func (*recoverRollover) Declare() effect.Declaration {
+	return effect.Online(effect.Recording, effect.Never)
+}
+
+func (*createSecret) Declare() effect.Declaration { return effect.Online(effect.Cluster, effect.Never) }
+
+func (*deleteRetiredKey) Declare() effect.Declaration {
+	return effect.Online(effect.Cluster, effect.Always)
+}
+
+func (*resetSecrets) Declare() effect.Declaration {
+	return effect.Online(effect.Cluster, effect.Always)
+}
+
+func (*resetSecretsV2) Declare() effect.Declaration {
+	return effect.Online(effect.Cluster, effect.Always)
+}
+
+func (*abandonSession) Declare() effect.Declaration {
+	return effect.Online(effect.Session, effect.Never)
+}
+
+func (*abandonSessionV2) Declare() effect.Declaration {
+	return effect.Online(effect.Session, effect.Never)
+}
+
+func (*updateSettings) Declare() effect.Declaration {
+	return effect.Online(effect.Site, effect.Sometimes)
+}
+
+func (*issueToken) Declare() effect.Declaration { return effect.Online(effect.Account, effect.Never) }
+
+func (*refreshToken) Declare() effect.Declaration { return effect.Online(effect.Account, effect.Never) }
+
+func (*revokeToken) Declare() effect.Declaration { return effect.Online(effect.Account, effect.Always) }
+
+func (*revokeUser) Declare() effect.Declaration { return effect.Online(effect.Account, effect.Always) }
+
+func (*createUpload) Declare() effect.Declaration { return effect.Online(effect.Video, effect.Never) }
+
+func (*createUploadV2) Declare() effect.Declaration { return effect.Online(effect.Video, effect.Never) }
+
+func (*failUpload) Declare() effect.Declaration { return effect.Online(effect.Video, effect.Never) }
+
+func (*finishUpload) Declare() effect.Declaration { return effect.Online(effect.Video, effect.Never) }
+
+func (*takeOverUpload) Declare() effect.Declaration { return effect.Online(effect.Video, effect.Never) }
+
+func (*createUser) Declare() effect.Declaration { return effect.Online(effect.Account, effect.Never) }
+
+func (*createUserV2) Declare() effect.Declaration { return effect.Online(effect.Account, effect.Never) }
+
+func (*deleteUser) Declare() effect.Declaration { return effect.Online(effect.Account, effect.Always) }
+
+func (*updateUser) Declare() effect.Declaration {
+	return effect.Online(effect.Account, effect.Sometimes)
+}
+func (*addViews) Declare() effect.Declaration { return effect.Online(effect.Log, effect.Never) }

@@ -1,0 +1,7 @@
+package offline
+
+import "shoal/internal/sys/effect"
+
+func (*batchV1) Declare() effect.Declaration { return effect.Online(effect.Queue, effect.Sometimes) }
+
+func (*batch) Declare() effect.Declaration { return effect.Online(effect.Queue, effect.Sometimes) }

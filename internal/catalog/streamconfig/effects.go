@@ -1,0 +1,50 @@
+package streamconfig
+
+import (
+	"context"
+	"strings"
+
+	"shoal/cluster/state"
+	"shoal/internal/sys/effect"
+)
+
+func (c *set) Declare() effect.Declaration { return declare(&c.Stream, c.Name, c.Value) }
+
+func (c *replace) Declare() effect.Declaration { return declare(&c.Stream, c.Name, c.Value) }
+
+// BreakSetting is the name of the one setting that keeps a stream off the air for as long as it
+// exists. Any other setting withdraws what it has started when it is removed.
+const BreakSetting = "break"
+
+func declare(stream *string, name, value string) effect.Declaration {
+	takesOffAir := value == ""
+	if name == BreakSetting {
+		takesOffAir = value != ""
+	}
+	find := func(q state.Querier) (effect.Finding, error) {
+		if !takesOffAir {
+			return effect.NothingWithdrawn, nil
+		}
+		current, err := readValue(q, *stream, name)
+		if current == value {
+			return effect.AlreadyWithdrawn, err
+		}
+		return effect.Withdrawn, err
+	}
+	label, _, _ := strings.Cut(name, "/")
+	return effect.Declaration{Subject: effect.StreamSetting, Withdraws: effect.Sometimes, Offline: &effect.Offline{
+		Target:    effect.Target{UUID: stream, Setting: name, Value: value},
+		Label:     label,
+		Find:      find,
+		Unguarded: takesOffAir,
+		Since040:  true,
+	}}
+}
+
+// readValue returns a setting's JSON, or "" if it does not exist.
+func readValue(q state.Querier, stream, name string) (string, error) {
+	return state.One(context.Background(), q, "stream setting", nil, state.ScanColumn[string],
+		`SELECT value FROM stream_config WHERE video_id = `+liveID+` AND name = ?2`, stream, name)
+}
+
+func (*assign) Declare() effect.Declaration { return effect.Online(effect.Cluster, effect.Never) }

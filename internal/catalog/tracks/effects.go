@@ -1,0 +1,6 @@
+package tracks
+
+import "shoal/internal/sys/effect"
+
+func (*setSilence) Declare() effect.Declaration { return effect.Online(effect.Recording, effect.Never) }
+func (*setTags) Declare() effect.Declaration    { return effect.Online(effect.Video, effect.Never) }

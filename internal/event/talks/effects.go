@@ -1,0 +1,71 @@
+package talks
+
+import (
+	"context"
+
+	"shoal/cluster/state"
+	"shoal/internal/sys/effect"
+)
+
+func (c *saveProgramV1) Declare() effect.Declaration {
+	d := new(c.upgrade()).Declare()
+	d.Offline.Target.ID = &c.Stream
+	return d
+}
+
+func (c *saveProgram) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Stream, Withdraws: effect.Sometimes, Offline: &effect.Offline{
+		Target: effect.Target{ID: &c.Stream, IDField: "stream"},
+		Label:  "program",
+		Find:   c.findWithdrawal,
+	}}
+}
+
+// findWithdrawal looks for a talk that the command marks Do not record.
+func (c *saveProgram) findWithdrawal(q state.Querier) (effect.Finding, error) {
+	old, err := readProgram(context.Background(), q, c.Stream)
+	for _, t := range c.Talks {
+		i := old.index(t.ID)
+		if t.DoNotRecord && (i < 0 || !old.Talks[i].DoNotRecord) {
+			return effect.Withdrawn, err
+		}
+	}
+	return effect.NothingWithdrawn, err
+}
+
+func (c *startTalk) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Stream, Withdraws: effect.Sometimes, Offline: &effect.Offline{
+		Target:     effect.Target{ID: new(c.Stream)}, // a copy, because merges have never changed it
+		Label:      "talk",
+		Unguarded:  true,
+		Automatic:  true,
+		AnyCluster: true,
+		Since040:   true,
+	}}
+}
+
+func (c *startTalkV2) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Stream, Withdraws: effect.Sometimes, Offline: &effect.Offline{
+		Target:     effect.Target{UUID: &c.UUID},
+		Label:      "talk",
+		Find:       c.findWithdrawal,
+		Unguarded:  true,
+		Automatic:  true,
+		AnyCluster: true,
+		Since040:   true,
+	}}
+}
+
+// findWithdrawal recognizes the start of a talk that is not recorded. The press that ends such a talk
+// counts too, because the room records nothing more until that press is stored.
+func (c *startTalkV2) findWithdrawal(state.Querier) (effect.Finding, error) {
+	switch {
+	case c.Talk.DoNotRecord && c.Follows.Unrecorded && c.Follows.Talk == c.Talk.ID:
+		return effect.AlreadyWithdrawn, nil
+	case c.Talk.DoNotRecord || c.Follows.Unrecorded:
+		return effect.Withdrawn, nil
+	}
+	return effect.NothingWithdrawn, nil
+}
+
+func (*holdSession) Declare() effect.Declaration { return effect.Online(effect.Session, effect.Always) }

@@ -1,0 +1,5 @@
+package publishing
+
+import "shoal/internal/sys/effect"
+
+func (*set) Declare() effect.Declaration { return effect.Online(effect.Recording, effect.Sometimes) }

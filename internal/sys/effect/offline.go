@@ -1,0 +1,58 @@
+package effect
+
+import "shoal/cluster/state"
+
+// Offline says how a command waits for quorum in a board's queue.
+//
+// The command is refused at the merge if the cluster has changed its user or its subject meanwhile.
+// A merge cannot roll back a single command, so none may widen an audience and then be refused.
+type Offline struct {
+	Target Target
+	// Label names a refused command to users. It is empty if they need not know.
+	Label string
+	// Find reports whether this command withdraws something from the given state. If it is nil, the
+	// answer follows from Declaration.Withdraws. The queue notices a narrower audience or a trim by
+	// itself.
+	Find func(state.Querier) (Finding, error)
+
+	Creates     bool // the target does not exist before the command
+	Unguarded   bool // cannot widen an audience, so it applies whatever the cluster has changed
+	Automatic   bool // is also proposed without a user
+	AnyCluster  bool // is also queued in a cluster with automatic voters
+	Since040    bool // is also queued while the cluster has nodes that run Shoal 0.4.0
+	Bulky       bool // is the first to be refused when the queue fills up
+	HasDeadline bool // must follow the end of a broadcast within some time
+}
+
+// Target names the video that a command changes. It is zero if the command cannot conflict with
+// anything. A merge writes through the pointers, because the cluster may know the video by another
+// UUID or ID than the board.
+type Target struct {
+	UUID *string
+	ID   *int64
+	// IDField is the name of ID in the command's encoding, unless it is "video". Shoal 0.5.0 needs it.
+	IDField string
+	// Session names the video by a session that it has broadcast or, for a Trim, by its recording.
+	Session string
+	// Setting and Value are the name and the new JSON of a StreamSetting.
+	Setting, Value string
+}
+
+// Finding says what one command withdraws.
+type Finding int
+
+const (
+	// NothingWithdrawn is an ordinary change.
+	NothingWithdrawn Finding = iota
+	// AlreadyWithdrawn only repeats a withdrawal, so a full queue can confirm it without storing it.
+	AlreadyWithdrawn
+	// Withdrawn takes something away, and perhaps makes other changes too.
+	Withdrawn
+)
+
+// A Restrictor is a command of which the part that withdraws something applies even if a merge
+// refuses the command.
+type Restrictor interface {
+	// Restrict applies that part. It is a step of a Raft command, so it must never change.
+	Restrict(*state.Tx) error
+}
