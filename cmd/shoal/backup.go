@@ -64,12 +64,13 @@ func writeVerified(ctx context.Context, f *os.File, fill func() error) (summary 
 	return summary, err
 }
 
-const restoreWarning = `Changes made after the backup are lost, so old account passwords and stream keys work again.
-Connect the old recordings disk or bucket before you start the node. Otherwise, videos that
-were restricted, trimmed or deleted after the backup become visible again.`
+const restoreWarning = `Connect the old recordings disk or bucket before you start the node. What was restricted, deleted
+or revoked after the backup then stays so, and passwords that were replaced do not work.
+Without them, the backup's videos, passwords and stream keys all work again.
+Schedules, sources, restreams and publishing wait until you confirm them under Admin > Accounts > Access.`
 
 // restore fills an empty data directory from a backup. No node may be running in it.
-func restore(ctx context.Context, c *invocation) error {
+func restore(ctx context.Context, c *invocation) (err error) {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected a backup file, or - for standard input", errUsage)
 	}
@@ -82,6 +83,12 @@ func restore(ctx context.Context, c *invocation) error {
 		defer func() { _ = f.Close() }()
 		in = f
 	}
+	var password string
+	if c.opts["new-password"] == "true" {
+		if ctx, password, err = app.WithTemporaryPassword(ctx, c.cfg); err != nil {
+			return err
+		}
+	}
 	restored, err := app.Restore(ctx, c.cfg, version, in)
 	if err != nil {
 		return err
@@ -92,5 +99,13 @@ func restore(ctx context.Context, c *invocation) error {
 	// Made is the backup's creation time.
 	_, err = fmt.Fprintf(c.out, "Restored the state at index %d (backed up %s) to %s as a new single-node cluster.\n%s\nStart the node, then join any other nodes to it.\n",
 		restored.Index, restored.Made.Local().Format("2006-01-02 15:04"), c.cfg.Data, restoreWarning)
+	if err != nil {
+		return err
+	}
+	if password == "" {
+		_, err = fmt.Fprintln(c.out, `If you cannot log in, run "shoal password root" while the node is running.`)
+	} else {
+		_, err = fmt.Fprintf(c.out, "Log in as root with this temporary password, which is shown only once: %s\n", password)
+	}
 	return err
 }

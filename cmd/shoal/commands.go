@@ -35,6 +35,11 @@ var root = command{
 		summary: "Restore a backup as a new single-node cluster",
 		details: "Use - for standard input. The data directory must be empty, with no node running on it.\n" + restoreWarning,
 		example: "shoal restore shoal.backup --data /var/lib/shoal",
+		flags: []option{{
+			name:        "new-password",
+			placeholder: "",
+			help:        "give root a temporary password, and print it",
+		}},
 	}, {
 		name: "shoal version", run: printVersion, config: noConfig,
 		summary: "Print the version",

@@ -19,6 +19,7 @@ import (
 	"shoal/internal/admin/recovery"
 	"shoal/internal/admin/recovery/restrictions"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/config"
 	"shoal/internal/storage/objects"
@@ -28,6 +29,14 @@ import (
 // Restore fills the empty data directory of cfg from a backup, as a new cluster of one node.
 func Restore(ctx context.Context, cfg *config.Config, version string, r io.Reader) (backup.Restored, error) {
 	return backup.Restore(ctx, r, restoreTarget(cfg, version))
+}
+
+// WithTemporaryPassword returns a random password, and a context in which Restore gives it to root.
+func WithTemporaryPassword(ctx context.Context, cfg *config.Config) (_ context.Context, password string, err error) {
+	hasher := auth.New(auth.Options{Config: cfg.Auth, Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry()})
+	password = auth.NewPassword()
+	hash, err := hasher.Hash(ctx, password)
+	return recovery.WithLogin(ctx, recovery.Login{Hash: hash, Temporary: true}), password, err
 }
 
 // restoreTarget describes this node's data directory and schema to package backup.
@@ -81,8 +90,7 @@ func (n *services) attachBackups(ctx context.Context) error {
 			Log:        n.log,
 		},
 	})
-	n.mount(files)
-	n.mount(recovery.Routes{Store: store, Files: files})
+	n.mount(recovery.Routes{Store: store, Files: files, Auth: n.auth})
 	n.mount(n.backups)
 	n.serve(task("backups", n.backups.Run))
 	n.serve(task("restrictions", n.backups.KeepRestrictions))
@@ -105,8 +113,8 @@ func (n *services) checkClaim(ctx context.Context, password string) error {
 }
 
 // prepareRestored adapts a restored database to its new cluster. It forgets the replicas of
-// recordings on the old cluster's nodes, ends the open broadcasts, and marks the instance's domain as
-// unconfirmed.
+// recordings on the old cluster's nodes, ends the open broadcasts, sets root's password if asked to,
+// and marks the instance's domain as unconfirmed.
 func prepareRestored(ctx context.Context, p state.Proposer, r state.Reader, removed []members.Node) error {
 	for _, n := range removed {
 		if err := replica.Forget(ctx, p, n.ID); err != nil {
@@ -114,6 +122,9 @@ func prepareRestored(ctx context.Context, p state.Proposer, r state.Reader, remo
 		}
 	}
 	if err := catalog.New(p, r).EndRestoredSessions(ctx); err != nil {
+		return err
+	}
+	if err := recovery.SaveLogin(ctx, p, r); err != nil {
 		return err
 	}
 	return follows.New(p, r).UnconfirmDomain(ctx)

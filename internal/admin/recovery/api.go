@@ -9,12 +9,14 @@ import (
 
 	"shoal/cluster/backup"
 	"shoal/internal/api"
+	"shoal/internal/catalog/auth"
 )
 
-// Routes lets administrators list the stored backups, and restore one on a new node.
+// Routes adds the stored backups to the routes of Files, and lets a restore set root's password.
 type Routes struct {
 	Store *Store
 	Files *backup.Routes
+	Auth  *auth.Auth
 }
 
 type storedBackup struct {
@@ -31,7 +33,14 @@ type backupList struct {
 
 // Operations implements api.Routes.
 func (r Routes) Operations() []api.Operation {
-	return []api.Operation{
+	return r.operations(func(c *api.Call) (string, error) {
+		_, hash, err := c.Server.Catalog.UserByName(c.Context(), c.User.Name)
+		return hash, err
+	})
+}
+
+func (r Routes) operations(ownHash func(*api.Call) (string, error)) []api.Operation {
+	stored := []api.Operation{
 		api.Handle(api.Operation{
 			ID: "listStoredBackups", Method: http.MethodGet, Path: "/backups", Access: api.Admin,
 			Summary: "List the backups on this node's recordings disk and in the bucket.",
@@ -42,6 +51,7 @@ func (r Routes) Operations() []api.Operation {
 			Summary: "Restore a stored backup on a node that is not set up yet, and restart the node.",
 		},
 	}
+	return acceptingPassword(r.Auth, ownHash, append(r.Files.Operations(), stored...))
 }
 
 func (r Routes) list(c *api.Call, _, _ *api.None) (backupList, error) {

@@ -116,5 +116,5 @@ func (k *keeper) applyList(ctx context.Context, e entry, position Position) erro
 	target := k.src.State
 	// The lost voter may have been stolen, and its thief must not lock the owner out.
 	target.KeepAdmins = position.Promoted
-	return target.Apply(ctx, list)
+	return k.src.keepingLogin(ctx, func() error { return target.Apply(ctx, list) })
 }

@@ -40,8 +40,9 @@ type Options struct {
 
 type handler struct {
 	Options
-	token     string      // given to those who have proved ownership
-	replacing atomic.Bool // a request is replacing the state, or has replaced it
+	token     string                 // given to those who have proved ownership
+	proof     atomic.Pointer[string] // the password or code for which the token was last given
+	replacing atomic.Bool            // a request is replacing the state, or has replaced it
 }
 
 type (
@@ -102,7 +103,9 @@ func (h *handler) Operations() []api.Operation {
 		h.ownerOnly(api.Handle(api.Operation{ID: "resetNode", Method: http.MethodPost, Path: "/recovery/reset"}, h.reset)),
 	}
 	files := &backup.Routes{Target: h.Store.target, IsNew: func(context.Context) (bool, error) { return true, nil }, Restart: h.finishRestore}
-	for _, op := range append(files.Operations(), Routes{Store: h.Store, Files: files}.Operations()...) {
+	routes := Routes{Store: h.Store, Files: files, Auth: h.Auth}
+	ownHash := func(c *api.Call) (string, error) { return h.Auth.Hash(c.Context(), *h.proof.Load()) }
+	for _, op := range routes.operations(ownHash) {
 		if op.ID != "downloadBackup" {
 			ops = append(ops, h.ownerOnly(op))
 		}
@@ -141,6 +144,7 @@ func matchesSecret(given, secret string) bool {
 func (h *handler) unlock(c *api.Call, _ *api.None, b *unlockRequest) (unlockReply, error) {
 	// The code cannot be guessed, so it also works from an address that is throttled.
 	if matchesSecret(strings.TrimSpace(b.Password), h.Code) {
+		h.proof.Store(&h.Code)
 		return unlockReply{h.token}, nil
 	}
 	correct, err := h.Auth.Throttle(api.RemoteAddr(c.Request), func() (bool, error) {
@@ -157,6 +161,7 @@ func (h *handler) unlock(c *api.Call, _ *api.None, b *unlockRequest) (unlockRepl
 	if !correct {
 		return unlockReply{}, api.CodeErrorf(http.StatusForbidden, "recovery_denied", "The password is incorrect, or there is no backup to check it against.")
 	}
+	h.proof.Store(&b.Password)
 	return unlockReply{h.token}, nil
 }
 

@@ -1,20 +1,26 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 
 	"shoal/cluster/backup"
 	"shoal/cluster/fsm"
 	"shoal/cluster/members"
 	"shoal/cluster/state"
+	"shoal/internal/admin/recovery/restrictions"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/siteconfig"
 )
 
 // inspectionDir is the directory in the data directory in which a backup is unpacked to read it.
@@ -51,7 +57,8 @@ func (s *Store) CheckClaim(ctx context.Context, a *auth.Auth, password string, m
 }
 
 // isAdminPassword reports whether an administrator has the password in the newest intact backup.
-// Older backups do not count, because they hold replaced passwords and former administrators.
+// Older backups do not count, because they hold replaced passwords and former administrators. Nor does
+// what a list of restrictions has revoked since.
 func (s *Store) isAdminPassword(ctx context.Context, a *auth.Auth, password string) (bool, error) {
 	select {
 	case s.inspecting <- struct{}{}:
@@ -62,20 +69,25 @@ func (s *Store) isAdminPassword(ctx context.Context, a *auth.Auth, password stri
 	ctx = context.WithoutCancel(ctx) // on a slow card, unpacking can outlast the request's deadline
 	all, listErr := s.list(ctx)
 	for _, e := range all {
-		hashes, known := s.hashes[e.id()]
+		found, known := s.owners[e.id()]
 		if !known {
 			var err error
-			hashes, err = s.readAdminHashes(ctx, e)
+			found, err = s.readOwners(ctx, e)
 			if errors.Is(err, backup.ErrDamaged) || errors.Is(err, backup.ErrNotBackup) || errors.Is(err, fsm.ErrDamaged) {
 				s.log.Warn("ignoring damaged backup", "name", e.name(), "error", err)
 			} else if err != nil {
 				return false, s.unreadableError(err)
 			}
-			s.hashes[e.id()] = hashes
+			s.owners[e.id()] = found
 		}
-		if hashes != nil {
-			return a.Verify(ctx, password, hashes...)
+		if found == nil {
+			continue
 		}
+		hashes, err := s.currentHashes(ctx, found, e.location)
+		if err != nil {
+			return false, s.unreadableError(err)
+		}
+		return a.Verify(ctx, password, hashes...)
 	}
 	if listErr != nil {
 		return false, s.unreadableError(listErr)
@@ -90,42 +102,91 @@ func (s *Store) unreadableError(cause error) error {
 		"The stored backups cannot be read. Check the recordings disk, the bucket and the free space, and that Shoal is up to date.")
 }
 
-// readAdminHashes restores a backup's database into a temporary directory, and returns the password
-// hashes of the administrators who are not blocked.
-func (s *Store) readAdminHashes(ctx context.Context, e entry) (hashes []string, err error) {
+// owners describes the administrators of a backup.
+type owners struct {
+	grants   map[string][]string // by password hash: the IDs of the grants on which its login depends
+	lineage  lineage
+	position Position
+}
+
+// readOwners restores a backup's database into a temporary directory to read it.
+func (s *Store) readOwners(ctx context.Context, e entry) (*owners, error) {
 	r, err := e.location.open(ctx, e)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
+	found := &owners{grants: map[string][]string{}}
 	t := s.target
 	t.Data, t.Recordings, t.Pictures = filepath.Join(t.Data, inspectionDir), "", ""
-	t.Adopt = func(ctx context.Context, p state.Proposer, r state.Reader, _ []members.Node) (err error) {
-		hashes, err = adminHashes(ctx, catalog.New(p, r))
-		return err
+	t.Adopt = func(ctx context.Context, p state.Proposer, r state.Reader, _ []members.Node) error {
+		return found.read(ctx, p, r)
 	}
 	if err := os.RemoveAll(t.Data); err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(t.Data)
-	if _, err := backup.Restore(ctx, r, t); err != nil {
+	restored, err := backup.Restore(ctx, r, t)
+	if err != nil {
 		return nil, err
+	}
+	found.position = Position{Generation: restored.Header.Generation, Index: restored.Index}
+	return found, nil
+}
+
+func (o *owners) read(ctx context.Context, p state.Proposer, r state.Reader) error {
+	stored, err := siteconfig.Get[lineage](ctx, siteconfig.New(p, r), lineageSetting)
+	if err != nil {
+		return err
+	}
+	o.lineage = *cmp.Or(stored, &lineage{})
+	key, err := state.Get(ctx, r, func(q state.Querier) (grants.SiteKey, error) { return grants.ReadSiteKey(ctx, q) })
+	if err != nil {
+		return err
+	}
+	admins, err := readAdmins(ctx, catalog.New(p, r))
+	for _, a := range admins {
+		id := strconv.FormatInt(a.id, 10)
+		o.grants[a.hash] = []string{
+			key.Fingerprint("password", a.name, "", a.hash),
+			key.Fingerprint("user", a.name, "", id),
+			key.Fingerprint("administrator", a.name, "", id),
+		}
+	}
+	return err
+}
+
+// currentHashes returns the password hashes that no later list has revoked. Of the locations, only the
+// one with the backup must be readable.
+func (s *Store) currentHashes(ctx context.Context, o *owners, source location) (hashes []string, err error) {
+	revoked := map[string]bool{}
+	for _, l := range s.locations {
+		if err := s.addRevoked(ctx, l, o, revoked); err != nil && l.String() == source.String() {
+			return nil, err
+		}
+	}
+	for hash, ids := range o.grants {
+		if !slices.ContainsFunc(ids, func(id string) bool { return revoked[id] }) {
+			hashes = append(hashes, hash)
+		}
 	}
 	return hashes, nil
 }
 
-func adminHashes(ctx context.Context, c *catalog.Catalog) ([]string, error) {
-	// Administrators have the lowest role number.
-	users, _, err := c.Users(ctx, catalog.UserFilter{Blocked: new(false), Sort: "role", Count: 100})
-	hashes := []string{}
-	for _, u := range users {
-		if u.Role == catalog.Admin {
-			_, hash, err := c.UserByName(ctx, u.Name)
-			if err != nil {
-				return nil, err
-			}
-			hashes = append(hashes, hash)
+func (s *Store) addRevoked(ctx context.Context, l location, o *owners, revoked map[string]bool) error {
+	lists, err := s.listIn(ctx, l, restrictionsSuffix)
+	for _, e := range lists {
+		if o.lineage.includes(e, o.position) {
+			continue
 		}
+		content, readErr := readAll(ctx, e)
+		err = cmp.Or(err, readErr)
+		// A damaged list counts as far as it can be read.
+		_ = restrictions.Read(content, func(r restrictions.Restriction) {
+			if r.Kind == restrictions.Revoked {
+				revoked[r.Fingerprint] = true
+			}
+		})
 	}
-	return hashes, err
+	return err
 }

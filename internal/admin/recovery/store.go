@@ -73,13 +73,13 @@ type Store struct {
 	locations []location
 	log       *slog.Logger
 
-	inspecting chan struct{}       // held while a backup is unpacked; guards hashes
-	hashes     map[string][]string // administrators' password hashes by entry.id; nil if damaged
+	inspecting chan struct{}      // held while a backup is unpacked; guards owners
+	owners     map[string]*owners // by entry.id; nil if damaged
 }
 
 // NewStore returns the store of the node that target describes. The bucket may be nil.
 func NewStore(target backup.Target, bucket *objects.Bucket, log *slog.Logger) *Store {
-	s := &Store{target: target, log: log, inspecting: make(chan struct{}, 1), hashes: map[string][]string{}}
+	s := &Store{target: target, log: log, inspecting: make(chan struct{}, 1), owners: map[string]*owners{}}
 	s.locations = []location{diskLocation(filepath.Join(target.Data, target.Recordings, diskDir))}
 	if bucket != nil {
 		s.locations = append(s.locations, bucketLocation{bucket: bucket, dataDir: target.Data})

@@ -41,6 +41,12 @@ type phc struct {
 
 var base64PHC = base64.RawStdEncoding.Strict()
 
+// IsHash reports whether a stored value is the hash of any password.
+func IsHash(s string) bool {
+	_, ok := parsePHC(s)
+	return ok
+}
+
 // parsePHC parses an encoded hash. To bound the cost of verifying it, it rejects more than 64 MiB,
 // 8 passes or 4 lanes.
 func parsePHC(s string) (h phc, ok bool) {

@@ -33,7 +33,7 @@ func (a *Auth) EnsureRoot(ctx context.Context, password string) (generated strin
 		return "", nil
 	}
 	if password == "" {
-		generated = newPassword()
+		generated = NewPassword()
 		password = generated
 	} else if err := CheckPassword(password); err != nil {
 		return "", fmt.Errorf("SHOAL_ROOT_PASSWORD: %w", err)
@@ -42,7 +42,7 @@ func (a *Auth) EnsureRoot(ctx context.Context, password string) (generated strin
 	if err != nil {
 		return "", err
 	}
-	switch err := a.createRoot(ctx, hash, generated != ""); {
+	switch err := createRoot(ctx, a.cat, hash, generated != ""); {
 	case errors.Is(err, catalog.ErrNameTaken):
 		return "", nil // another node created it first
 	case errors.Is(err, state.ErrUnknownOutcome):
@@ -54,8 +54,8 @@ func (a *Auth) EnsureRoot(ctx context.Context, password string) (generated strin
 	return generated, nil
 }
 
-func (a *Auth) createRoot(ctx context.Context, hash string, mustChange bool) error {
-	_, err := a.cat.CreateUser(ctx, catalog.NewUser{
+func createRoot(ctx context.Context, c Catalog, hash string, mustChange bool) error {
+	_, err := c.CreateUser(ctx, catalog.NewUser{
 		Name: rootName, PasswordHash: hash, Role: catalog.Admin,
 		Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited, MustChange: mustChange,
 	})
@@ -78,7 +78,7 @@ func (a *Auth) ResetPassword(ctx context.Context, name, password string) (genera
 		return "", fmt.Errorf("look up user: %w", err)
 	}
 	if password == "" {
-		generated = newPassword()
+		generated = NewPassword()
 		password = generated
 	} else if err := CheckPassword(password); err != nil {
 		return "", err
@@ -88,14 +88,10 @@ func (a *Auth) ResetPassword(ctx context.Context, name, password string) (genera
 		return "", err
 	}
 	mustChange := generated != ""
-	change := catalog.UserChange{PasswordHash: &hash, MustChange: &mustChange}
 	if name == rootName {
-		change.Role, change.Blocked = new(catalog.Admin), new(false)
-	}
-	if missing {
-		err = a.createRoot(ctx, hash, mustChange)
+		err = ResetRoot(ctx, a.cat, hash, mustChange)
 	} else {
-		_, err = a.cat.UpdateUser(ctx, u.ID, change)
+		_, err = a.cat.UpdateUser(ctx, u.ID, catalog.UserChange{PasswordHash: &hash, MustChange: &mustChange})
 	}
 	if err != nil {
 		return "", fmt.Errorf("set password: %w", err)
@@ -103,9 +99,26 @@ func (a *Auth) ResetPassword(ctx context.Context, name, password string) (genera
 	return generated, nil
 }
 
-// newPassword returns a password that is easy to type: 20 letters and digits in four groups. It
+// ResetRoot is like Auth.ResetPassword for root, with a password that is already hashed.
+func ResetRoot(ctx context.Context, c Catalog, hash string, mustChange bool) error {
+	u, _, err := c.UserByName(ctx, rootName)
+	if errors.Is(err, catalog.ErrNotFound) {
+		return createRoot(ctx, c, hash, mustChange)
+	} else if err != nil {
+		return err
+	}
+	_, err = c.UpdateUser(ctx, u.ID, catalog.UserChange{
+		PasswordHash: &hash,
+		MustChange:   &mustChange,
+		Role:         new(catalog.Admin),
+		Blocked:      new(false),
+	})
+	return err
+}
+
+// NewPassword returns a password that is easy to type: 20 letters and digits in four groups. It
 // contains 100 random bits.
-func newPassword() string {
+func NewPassword() string {
 	s := strings.ToLower(base32.StdEncoding.EncodeToString(randomBytes(15)))[:20]
 	return s[:5] + "-" + s[5:10] + "-" + s[10:15] + "-" + s[15:]
 }

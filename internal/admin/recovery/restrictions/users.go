@@ -69,14 +69,14 @@ func (t Target) restrictUser(ctx context.Context, user catalog.User, former cata
 	return err
 }
 
-// revokePassword disables a password that was replaced, and ends its logins. An administrator keeps
-// the password, because there may be nobody else to set a new one.
+// revokePassword disables a password that was replaced, and ends its logins. After a promotion, an
+// administrator keeps the password, because a thief may have replaced it.
 func (t Target) revokePassword(ctx context.Context, g grant) error {
 	user, hash, err := t.Catalog.UserByName(ctx, g.subject)
 	if err != nil {
 		return err
 	}
-	if user.Role != catalog.Admin || user.Blocked {
+	if !t.KeepAdmins || user.Role != catalog.Admin || user.Blocked {
 		hash = disabledPassword
 	}
 	// Storing any hash ends the user's logins.

@@ -96,7 +96,7 @@ func TestApplyToAccounts(t *testing.T) {
 			name:   "replaced passwords",
 			backup: []account{admin, moderator, user, user},
 			later:  []account{loggedOut(admin, "new"), loggedOut(moderator, "new"), loggedOut(user, "new"), user},
-			want:   []account{loggedOut(admin, "old"), loggedOut(moderator, disabledPassword), loggedOut(user, disabledPassword), user},
+			want:   []account{loggedOut(admin, disabledPassword), loggedOut(moderator, disabledPassword), loggedOut(user, disabledPassword), user},
 		},
 		{
 			name:   "the oldest administrator stays",

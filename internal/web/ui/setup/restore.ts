@@ -6,7 +6,7 @@ import { request } from "../api/uploads.ts";
 import { button, worded } from "../controls.ts";
 import { el } from "../dom.ts";
 import { explain } from "../failure.ts";
-import { Mistake, onSubmit } from "../form.ts";
+import { addReveal, Mistake, onSubmit } from "../form.ts";
 import { hush, type Key, label, say } from "../i18n.ts";
 import "../words/backup.ts";
 import "../words/errors.ts";
@@ -50,6 +50,18 @@ export async function restoreForm(hint: Key, next: string, headers: Record<strin
   source.addEventListener("change", showDate);
   file.addEventListener("change", showDate);
   await showDate();
+  const password = el("input", {
+    type: "password",
+    id: "restore-password",
+    autocomplete: "new-password",
+    minlength: "8",
+    maxlength: "255",
+    "aria-describedby": "restore-password-hint",
+  });
+  const passwordRow = row("restore.password", password, false);
+  passwordRow.append(worded("p", "restore.password.hint", { id: "restore-password-hint", class: "hint" }));
+  addReveal(password);
+  const withPassword = () => ({ ...headers, "X-Shoal-Root-Password": encodeURIComponent(password.value) });
   const send = button("restore.send", "restore-send", "submit");
   send.setAttribute("aria-describedby", "restore-date restore-warning restore-hint");
   const progress = el("progress", { class: "progress", hidden: true });
@@ -62,6 +74,7 @@ export async function restoreForm(hint: Key, next: string, headers: Record<strin
     row("stored.choose", source, backups.length === 0),
     fileRow,
     date,
+    passwordRow,
     worded("p", "stored.warning", { id: "restore-warning", class: "notice" }),
     worded("p", hint, { id: "restore-hint", class: "hint" }),
     el("div", { class: "form-actions" }, send),
@@ -76,7 +89,7 @@ export async function restoreForm(hint: Key, next: string, headers: Record<strin
       throw new Mistake(file, "error.backup_invalid");
     say(status, "restore.uploading");
     progress.hidden = false;
-    const withType = { ...headers, "Content-Type": "application/octet-stream" };
+    const withType = { ...withPassword(), "Content-Type": "application/octet-stream" };
     await request("PUT", "/api/v1/shoal/backup", withType, backup, undefined, (sent) => {
       progress.value = sent / backup.size;
     });
@@ -84,7 +97,8 @@ export async function restoreForm(hint: Key, next: string, headers: Record<strin
 
   async function restoreStored(): Promise<void> {
     say(status, "stored.checking");
-    await call("POST", path`/api/v1/shoal/backups/${source.value}/restore`, { headers, patience: backupTimeout });
+    const options = { headers: withPassword(), patience: backupTimeout };
+    await call("POST", path`/api/v1/shoal/backups/${source.value}/restore`, options);
   }
 
   onSubmit(form, {
