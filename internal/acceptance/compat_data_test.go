@@ -169,6 +169,9 @@ func (f *fixtureNode) request(method string, r fixtureRequest) (*http.Response, 
 // machine's addresses and the status of jobs.
 var volatileFields = regexp.MustCompile(`"(lastLoginDate|label|rtmpUrls|status)":("[^"]*"|\[("[^"]*",?|\{[^{}]*\},?)*\]|null)`)
 
+// calendarClock matches the fields of a stream's calendar that depend on the machine's clock.
+var calendarClock = regexp.MustCompile(`"(now|clockConfirmed|next)":("[^"]*"|\{[^{}]*\}|\w+)`)
+
 // subtitleEntries matches what a replay's multivariant playlist has gained since 0.4.0.
 var subtitleEntries = regexp.MustCompile(`#EXT-X-MEDIA:TYPE=SUBTITLES,.*\n|,SUBTITLES="subtitles"`)
 
@@ -182,6 +185,9 @@ func (f *fixtureNode) fetch(r fixtureRequest) fixtureResponse {
 	case strings.Contains(res.Header.Get("Content-Type"), "json"):
 		_, rtmpPort, _ := net.SplitHostPort(f.node.RTMP)
 		text := strings.NewReplacer(f.node.HTTP, fixtureHost, ":"+rtmpPort+"/", ":1935/").Replace(string(body))
+		if strings.HasSuffix(r.Path, "/calendar") {
+			text = calendarClock.ReplaceAllString(text, `"$1":""`)
+		}
 		fatalIf(f.T, json.Unmarshal([]byte(volatileFields.ReplaceAllString(text, `"$1":""`)), &got.Body))
 	default:
 		if strings.Contains(r.Path, "-master.m3u8") {

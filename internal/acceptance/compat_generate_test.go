@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -35,7 +36,7 @@ const fixtureMedia = "-f lavfi -i testsrc2=size=160x90:rate=10 -f lavfi -i sine=
 // TestCompatGenerate fills a node of a released revision, and saves its data directory, its backup
 // and its responses in testdata/compat/REVISION:
 //
-//	go test ./internal/acceptance -run 'TestCompatGenerate$' -fixture 724ac26d
+//	go test ./internal/acceptance -run 'TestCompatGenerate$' -fixture a41441e81
 //
 // The recorded responses leave out what expires: tokens, notifications and daily quotas. The node
 // never forms a cluster, so it has no certificates.
@@ -46,10 +47,13 @@ func TestCompatGenerate(t *testing.T) {
 	binary, dir := buildRevision(t, *fixtureRevision), t.TempDir()
 	f := startFixture(t, binary, filepath.Join(dir, "data"), map[string]string{})
 	f.addAccounts()
+	if *fixtureRevision == fifthRelease.revision {
+		f.addWithdrawals() // first, so that its backup is small
+	}
 	f.addVideos()
 	f.addInteractions()
 	requests := fixtureRequests()
-	additions := []func() []fixtureRequest{f.addSecondRelease, f.addThirdRelease, f.addFourthRelease}
+	additions := []func() []fixtureRequest{f.addSecondRelease, f.addThirdRelease, f.addFourthRelease, f.addFifthRelease}
 	for i, add := range additions {
 		if releases[i].revision == *fixtureRevision {
 			break // the addition is from the release after this one
@@ -335,6 +339,34 @@ func (f *fixtureNode) addMusic() {
 	f.awaitRecorded(station.UUID, 2)
 	f.call("root", "POST /api/v1/shoal/studio/"+station.UUID+"/end", nil)
 	f.waitFor("the station's replay", func() bool { return f.sessions(station.UUID)[0].Replay != nil })
+}
+
+// addFifthRelease stores what release 0.5.0 added, and returns the requests that read it back. The
+// WebDAV folder has nothing left to receive, so the node does not connect to it again.
+func (f *fixtureNode) addFifthRelease() (requests []fixtureRequest) {
+	f.create("service", "/api/v1/videos/live", `{"name": "Service", "channelId": {channel.id}, "privacy": 1, "permanentLive": true}`)
+	f.call(fixtureUser, "PUT /api/v1/shoal/lives/{service}/calendar", `{"timeZone": "Europe/Paris", "times": [
+		{"repeat": "once", "date": "2099-06-01", "start": "10:00", "end": "11:00"}]}`)
+	f.call(fixtureUser, "PUT /api/v1/shoal/lives/{service}/control", `{}`)
+	f.call(fixtureUser, "POST /api/v1/shoal/api-tokens", `{"name": "Dashboard", "readOnly": true}`)
+
+	address := foreign.FreeAddress(f.T)
+	foreign.NginxWebDAV(f.T, address, f.TempDir(), "user", fixturePassword)
+	folder := f.connectDestination(map[string]any{
+		"kind":     "webdav",
+		"url":      "http://" + address + "/talks",
+		"username": "user",
+		"password": fixturePassword,
+	})
+	folder.act("publish", f.ids["kept"])
+	folder.await(f.ids["kept"], "published")
+
+	return []fixtureRequest{
+		{Path: "/api/v1/shoal/lives/{service}/calendar", User: fixtureUser},
+		{Path: "/api/v1/shoal/lives/{service}/control", User: fixtureUser},
+		{Path: "/api/v1/shoal/api-tokens", User: fixtureUser},
+		{Path: publishingPath, User: "root"},
+	}
 }
 
 // fixtureRequests lists the requests that read back what the fixture stores.

@@ -17,17 +17,19 @@ import (
 	"shoal/internal/simulate/encoder"
 )
 
-// TestCompatGenerateVenue pairs a board of release 0.4.0 with a server, cuts the line during a
-// conference, and saves both data directories in testdata/compat/724ac26d/venue:
+// TestCompatGenerateVenue pairs a board of a released revision with a server, cuts the line during a
+// conference, and saves both data directories in testdata/compat/REVISION/venue:
 //
-//	go test ./internal/acceptance -run TestCompatGenerateVenue -fixture 724ac26d
+//	go test ./internal/acceptance -run TestCompatGenerateVenue -fixture a41441e81
 //
 // The main hall loses the line during its unrecorded talk, and the workshop before its own. A
-// concert is created, broadcast and ended without the line.
+// concert is created, broadcast and ended without the line. Since 0.5.0, the board also queues
+// talks, a program edit and withdrawals.
 func TestCompatGenerateVenue(t *testing.T) {
-	if *fixtureRevision != fourthRelease.revision {
-		t.Skip("writes a fixture only with -fixture " + fourthRelease.revision)
+	if *fixtureRevision == "" {
+		t.Skip("writes a fixture only with -fixture REVISION")
 	}
+	queuesEvents := *fixtureRevision != fourthRelease.revision
 	dir := t.TempDir()
 	u := newFixtureVenue(t)
 	u.startFixtureNodes(buildRevision(t, *fixtureRevision), dir)
@@ -39,6 +41,10 @@ func TestCompatGenerateVenue(t *testing.T) {
 	h := logInAsRoot(t, u.board)
 	source := fixtureClip(t)
 
+	var withdrawals *queuedWithdrawals
+	if queuesEvents {
+		withdrawals = u.prepareWithdrawals(h, source)
+	}
 	mainHall, mainHallIngest := h.createLive("Main hall", nil)
 	workshop, workshopIngest := h.createLive("Workshop", nil)
 	mainHallNow := h.saveTalks(mainHall.UUID) + "/now"
@@ -56,10 +62,15 @@ func TestCompatGenerateVenue(t *testing.T) {
 
 	u.net.Isolate(u.boardHost)
 	h.awaitStudioState(workshop.UUID, "the line is down", func(s offlineStudio) bool { return s.NoQuorum })
-	postpone := func(route, talk string) {
-		h.expectStatus(h.Account, http.StatusServiceUnavailable, http.MethodPut, route, map[string]any{"talk": talk})
+	startTalk := func(route, talk string) {
+		body := map[string]any{"talk": talk}
+		if queuesEvents {
+			h.mustCall(http.MethodPut, route, body, nil)
+		} else {
+			h.expectStatus(h.Account, http.StatusServiceUnavailable, http.MethodPut, route, body)
+		}
 	}
-	postpone(workshopNow, "secret")
+	startTalk(workshopNow, "secret")
 	workshopSecret := time.Now()
 
 	concert, concertIngest := h.createLive("Concert", map[string]any{"permanentLive": true, "rehearsal": true})
@@ -71,9 +82,13 @@ func TestCompatGenerateVenue(t *testing.T) {
 	h.sleep(6 * time.Second)
 	concertEnd := h.endStamped(concert.UUID, concertFrames)
 
+	if queuesEvents {
+		withdrawals.queue(h, mainHall.UUID)
+	}
+
 	secretEnd := time.Now()
-	postpone(mainHallNow, "three")
-	postpone(workshopNow, "three")
+	startTalk(mainHallNow, "three")
+	startTalk(workshopNow, "three")
 	threeStart := time.Now().Add(cutMargin)
 	h.sleep(cutMargin + 5*time.Second)
 	mainHallEnd := h.endStamped(mainHall.UUID, mainHallFrames)
@@ -82,14 +97,21 @@ func TestCompatGenerateVenue(t *testing.T) {
 	u.board.Stop()
 	u.server.Stop()
 
-	checkStored(t, filepath.Join(dir, "board"), map[string][]string{
+	stored := map[string][]string{
 		"cluster/offline.json":    {concert.UUID, "deadair"},
 		"cluster/broadcasts.json": {concert.UUID},
 		"postponed-talks.json":    {`"holds":{"`, `"rescues":[{`},
-	})
+	}
+	if queuesEvents {
+		stored = map[string][]string{
+			"cluster/offline.json": {concert.UUID, "deadair", `"talk"`, `"program"`, withdrawals.Private, withdrawals.Deleted},
+		}
+	}
+	checkStored(t, filepath.Join(dir, "board"), stored)
 	var start time.Time
 	manifest, err := json.Marshal(venueManifest{
-		Concert: concert.UUID,
+		Concert:     concert.UUID,
+		Withdrawals: withdrawals,
 		Public: map[string][]int64{
 			"concert":                     concertFrames.between(start, concertEnd),
 			"first talk in the main hall": mainHallFrames.between(start, twoEnd.Add(-3*time.Second)),

@@ -23,9 +23,10 @@ var (
 	secondRelease = release{revision: "9f09750f", commands: state.CommandSetSecondRelease}
 	thirdRelease  = release{revision: "b6ce02af", commands: state.CommandSet030}
 	fourthRelease = release{revision: "724ac26d", commands: state.CommandSet040}
+	fifthRelease  = release{revision: "a41441e81", commands: state.CommandSet050}
 
-	releases    = []release{firstRelease, secondRelease, thirdRelease, fourthRelease}
-	lastRelease = fourthRelease // keep in step with internal/tools/baseline.sh
+	releases    = []release{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease}
+	lastRelease = fifthRelease // keep in step with internal/tools/baseline.sh
 )
 
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {

@@ -13,7 +13,7 @@ import (
 
 // TestCompatRollingUpgrade upgrades a released cluster node by node while an encoder publishes and
 // every node has a viewer and a writer. Playback must continue, no acknowledged write may be lost,
-// and the broadcast must leave one replay. The features of 0.5.0 are used along the way.
+// and the broadcast must leave one replay. An upgrade from 0.4.0 also uses the features of 0.5.0.
 func TestCompatRollingUpgrade(t *testing.T) {
 	parallel(t, testenv.Scale(50*time.Second, 3*time.Minute))
 	forEachRelease(t, func(t *testing.T, r release) {

@@ -27,20 +27,29 @@ type venueManifest struct {
 	Public     map[string][]int64 // guests can watch them
 	Kept       map[string][]int64 // the owner can watch them
 	Unrecorded map[string][]int64 // no guest can get them
+
+	Withdrawals *queuedWithdrawals `json:",omitempty"` // since 0.5.0
 }
 
 // TestCompatUncommittedChanges upgrades a board that held an event without its server, and then
 // reconnects the two. It uses only HTTP, so it holds however the board stores such changes today.
 func TestCompatUncommittedChanges(t *testing.T) {
-	parallel(t, 20*time.Second)
+	parallel(t, 30*time.Second)
+	for _, r := range []release{fourthRelease, fifthRelease} {
+		t.Run(r.revision, func(t *testing.T) { testUncommittedChanges(t, r) })
+	}
+}
+
+func testUncommittedChanges(t *testing.T, r release) {
 	var manifest venueManifest
-	dir := unpackFiles(t, filepath.Join(fourthRelease.revision, "venue"), &manifest)
+	dir := unpackFiles(t, filepath.Join(r.revision, "venue"), &manifest)
 	u := newFixtureVenue(t)
 	u.net.Isolate(u.boardHost)
 	u.startFixtureNodes("", dir)
 	hall, world := logInAsRoot(t, u.board), logInAsRoot(t, u.server)
 
 	hall.checkConcertSettings(manifest.Concert)
+	manifest.Withdrawals.check(hall)
 	world.expectStatus(world.Account, http.StatusNotFound, http.MethodGet, "/api/v1/videos/"+manifest.Concert, nil)
 	hall.checkWithheld(manifest.Unrecorded)
 	world.checkWithheld(manifest.Unrecorded)
@@ -57,6 +66,8 @@ func TestCompatUncommittedChanges(t *testing.T) {
 	})
 	world.checkConcertSettings(manifest.Concert)
 	u.awaitConverged()
+	manifest.Withdrawals.check(hall)
+	manifest.Withdrawals.check(world)
 	hall.checkWithheld(manifest.Unrecorded)
 	world.checkWithheld(manifest.Unrecorded)
 }

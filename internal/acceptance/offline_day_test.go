@@ -122,7 +122,7 @@ func TestTalksAcrossOutage(t *testing.T) {
 // is unreachable. The talk after it must be kept.
 func TestOfflineTalksDuringUpgrade(t *testing.T) {
 	parallel(t, 40*time.Second)
-	u := newUplink(t, node.Options{Binary: fourthRelease.binary(t), Args: []string{"--http", ":8080"}})
+	u := newUplink(t, node.Options{Binary: fourthRelease.quickBinary(t), Args: []string{"--http", ":8080"}})
 	u.server.Pair(waitContext(t), u.board)
 	d := newOfflineDay(t, u)
 	now := d.hall.saveTalks(d.mainHall) + "/now"

@@ -10,9 +10,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 # Internal packages that have moved since the release, and whose types appear in the API, as OLD:NEW.
 # Other modules cannot name these types, so a move breaks nothing. The release's source gets the
 # same moves, and apidiff then compares the types as usual. Empty this list after a release.
-moves=(
-	internal/live/uplink:internal/network/uplink
-)
+moves=()
 
 # apply_moves moves the packages in the current directory, and updates their imports.
 apply_moves() {
