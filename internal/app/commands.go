@@ -89,6 +89,7 @@ func commands(version string) *state.Registry {
 	talks.RegisterDetails(reg)
 	publishing.Register(reg)
 	apitokens.Register(reg)
+	catalog.RegisterDeletions(reg)
 	markEssential(reg)
 	return reg
 }

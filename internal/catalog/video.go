@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -243,12 +244,12 @@ func (deleteVideo) Kind() string { return "catalog.video.delete/1" }
 // and the caller must delete their files. It can return ErrNotFound, ErrLiveRunning, ErrDeclared or
 // ErrRemote.
 func (c *Catalog) DeleteVideo(ctx context.Context, uuid string) (recordings []string, err error) {
-	// During an upgrade, earlier parts of a one-time stream may still await recovery. Deleting its
-	// replay keeps them, because the user has not seen them.
+	// During an upgrade, broadcasts may still await recovery. Deleting a replay or a permanent stream
+	// keeps them, because the user has not seen them.
 	v, readErr := c.Video(ctx, uuid)
 	deleted := c.watchAwaited(ctx)
 	recordings, err = state.Do[[]string](ctx, c.proposer, deleteVideo{uuid})
-	if readErr == nil && v.IsLive {
+	if readErr == nil && v.Live != nil && !v.Live.Permanent {
 		recordings = append(recordings, deleted()...)
 	}
 	return recordings, err
@@ -302,7 +303,11 @@ func (dropRecording) Kind() string { return "catalog.recording.drop/1" }
 // DropRecording deletes a replay to free space, and records reason as the error of its session. It
 // does nothing if the video does not exist, or is a live stream or remote.
 func (c *Catalog) DropRecording(ctx context.Context, videoUUID, reason string) error {
-	_, err := c.proposer.Propose(ctx, dropRecording{videoUUID, truncateUTF16(singleLine(reason), maxLongText)})
+	drop := dropRecording{videoUUID, truncateUTF16(singleLine(reason), maxLongText)}
+	_, err := state.TableProposer(c.proposer, c.reader, "freed_recording").Propose(ctx, dropRecordingV2{drop})
+	if errors.Is(err, state.ErrNotYet) {
+		_, err = c.proposer.Propose(ctx, drop)
+	}
 	return err
 }
 
