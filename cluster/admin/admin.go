@@ -14,6 +14,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/live/broadcast/remote"
 	"shoal/internal/network/control"
 	"shoal/internal/network/nodes"
@@ -38,8 +39,10 @@ type Service struct {
 	// Restart restarts the node, which completes a join or a forced promotion.
 	Restart func()
 	Revoker *Revoker
-	// ReplaceLinks replaces all streams' secret links and presenters' passwords, and RevokeRelays
-	// withdraws all relays' invitations. ReplaceSecrets calls those that are not nil.
+	Grants  *grants.Registry
+	// ReplaceLinks and RevokeRelays are not called.
+	//
+	// Deprecated: Grants revokes links and relays.
 	ReplaceLinks, RevokeRelays func(context.Context) error
 	// ReplaceACMEKeys starts replacing the ACME account keys. It may be nil.
 	ReplaceACMEKeys func(context.Context) error

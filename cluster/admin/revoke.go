@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"shoal/cluster/agent"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/network/control"
 	"shoal/internal/sys/damage"
 	"shoal/internal/sys/retry"
@@ -40,8 +41,11 @@ type Revoker struct {
 	// ReplaceSecrets replaces the secrets in the replicated state. It leaves out the cluster's CA
 	// and the cluster secret, which Agent.Rotate replaces.
 	ReplaceSecrets func(ctx context.Context, keepStreamKeys bool) error
-	// Uses reports whether an optional checklist item, such as ItemRelays, applies to this
-	// instance.
+	// Grants supplies the checklist's entries about grants.
+	Grants *grants.Registry
+	// Uses is not called.
+	//
+	// Deprecated: Grants decides which entries apply.
 	Uses    func(ctx context.Context, item string) bool
 	Restart func()
 	Log     *slog.Logger

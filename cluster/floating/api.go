@@ -24,7 +24,7 @@ func (a API) Operations() []api.Operation {
 		return nil
 	}
 	setting := api.SiteSetting[payload.FloatingIP, storedSetting, payload.FloatingIP]{
-		Name: settingName, Summary: "cluster's floating IP", Save: a.save,
+		Name: settingName, Summary: "cluster's floating IP", Grant: api.NoGrant, Save: a.save,
 		Show: func(s storedSetting) payload.FloatingIP {
 			return payload.FloatingIP{Address: s.Address.String(), Name: s.Name}
 		},

@@ -14,6 +14,7 @@ import (
 	"shoal/internal/api/cluster"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/live/audience"
 	"shoal/internal/media"
@@ -37,7 +38,7 @@ type API struct {
 	listeners    Listeners
 	certified    certifiedNames
 	liveCaptions captionLanguages // nil without UseLiveCaptions
-	revoker      crewRevoker      // nil without UseCrewRevoker
+	grants       *grants.Registry // has no kinds without UseGrants
 
 	passwordHashSlots *api.Slots // limits concurrent hashing of video passwords
 	signupLimiter     addressLimiter
@@ -65,6 +66,7 @@ var Prefixes = []string{"/api/v1/", "/lazy-static/"}
 func New(o Options) (*API, error) {
 	a := &API{
 		Options: o, catalog: o.Catalog, auth: o.Auth, audience: o.Audience, log: o.Log,
+		grants:            &grants.Registry{},
 		sessionEnds:       memo.New[string, time.Time](cachedSessionEnds),
 		passwordHashSlots: api.NewSlots(passwordSlots, "The server is busy processing other video passwords. Try again in a moment."),
 		commentLimiter:    newUserLimiter(commentBurst, commentInterval), lookupLimiter: newUserLimiter(lookupBurst, lookupInterval), avatarLimiter: newUserLimiter(avatarBurst, avatarInterval), createLimiter: newUserLimiter(createBurst, createInterval),

@@ -9,6 +9,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/grants"
 )
 
 // collaboratorOperations lists the routes for a channel's crew. They follow PeerTube 8's
@@ -166,8 +167,8 @@ func (a *API) deleteCollaborator(c *call, q *removalQuery, _ *None) (None, error
 	if err != nil {
 		return None{}, err
 	}
-	revoke := func() error { return a.revokeMemberships(ctx, user, m) }
-	err = revokeAround(revoke, func() error { return a.catalog.RemoveCrew(ctx, m.ID) })
+	revoke := func() (grants.Outcome, error) { return a.grants.LeaveCrews(ctx, user, m) }
+	_, err = grants.Around(revoke, func() error { return a.catalog.RemoveCrew(ctx, m.ID) })
 	if err != nil || !q.ResetKeys {
 		return None{}, err
 	}

@@ -5,10 +5,14 @@ import (
 	"slices"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 )
 
-// crewRevoker ends the access that users have without their login: through the secret links that
-// they could read, and the addresses that they entered.
+// UseGrants sets the registry that ends the access that users have without their login: through the
+// secret links that they could read, and the addresses that they entered. It must be called before the
+// first request.
+func (a *API) UseGrants(r *grants.Registry) { a.grants = r }
+
 type crewRevoker interface {
 	RevokeChannel(ctx context.Context, channel int64, members []catalog.User) error
 	RevokeVideo(ctx context.Context, v *catalog.Video, members []catalog.User) error
@@ -16,54 +20,15 @@ type crewRevoker interface {
 	SuspendUnauthorized(ctx context.Context) error
 }
 
-// UseCrewRevoker sets what is called when crew members lose access to streams. It must be called before
-// the first request.
-func (a *API) UseCrewRevoker(r crewRevoker) { a.revoker = r }
-
-// revokeAround calls revoke before and after a change that takes access away. If the first call fails,
-// the request can be repeated. The second covers what was read or entered in between.
-func revokeAround(revoke, change func() error) error {
-	if err := revoke(); err != nil {
-		return err
-	}
-	if err := change(); err != nil {
-		return err
-	}
-	return revoke()
-}
-
-// revokeMemberships revokes what a user holds in the channels of the given memberships.
-func (a *API) revokeMemberships(ctx context.Context, user catalog.User, memberships ...catalog.CrewMember) error {
-	for _, m := range memberships {
-		if !m.Accepted || a.revoker == nil {
-			continue
-		}
-		if err := a.revoker.RevokeChannel(ctx, m.ChannelID, []catalog.User{user}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+// UseCrewRevoker has no effect.
+//
+// Deprecated: Use [API.UseGrants].
+func (a *API) UseCrewRevoker(crewRevoker) {}
 
 // revokeUser revokes what a user holds in other users' channels, for a block or a deletion.
-func (a *API) revokeUser(ctx context.Context, user catalog.User, memberships []catalog.CrewMember) error {
-	if err := a.revokeMemberships(ctx, user, memberships...); err != nil {
-		return err
-	}
+func (a *API) revokeUser(ctx context.Context, user catalog.User, memberships []catalog.CrewMember) (grants.Outcome, error) {
 	user.Blocked = true
-	return a.revokeRole(ctx, user, user.Role)
-}
-
-// revokeRole suspends the addresses that a changed user could enter only in the former role.
-func (a *API) revokeRole(ctx context.Context, user catalog.User, former catalog.Role) error {
-	switch {
-	case a.revoker == nil:
-		return nil
-	case former == catalog.Admin:
-		return a.revoker.RevokeAdmin(ctx, user)
-	}
-	// The request may repeat one that has failed after changing the role.
-	return a.revoker.SuspendUnauthorized(ctx)
+	return a.grants.Depart(ctx, user, user.Role, memberships)
 }
 
 // moveVideo applies a change of channel, which takes c.Video away from the members who are not in the
@@ -76,16 +41,17 @@ func (c *call) moveVideo(change catalog.VideoChange) error {
 		return err
 	}
 	members = slices.DeleteFunc(members, func(u catalog.User) bool { return u.Crew.Contains(*change.ChannelID) })
-	revoke := func() error {
-		if len(members) == 0 || c.api.revoker == nil {
-			return nil
+	revoke := func() (grants.Outcome, error) {
+		if len(members) == 0 {
+			return grants.Outcome{}, nil
 		}
-		return c.api.revoker.RevokeVideo(ctx, &c.Video, members)
+		return c.api.grants.Run(ctx, grants.Event{Type: grants.CrewLeft, Users: members, Stream: c.Video.LiveID()})
 	}
-	return revokeAround(revoke, func() error {
+	_, err = grants.Around(revoke, func() error {
 		_, err := c.api.catalog.UpdateVideo(ctx, c.Video.UUID, change)
 		return err
 	})
+	return err
 }
 
 // crewUsers lists the users who have joined a channel's crew.

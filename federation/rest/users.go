@@ -9,6 +9,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/playlists"
 )
 
@@ -152,7 +153,8 @@ func (a *API) putUser(c *call, _ *None, b *shape.UserChange) (None, error) {
 		return None{}, err
 	}
 	updated.Crew = c.TargetUser.Crew // a command's result does not include it
-	return None{}, a.revokeRole(ctx, updated, c.TargetUser.Role)
+	_, err = a.grants.Depart(ctx, updated, c.TargetUser.Role, nil)
+	return None{}, err
 }
 
 func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
@@ -165,8 +167,8 @@ func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
 	if err != nil {
 		return None{}, err
 	}
-	revoke := func() error { return a.revokeUser(ctx, c.TargetUser, memberships) }
-	err = revokeAround(revoke, func() error {
+	revoke := func() (grants.Outcome, error) { return a.revokeUser(ctx, c.TargetUser, memberships) }
+	_, err = grants.Around(revoke, func() error {
 		removed, err := a.catalog.DeleteUser(ctx, c.TargetUser.ID)
 		if err == nil {
 			a.removeFiles(removed)
@@ -193,7 +195,7 @@ func (a *API) blockUser(c *call, _ *None, b *shape.Block) (None, error) {
 	}
 	memberships, err := a.catalog.Memberships(ctx, c.TargetUser.ID)
 	if err == nil {
-		err = a.revokeUser(ctx, c.TargetUser, memberships)
+		_, err = a.revokeUser(ctx, c.TargetUser, memberships)
 	}
 	// The user's own streams end even if that has failed.
 	for _, s := range a.Lives.Running() {

@@ -11,7 +11,10 @@ import (
 
 // Operations returns the administrator's routes.
 func (s *Service) Operations() []api.Operation {
-	setting := api.SiteSetting[Settings, Settings, Settings]{Name: SettingName, Summary: "fediverse search settings", Save: s.Prepare}
+	setting := api.SiteSetting[Settings, storedSettings, Settings]{
+		Name: SettingName, Summary: "fediverse search settings", Grant: Grants.Name, Save: s.saveSettings,
+		Show: func(stored storedSettings) Settings { return stored.Settings },
+	}
 	return append(setting.Operations(),
 		api.Handle(api.Operation{
 			ID: "getSearchStatus", Method: "GET", Path: "/search/status", Access: api.Admin,

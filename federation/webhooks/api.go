@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/api"
+	"shoal/internal/catalog/grants"
 )
 
 // newWebhook is the request body for creating a webhook.
@@ -61,7 +62,10 @@ func (s *Store) Operations() []api.Operation {
 			func(c *api.Call, _ *api.None, b *newWebhook) (webhookSecret, error) {
 				id, secret, err := s.Create(c.Context(), b.Name, b.URL, b.Events, c.Origin.String())
 				c.Audit("webhook "+id, b.Name)
-				return webhookSecret{id, secret}, asFieldError(err)
+				if err != nil {
+					return webhookSecret{}, asFieldError(err)
+				}
+				return webhookSecret{id, secret}, s.recordAuthor(c, id, grants.Grant{})
 			}),
 		api.Handle(api.Operation{ID: "updateWebhook", Method: "PUT", Path: itemPath, Access: api.Admin, Summary: "Change a webhook. Omitted fields keep their value."},
 			func(c *api.Call, _ *api.None, b *webhookChange) (api.None, error) {
@@ -69,11 +73,21 @@ func (s *Store) Operations() []api.Operation {
 				if b.Events != nil {
 					change.Events = append([]string{}, *b.Events...)
 				}
-				return api.None{}, asFieldError(s.Update(c.Context(), webhookID(c), change))
+				before, err := s.grant(c.Context(), webhookID(c))
+				if err != nil {
+					return api.None{}, err
+				}
+				if err := s.Update(c.Context(), webhookID(c), change); err != nil {
+					return api.None{}, asFieldError(err)
+				}
+				return api.None{}, s.recordAuthor(c, webhookID(c), before)
 			}),
 		api.Handle(api.Operation{ID: "deleteWebhook", Method: "DELETE", Path: itemPath, Access: api.Admin, Summary: "Delete a webhook."},
 			func(c *api.Call, _, _ *api.None) (api.None, error) {
-				return api.None{}, s.Delete(c.Context(), webhookID(c))
+				if err := s.Delete(c.Context(), webhookID(c)); err != nil {
+					return api.None{}, err
+				}
+				return api.None{}, c.Server.SiteConfig.Delete(c.Context(), authorPrefix+webhookID(c))
 			}),
 		api.Handle(api.Operation{ID: "testWebhook", Method: "POST", Path: itemPath + "/test", Access: api.Admin, Status: http.StatusAccepted, Summary: "Queue a webhook.test event."},
 			func(c *api.Call, _, _ *api.None) (api.None, error) {

@@ -47,7 +47,7 @@ type Service struct {
 func (svc *Service) Register() api.Routes {
 	jobs.Register(svc.Jobs, jobs.Spec[Setting]{Name: Name, Node: func(s Setting) string { return s.Node }, Run: svc.run})
 	return api.Setting[payload.CaptureSetting, Setting, payload.CaptureSetting]{
-		Name: Name, Summary: "capture devices", AdminOnly: true, Save: svc.save,
+		Name: Name, Summary: "capture devices", Grant: Grants.Name, AdminOnly: true, Save: svc.save,
 		Show: func(s Setting) payload.CaptureSetting {
 			return payload.CaptureSetting{
 				Node: s.Node, Audio: s.Audio, Video: s.Video, Height: int64(s.Height), FrameRate: int64(s.FrameRate),
@@ -104,10 +104,10 @@ func withReason(err error) error {
 
 // save accepts devices that are not connected, so that a setting can be edited while they
 // are unplugged.
-func (svc *Service) save(_ context.Context, _ api.SettingRequest, in payload.CaptureSetting, _ *Setting) (Setting, error) {
+func (svc *Service) save(_ context.Context, r api.SettingRequest, in payload.CaptureSetting, _ *Setting) (Setting, error) {
 	s := Setting{
 		Node: cmp.Or(in.Node, svc.Self), Audio: in.Audio, Video: in.Video, Gain: int(in.Gain), Channels: in.Channels,
-		Height: int(cmp.Or(in.Height, 720)), FrameRate: int(cmp.Or(in.FrameRate, 30)),
+		Height: int(cmp.Or(in.Height, 720)), FrameRate: int(cmp.Or(in.FrameRate, 30)), AddedBy: r.User.ID,
 	}
 	switch {
 	case s.Audio == "" && s.Video == "":

@@ -52,6 +52,8 @@ type Setting struct {
 	Gain     int    `json:"gain,omitempty"`     // added to the audio, in dB
 	Channels string `json:"channels,omitempty"` // "mono", "left" or "right"; otherwise stereo
 
+	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
+
 	speech bool // see Service.RunSpeech
 }
 

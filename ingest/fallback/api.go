@@ -55,7 +55,7 @@ type Options struct {
 func Register(s *jobs.Supervisor, o Options) api.Routes {
 	jobs.Register(s, jobs.Spec[Setting]{Name: SettingName, OnIngestNode: true, Run: o.run})
 	return api.Setting[choice, Setting, choice]{
-		Name: SettingName, Summary: "fallback", Save: o.save,
+		Name: SettingName, Summary: "fallback", Grant: Grants.Name, Save: o.save,
 		Show: func(s Setting) choice {
 			return choice{
 				Video:          s.Video,
@@ -136,6 +136,7 @@ func (o Options) save(ctx context.Context, r api.SettingRequest, in choice, _ *S
 	}
 	s, err := choose(ctx, r.Video, r.User.ID, in.Video, in.Playlist, in.IncludePrivate)
 	s.Shuffle = in.Shuffle
+	s.AddedBy = r.User.ID
 	switch {
 	case errors.Is(err, ErrNotFound):
 		err = api.Invalid(field, "must be stored on this instance, and be public or belong to the stream's owner")

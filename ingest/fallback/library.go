@@ -32,6 +32,7 @@ type Setting struct {
 	Playlist string   `json:"playlist,omitempty"`
 	Consent  *Consent `json:"consent,omitempty"`
 	Shuffle  bool     `json:"shuffle,omitempty"`
+	AddedBy  int64    `json:"addedBy,omitempty"` // see grants.Grant.Author
 }
 
 // sourceID identifies the setting's videos.

@@ -56,7 +56,7 @@ func (l *Ladder) Register(s *jobs.Supervisor, reg prometheus.Registerer, onDropp
 		},
 	})
 	return api.Setting[setting, setting, setting]{
-		Name: settingName, Summary: "transcoded renditions",
+		Name: settingName, Summary: "transcoded renditions", Grant: api.NoGrant,
 		Save: func(_ context.Context, _ api.SettingRequest, in setting, _ *setting) (setting, error) {
 			return setting{Sizes: slices.Compact(slices.Sorted(slices.Values(in.Sizes)))}, nil
 		},

@@ -24,7 +24,7 @@ func RegisterOn(n *Node, s *jobs.Supervisor, limiter *limit.Limiter, converter *
 	p := &Puller{node: n, Limiter: limiter, Converter: converter, Enabled: func(id media.LiveID) bool { return !s.Removed(id, Name) }}
 	jobs.Register(s, jobs.Spec[Setting]{Name: Name, Host: Setting.Host, Node: Setting.pinnedNode, Split: Setting.activeParts, Run: p.Run})
 	return api.Setting[Request, Setting, View]{
-		Name: Name, Summary: "camera or source URL", Show: Setting.View, Save: p.save, KeepsTarget: Request.KeepsCamera,
+		Name: Name, Summary: "camera or source URL", Grant: Grants.Name, Show: Setting.View, Save: p.save, KeepsTarget: Request.KeepsCamera,
 	}
 }
 

@@ -53,10 +53,10 @@ func (s *Service) Operations() []api.Operation {
 				"Publish only a station's shows, and make its other replays private. Repeat until none is left."), s.publishOnlyShows),
 		},
 		s.keepingMusicPrivate(api.Setting[stations.Settings, stations.Settings, stations.Settings]{
-			Name: stations.StationSetting, Summary: "name and format as a radio station", Save: s.saveStation,
+			Name: stations.StationSetting, Summary: "name and format as a radio station", Grant: api.NoGrant, Save: s.saveStation,
 		}.Operations()),
 		s.startingPlayout(api.Setting[scheduleForm, stations.Schedule, scheduleForm]{
-			Name: stations.ScheduleSetting, Summary: "weekly schedule", Save: s.saveSchedule,
+			Name: stations.ScheduleSetting, Summary: "weekly schedule", Grant: ScheduleGrants.Name, Save: s.saveSchedule,
 			Show: func(v stations.Schedule) scheduleForm {
 				return scheduleForm{
 					TimeZone:       v.TimeZone,

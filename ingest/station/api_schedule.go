@@ -35,6 +35,7 @@ type scheduleForm struct {
 // videos.
 func (s *Service) saveSchedule(ctx context.Context, r api.SettingRequest, in scheduleForm, _ *stations.Schedule) (stations.Schedule, error) {
 	schedule := stations.Schedule{TimeZone: in.TimeZone, Slots: in.Slots, Jingles: in.Jingles, Origins: map[string]stations.Origin{}}
+	schedule.AddedBy = r.User.ID
 	if _, err := schedule.Location(); err != nil {
 		return schedule, api.Invalid("timeZone", "must be the name of a time zone, such as Europe/Paris")
 	}

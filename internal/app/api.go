@@ -78,7 +78,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	}
 	api.UseLiveCaptions(n.captions.Languages)
 	api.UseTalks(n.newGuestTalks())
-	api.UseCrewRevoker(n.crewRevoker())
+	api.UseGrants(n.grants)
 	api.UseListeners(rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: n.cfg.TLS.LocalCA})
 	for _, prefix := range rest.Prefixes {
 		n.mux.Handle(prefix, api)

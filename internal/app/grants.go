@@ -4,13 +4,38 @@ import (
 	"context"
 
 	"shoal/federation/notices"
+	"shoal/federation/search"
+	"shoal/federation/webhooks"
+	"shoal/ingest/capture"
+	"shoal/ingest/fallback"
+	"shoal/ingest/pull"
+	"shoal/ingest/station"
+	"shoal/internal/admin/alerts"
+	"shoal/internal/admin/bucketconfig"
+	"shoal/internal/admin/heartbeat"
+	"shoal/internal/api/cdn"
+	"shoal/internal/catalog/apitokens"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/grants/accounts"
+	"shoal/internal/catalog/stations"
+	"shoal/internal/catalog/subscriptions"
+	"shoal/internal/event/calendar"
+	"shoal/internal/event/controllink"
+	"shoal/internal/event/crew"
+	"shoal/internal/event/languages"
+	"shoal/internal/event/livecaptions"
+	"shoal/internal/live/soundout"
 	"shoal/internal/media"
+	"shoal/internal/network/acme"
+	"shoal/internal/storage/publishing"
+	"shoal/relay/restream"
+	"shoal/relay/volunteer/pool"
 )
 
 // newGrants returns the registry of everything that gives access or sends data somewhere.
 func (n *services) newGrants() *grants.Registry {
 	return &grants.Registry{
+		Kinds:      n.grantKinds(),
 		Reader:     n.queue,
 		Proposer:   n.cluster,
 		Catalog:    n.catalog,
@@ -19,6 +44,46 @@ func (n *services) newGrants() *grants.Registry {
 		Notify:     n.reportEndedGrants,
 		Log:        n.log,
 	}
+}
+
+// grantKinds returns all kinds in the order of revocation; see docs/design/grants.md.
+func (n *services) grantKinds() []*grants.Kind {
+	rollover := acme.NewRollover(acme.Config{Directory: n.cfg.TLS.Directory, Roots: n.cfg.TLS.Roots}, n.cluster, n.cluster, n.log)
+	n.serve(task("account keys", rollover.Run))
+	cluster := n.admin()
+	cluster.ReplaceACMEKeys = rollover.Request
+	bucket := &bucketconfig.Service{Catalog: n.catalog, Replicas: n.replicas}
+	return append([]*grants.Kind{
+		cluster.SigningKeys(),
+		cluster.JoinTokens(),
+		restream.Grants,
+		pull.Grants,
+		pull.AudioGrants,
+		capture.Grants,
+		fallback.Grants,
+		station.URLGrants,
+		station.ScheduleGrants,
+		calendar.Grants(n.controller.End),
+		soundout.Grants,
+		controllink.Grants,
+		livecaptions.Grants,
+		languages.Grants,
+		stations.PresenterGrants,
+		accounts.StreamKeys,
+		accounts.VideoPasswords,
+		subscriptions.FeedGrants,
+		webhooks.Grants,
+		heartbeat.Grants,
+		alerts.RecipientGrants,
+		alerts.ServerGrants,
+		bucket.Grants(),
+		cdn.Grants,
+		search.Grants,
+		pool.Grants,
+		publishing.Grants,
+		apitokens.Grants,
+		crew.Grants(n.cluster.Now),
+	}, accounts.Kinds...)
 }
 
 // reportEndedGrants implements grants.Registry.Notify.

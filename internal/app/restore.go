@@ -84,9 +84,7 @@ func (n *services) attachBackups(ctx context.Context) error {
 			Catalog:    n.catalog,
 			Playlists:  playlists.New(n.cluster, n.cluster),
 			SiteConfig: n.siteConfig,
-			Publishing: n.publications(),
-			Webhooks:   n.webhooks,
-			Revoker:    n.crewRevoker(),
+			Grants:     n.grants,
 			Log:        n.log,
 		},
 	})

@@ -129,6 +129,7 @@ func (n *services) admin() *admin.Service {
 	return &admin.Service{
 		Agent: n.agent, Data: n.cfg.Data, Version: n.opts.Version, Catalog: n.catalog, Auth: n.auth, Store: n.store,
 		Replicas: n.replicas, Broadcasts: n.controller, Board: n.statusBoard, Restart: n.requestRestart, Revoker: n.revoker,
+		Grants:     n.grants,
 		FloatingIP: floating.API{Manager: n.floating, Board: n.statusBoard}.ControlStatus,
 	}
 }

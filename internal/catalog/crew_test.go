@@ -125,11 +125,7 @@ func (c *conference) reopenStreams() {
 		{name: "made private", afterEnd: update(private), stream: private, replay: private},
 		{name: "new password", afterEnd: update(protected, "new"), stream: protected, replay: protected, passwords: []string{"new"}},
 		{name: "too late", age: 25 * time.Hour},
-		{
-			name: "no such setting", afterEnd: func(string) { c.must(nil, c.ForgetEndedStreamsWith(ctx, c.channel.ID, "captions")) },
-			stream: protected, replay: public, passwords: []string{"old"},
-		},
-		{name: "setting revoked", afterEnd: func(string) { c.must(nil, c.ForgetEndedStreamsWith(ctx, c.channel.ID, "captions", "pull")) }},
+		{name: "setting revoked", afterEnd: func(string) { c.must(nil, c.ForgetEndedStreams(ctx, c.channel.ID)) }},
 		{name: "keys reset", afterEnd: func(string) { c.must(c.RotateKeys(ctx, c.channel.ID)) }},
 	} {
 		v, err := c.CreateLive(ctx, catalog.NewLive{

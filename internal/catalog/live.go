@@ -353,17 +353,12 @@ func (c *Catalog) RotateKey(ctx context.Context, uuid string) (Video, error) {
 	return state.Do[Video](ctx, c.proposer, rotateKey{uuid, newKey()})
 }
 
-// RotateAllKeys replaces every stream key that does not come from a configuration file.
-func (c *Catalog) RotateAllKeys(ctx context.Context) error {
-	_, err := c.RotateKeys(ctx, 0)
-	return err
-}
-
-// RotateKeys is like RotateAllKeys for one channel, and returns the streams that have a new key.
+// RotateKeys replaces a channel's stream keys, except those from a configuration file. It returns the
+// streams that have a new key.
 func (c *Catalog) RotateKeys(ctx context.Context, channel int64) (rotated []media.LiveID, err error) {
 	uuids, err := state.Get(ctx, c.reader, func(q state.Querier) ([]string, error) {
 		return state.List(ctx, q, "streams", state.ScanColumn[string], `SELECT v.uuid FROM live l JOIN video v ON v.id = l.video_id
-			WHERE l.key <> '' AND l.declared = '' AND ? IN (0, v.channel_id) ORDER BY v.id`, channel)
+			WHERE l.key <> '' AND l.declared = '' AND v.channel_id = ? ORDER BY v.id`, channel)
 	})
 	if err != nil {
 		return nil, err
@@ -376,14 +371,6 @@ func (c *Catalog) RotateKeys(ctx context.Context, channel int64) (rotated []medi
 		rotated = append(rotated, media.LiveID(uuid))
 	}
 	return rotated, c.ForgetEndedStreams(ctx, channel)
-}
-
-// ChannelStreams lists a channel's streams, oldest first. It omits those that have become replays.
-func (c *Catalog) ChannelStreams(ctx context.Context, channel int64) ([]media.LiveID, error) {
-	return state.Get(ctx, c.reader, func(q state.Querier) ([]media.LiveID, error) {
-		return state.List(ctx, q, "streams", state.ScanColumn[media.LiveID],
-			`SELECT v.uuid FROM live l JOIN video v ON v.id = l.video_id WHERE v.channel_id = ? ORDER BY v.id`, channel)
-	})
 }
 
 func (r rotateKey) Apply(tx *state.Tx) (any, error) {

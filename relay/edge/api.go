@@ -12,7 +12,7 @@ const SettingName = "edge"
 // Operations returns the API routes for edge mode's setting and status.
 func (p *Proxy) Operations() []api.Operation {
 	setting := api.SiteSetting[Setting, Setting, Setting]{
-		Name: SettingName, Summary: "origins and budget of edge mode",
+		Name: SettingName, Summary: "origins and budget of edge mode", Grant: api.NoGrant,
 		Save: func(_ context.Context, in Setting, _ *Setting) (Setting, error) {
 			s, invalid := in.Normalize(len(p.opts.Fetch.Private) > 0)
 			if invalid != nil {

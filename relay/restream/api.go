@@ -67,7 +67,7 @@ func (f *Forwarder) Register(s *jobs.Supervisor, o Options) api.Routes {
 		})
 	}
 	return routes{jobs: s, setting: api.Setting[Request, Setting, View]{
-		Name: SettingName, Summary: "restream targets", Show: Setting.View,
+		Name: SettingName, Summary: "restream targets", Grant: Grants.Name, Show: Setting.View,
 		Save: func(_ context.Context, r api.SettingRequest, in Request, old *Setting) (Setting, error) {
 			old = cmp.Or(old, &Setting{})
 			setting, err := in.Apply(*old, r.Video.Live.Key, r.Admin)

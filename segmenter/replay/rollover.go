@@ -21,7 +21,7 @@ type setting struct {
 
 // Routes serves the setting that decides when a long recording rolls over into a replay.
 var Routes api.Routes = api.Setting[setting, setting, setting]{
-	Name: settingName, Summary: "replay length",
+	Name: settingName, Summary: "replay length", Grant: api.NoGrant,
 	Save: func(_ context.Context, _ api.SettingRequest, in setting, _ *setting) (setting, error) { return in, nil },
 }
 

@@ -10,9 +10,9 @@ import (
 
 // Operations implements api.Routes.
 func (m *Monitor) Operations() []api.Operation {
-	setting := api.SiteSetting[Setting, Setting, EmailSettings]{
+	setting := api.SiteSetting[Setting, storedSetting, EmailSettings]{
 		Name: SettingName, Summary: "SMTP server and recipients of alerts",
-		Save: validateSetting, Show: func(s Setting) EmailSettings { return s.EmailSettings },
+		Grant: RecipientGrants.Name, Save: saveSetting, Show: func(s storedSetting) EmailSettings { return s.EmailSettings },
 	}
 	return append(setting.Operations(),
 		api.Handle(api.Operation{

@@ -1,6 +1,7 @@
 package bucketconfig
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -135,12 +136,13 @@ func (s *Service) put(c *api.Call, q *nodeQuery, next *setting) (none api.None, 
 	if result.Problem != "" {
 		return none, api.CodeErrorf(http.StatusConflict, "bucket_test_failed", "The bucket was not changed: %s.", result.Detail)
 	}
-	_, err = siteconfig.Update(c.Context(), s.Store, settingName, func(current *setting) (setting, error) {
+	_, err = siteconfig.Update(c.Context(), s.Store, settingName, func(current *storedSetting) (storedSetting, error) {
+		current = cmp.Or(current, &storedSetting{})
 		// The test is slow, and next may hold the keys of a bucket that was disconnected meanwhile.
-		if next.Endpoint != "" && orNone(current).config() != before {
-			return setting{}, siteconfig.ErrConflict
+		if next.Endpoint != "" && current.config() != before {
+			return storedSetting{}, siteconfig.ErrConflict
 		}
-		return *next, nil
+		return storedSetting{setting: *next, AddedBy: c.User.ID}, nil
 	})
 	return none, err
 }

@@ -5,6 +5,8 @@ import (
 	"net/url"
 
 	"shoal/internal/api"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/grants"
 )
 
 // SettingName is the name of the instance-wide Setting.
@@ -26,9 +28,9 @@ type heartbeatStatus struct {
 
 // Operations implements api.Routes.
 func (s *Sender) Operations() []api.Operation {
-	setting := api.SiteSetting[Setting, Setting, shownSetting]{
+	setting := api.SiteSetting[Setting, storedSetting, shownSetting]{
 		Name: SettingName, Summary: "URL that is requested every minute while all is well",
-		Save: validate, Show: redact,
+		Grant: Grants.Name, Save: save, Show: redact,
 	}
 	return append(setting.Operations(),
 		api.Handle(api.Operation{
@@ -42,22 +44,16 @@ func (s *Sender) Operations() []api.Operation {
 	)
 }
 
-func validate(_ context.Context, in Setting, _ *Setting) (Setting, error) {
+func save(ctx context.Context, in Setting, _ *storedSetting) (storedSetting, error) {
 	u, err := url.Parse(in.URL)
 	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
 	if !isHTTP || u.Hostname() == "" {
-		return in, api.Invalid("url", "must be an http:// or https:// URL")
+		return storedSetting{}, api.Invalid("url", "must be an http:// or https:// URL")
 	}
-	return in, nil
+	return storedSetting{Setting: in, AddedBy: auth.UserOf(ctx)}, nil
 }
 
-func redact(s Setting) shownSetting {
-	u, err := url.Parse(s.URL)
-	if err != nil {
-		return shownSetting{}
-	}
-	return shownSetting{Host: u.Host}
-}
+func redact(s storedSetting) shownSetting { return shownSetting{Host: grants.Host(s.URL)} }
 
 func (s *Sender) status(c *api.Call, _, _ *api.None) (heartbeatStatus, error) {
 	setting, err := s.Setting(c.Context())

@@ -72,7 +72,7 @@ func (k *keeper) update(ctx context.Context) (rest time.Duration, err error) {
 		return 0, nil
 	}
 	start := time.Now()
-	checksum, err := restrictions.Checksum(ctx, k.src.State.Reader)
+	checksum, err := restrictions.Checksum(ctx, k.src.State.Grants)
 	rest = min(restFactor*time.Since(start), maxRest)
 	if err == nil && checksum != k.checksum {
 		k.checksum, err = k.save(ctx)
@@ -115,7 +115,7 @@ func (k *keeper) save(ctx context.Context) (checksum uint64, err error) {
 // replace writes the list that follows the given ones, whose contents are previous.
 func (k *keeper) replace(ctx context.Context, own []entry, previous [][]byte) (checksum uint64, err error) {
 	var list bytes.Buffer
-	checksum, err = restrictions.Write(ctx, &list, k.src.State.Reader, previous...)
+	checksum, err = restrictions.Write(ctx, &list, k.src.State.Grants, previous...)
 	if err != nil {
 		return 0, err
 	}

@@ -18,6 +18,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/admin/recovery/restrictions"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/storage/trim"
@@ -30,7 +31,7 @@ func newKeeper(tb testing.TB) (*keeper, state.Proposer) {
 		Node:    "a",
 		Index:   db.Index,
 		DiskErr: func() error { return nil },
-		State:   restrictions.Target{Reader: db, SiteConfig: siteconfig.New(db, db)},
+		State:   restrictions.Target{Reader: db, Grants: &grants.Registry{Reader: db}, SiteConfig: siteconfig.New(db, db)},
 	}).keepers[0]
 	k.needed.Store(true)
 	return k, db

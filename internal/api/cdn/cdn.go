@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"shoal/internal/api"
+	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/network/httpd"
 	"shoal/internal/network/nodes"
@@ -28,8 +29,13 @@ type Setting struct {
 }
 
 // Routes are the API routes that read and change the Setting.
-var Routes api.Routes = api.SiteSetting[Setting, Setting, Setting]{
-	Name: settingName, Summary: "caching proxy or CDN for public HLS", Save: validateSetting,
+var Routes api.Routes = api.SiteSetting[Setting, storedSetting, Setting]{
+	Name: settingName, Summary: "caching proxy or CDN for public HLS", Grant: Grants.Name,
+	Show: func(s storedSetting) Setting { return s.Setting },
+	Save: func(ctx context.Context, in Setting, _ *storedSetting) (storedSetting, error) {
+		s, err := validateSetting(ctx, in, nil)
+		return storedSetting{Setting: s, AddedBy: auth.UserOf(ctx)}, err
+	},
 }
 
 // validateSetting validates the proxy's URL and returns it in canonical form.

@@ -58,7 +58,7 @@ func (l LogoRoutes) put(c *api.Call, _ *api.None, b *api.ImageBody) (logoReply, 
 // AppearanceRoutes returns the routes of the Appearance setting.
 func AppearanceRoutes(c *catalog.Catalog) api.Routes {
 	return api.SiteSetting[Appearance, Appearance, Appearance]{
-		Name: AppearanceSetting, Summary: "color and front page",
+		Name: AppearanceSetting, Summary: "color and front page", Grant: api.NoGrant,
 		Save: func(ctx context.Context, a Appearance, _ *Appearance) (Appearance, error) { return a.normalize(ctx, c) },
 	}
 }

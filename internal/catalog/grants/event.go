@@ -24,7 +24,7 @@ const (
 	AdminLeft EventType = "administrator left"
 	// Theft concerns all grants.
 	Theft EventType = "theft"
-	// Restore concerns the grants that were revoked after the backup: Event.Revoked and Event.Denials.
+	// Restore concerns the grants that were revoked after the backup, which are in Event.Revoked.
 	Restore EventType = "restore"
 )
 
@@ -43,8 +43,7 @@ type Event struct {
 	KeepStreamKeys bool // after a theft, leave the kinds with IsStreamSecret to their owners
 
 	Revoked    map[string]bool // by Grant.ID
-	Denials    []Denial
-	KeepAdmins bool // a restore blocks or demotes no administrator
+	KeepAdmins bool            // a restore blocks or demotes no administrator
 }
 
 // Outcome is the result of an event. It omits grants that did not work before.
@@ -110,8 +109,11 @@ func (r *run) apply(ctx context.Context, kind *Kind) error {
 		return nil
 	}
 	// Each kind is read only now, because revoking an earlier kind may have changed it.
-	all, err := r.candidates(ctx, kind)
+	all, err := r.read(ctx, kind)
 	for _, g := range all {
+		if !r.event.concerns(g) {
+			continue
+		}
 		verdict, judgeErr := r.judge(ctx, action, g)
 		err = cmp.Or(err, judgeErr, r.execute(ctx, verdict, g))
 	}
@@ -123,20 +125,6 @@ func (e Event) action(kind *Kind) Action {
 		return AskOwner
 	}
 	return kind.On(e.Type)
-}
-
-// candidates returns the grants of a kind that the event may concern.
-func (r *run) candidates(ctx context.Context, kind *Kind) (all []Grant, err error) {
-	if r.event.Type == Restore && kind.ListRevoked != nil {
-		for _, d := range r.event.Denials {
-			if d.Kind == kind.Name {
-				all = append(all, Grant{Kind: kind, Subject: d.Subject, Label: d.Subject})
-			}
-		}
-		return all, nil
-	}
-	all, err = r.read(ctx, kind)
-	return slices.DeleteFunc(all, func(g Grant) bool { return !r.event.concerns(g) }), err
 }
 
 func (e Event) concerns(g Grant) bool {
@@ -247,16 +235,21 @@ func (r *run) end(ctx context.Context, verdict Verdict, g Grant) error {
 // it cannot read a kind's grants, it assumes that there are some.
 func (r *Registry) Advise(ctx context.Context, e Event) (all []Advice) {
 	for _, kind := range r.Kinds {
-		advice := kind.AdviceIfKept
+		entries := []Advice{kind.AdviceIfKept}
 		if e.action(kind).Others == Revoked {
-			advice = kind.AdviceIfRevoked
-		}
-		if advice == (Advice{}) || slices.Contains(all, advice) {
-			continue
+			entries = []Advice{kind.AdviceIfRevoked}
 		}
 		found, err := r.read(ctx, kind)
-		if err != nil || len(found) > 0 {
-			all = append(all, advice)
+		if err == nil && len(found) == 0 {
+			continue
+		}
+		for _, g := range found {
+			entries = append(entries, g.Advice...)
+		}
+		for _, advice := range entries {
+			if advice != (Advice{}) && !slices.Contains(all, advice) {
+				all = append(all, advice)
+			}
 		}
 	}
 	return all

@@ -32,11 +32,8 @@ type Kind struct {
 
 	// List returns the grants in the order of revocation.
 	List func(context.Context, View) ([]Grant, error)
-	// ListRevoked is set if a grant can disappear without having been revoked, or be revoked before it
-	// exists. It returns the subjects whose revocation is on record. They must not be secret.
-	ListRevoked func(context.Context, View) ([]string, error)
-	// Revoke ends a grant and whatever is connected through it. If the grant is gone or has another
-	// version, Revoke does nothing or returns catalog.ErrNotFound.
+	// Revoke ends a grant that List has just returned. Whatever is connected through the grant must
+	// notice that in the replicated state. If the grant is gone, the error may be catalog.ErrNotFound.
 	Revoke func(context.Context, Revocation) error
 	// Suspend is like Revoke, but lets the stream's owner resume the grant. SuspendOwn needs it.
 	Suspend func(context.Context, Revocation) error
@@ -51,6 +48,18 @@ type Kind struct {
 type Advice struct {
 	Item string // the name by which the admin page finds a translation
 	Text string
+}
+
+// NewLinks is the Kind.AdviceIfRevoked of a stream's links.
+var NewLinks = Advice{
+	Item: "newLinks",
+	Text: "Send out the new links and passwords for presenters, interpreters and captioners, and update any buttons that use a control link.",
+}
+
+// CameraPasswords is the Kind.AdviceIfKept of sources.
+var CameraPasswords = Advice{
+	Item: "cameras",
+	Text: "Change the passwords of cameras and of other servers' streams, including those in radio schedules.",
 }
 
 // Validate reports what a declaration lacks.
@@ -101,11 +110,13 @@ type Grant struct {
 	Place
 
 	Author  int64 // the user who created or entered it; 0 if that is not recorded
-	ByAdmin bool  // it is known that an administrator entered it
+	ByAdmin bool  // an administrator entered it; only SuspendOwn needs this
 	// Off means that the grant is turned off, which counts as revoked. Its secrets are still stored.
 	Off bool
 	// Suspended means that Kind.Suspend has ended the grant.
 	Suspended bool
+
+	Advice []Advice // entries in the checklist after a theft, besides those of the kind
 }
 
 // Place is the stream, video or channel to which a grant belongs. It is zero for the whole instance.
@@ -126,6 +137,21 @@ type Revocation struct {
 	*Registry
 	Grant Grant
 	Event Event // zero if a person revokes the grant
+}
+
+// HasSameAuthor is the streamconfig.AuthorFilter of the addresses that an event treats like r.Grant.
+func (r Revocation) HasSameAuthor(addedBy int64, byAdmin bool) bool {
+	return addedBy == r.Grant.Author && byAdmin == r.Grant.ByAdmin
+}
+
+// DeleteStreamSetting returns a Kind.Revoke that deletes a setting of the grant's stream.
+func DeleteStreamSetting(name string) func(context.Context, Revocation) error {
+	return func(ctx context.Context, r Revocation) error { return r.Settings.Delete(ctx, r.Grant.Stream, name) }
+}
+
+// DeleteSiteSetting is a Kind.Revoke for the results of InSite.
+func DeleteSiteSetting(ctx context.Context, r Revocation) error {
+	return r.SiteConfig.Delete(ctx, r.Grant.Subject)
 }
 
 // Tuple combines several values into a Grant.Version.

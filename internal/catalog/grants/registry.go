@@ -74,40 +74,17 @@ func list(ctx context.Context, q state.Querier, kinds []*Kind) (all []Grant, err
 	return all, nil
 }
 
-// Denial is a result of Kind.ListRevoked. Its JSON form is stored.
-type Denial struct {
-	Kind    string `json:"kind"`
-	Subject string `json:"subject"`
-}
-
-// Snapshot returns what a later restore needs to know: the IDs of the grants, of which a later
-// snapshot lacks the revoked ones, and the revocations on record. The grants of ended streams are
-// included, because a board that is cut off may still be using them.
-func (r *Registry) Snapshot(ctx context.Context, q state.Querier) (ids []string, denials []Denial, err error) {
-	var compared []*Kind
-	for _, kind := range r.Kinds {
-		if kind.Restore.Others != Revoked {
-			continue
-		}
-		if kind.ListRevoked == nil {
-			compared = append(compared, kind)
-			continue
-		}
-		subjects, err := kind.ListRevoked(ctx, View{q})
-		if err != nil {
-			return nil, nil, err
-		}
-		for _, subject := range subjects {
-			denials = append(denials, Denial{Kind: kind.Name, Subject: subject})
-		}
-	}
-	all, err := list(ctx, q, compared)
+// Snapshot returns the IDs that a later restore needs: those that a later snapshot lacks were revoked.
+// It includes the grants of ended streams, because a board that is cut off may still be using them.
+func (r *Registry) Snapshot(ctx context.Context, q state.Querier) (ids []string, err error) {
+	kinds := slices.DeleteFunc(slices.Clone(r.Kinds), func(k *Kind) bool { return k.Restore.Others == Kept })
+	all, err := list(ctx, q, kinds)
 	for _, g := range all {
 		if !g.Off {
 			ids = append(ids, g.ID)
 		}
 	}
-	return ids, denials, err
+	return ids, err
 }
 
 // SiteKey is a secret that a site has had since its first start. It is only in the database, so a

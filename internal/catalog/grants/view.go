@@ -21,7 +21,7 @@ func Rows[T any](ctx context.Context, v View, table string, scan func(state.Row)
 	return state.List(ctx, v.Querier, "grants", scan, query, args...)
 }
 
-// Stored is a stream's key or one of its settings.
+// Stored is a value that belongs to a video, such as a stream's setting.
 type Stored[T any] struct {
 	Place
 	Name    string // of the setting
@@ -34,9 +34,9 @@ func (s Stored[T]) Grant(item, version string) Grant {
 	return Grant{Subject: string(s.Stream), Item: item, Version: version, Place: s.Place, ByAdmin: s.ByAdmin}
 }
 
-// streamRows adds the Place to the rows of a query, which selects a video's ID, a name, a value,
-// Stored.ByAdmin and Place.Ended. The query can use the tables of catalog.WithSavedStreams.
-func streamRows(ctx context.Context, v View, table, query string, args ...any) ([]Stored[string], error) {
+// VideoRows is like Rows, and adds each row's Place. The query selects a video's ID, and Stored's Name,
+// Value, ByAdmin and Ended. It can use the tables of catalog.WithSavedStreams.
+func VideoRows(ctx context.Context, v View, table, query string, args ...any) ([]Stored[string], error) {
 	with, err := catalog.WithSavedStreams(ctx, v.Querier)
 	if err != nil {
 		return nil, err
@@ -52,16 +52,20 @@ func streamRows(ctx context.Context, v View, table, query string, args ...any) (
 		ORDER BY v.id, f.name`, args...)
 }
 
-// StreamKeys lists the keys of all streams.
-func StreamKeys(ctx context.Context, v View) ([]Stored[string], error) {
-	return streamRows(ctx, v, "live", `SELECT video_id, '', key, 0, 0 FROM live WHERE key <> ''
-		UNION SELECT video_id, '', key, 0, 1 FROM saved_stream WHERE key <> ''`)
+// ChannelPlace returns the Place of a channel, or the zero value if it has been deleted.
+func ChannelPlace(ctx context.Context, v View, channel int64) (Place, error) {
+	scan := func(row state.Row) (p Place, err error) {
+		err = row.Scan(&p.Channel, &p.Title, &p.Owner)
+		return p, err
+	}
+	return state.One(ctx, v.Querier, "a channel", nil, scan,
+		`SELECT c.id, c.name, coalesce(a.user_id, 0) FROM channel c JOIN account a ON a.id = c.account_id WHERE c.id = ?`, channel)
 }
 
 // InStreams returns a Kind.List for the per-stream settings whose names match a GLOB pattern.
 func InStreams[T any](pattern string, grantsOf func(Stored[T]) []Grant) func(context.Context, View) ([]Grant, error) {
 	return func(ctx context.Context, v View) (all []Grant, err error) {
-		rows, err := streamRows(ctx, v, "stream_config", `SELECT video_id, name, value, admin, 0 FROM stream_config WHERE name GLOB ?1
+		rows, err := VideoRows(ctx, v, "stream_config", `SELECT video_id, name, value, admin, 0 FROM stream_config WHERE name GLOB ?1
 			UNION ALL SELECT video_id, name, value, admin, 1 FROM saved_setting WHERE name GLOB ?1`, pattern)
 		if err != nil {
 			return nil, err

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"shoal/internal/catalog/auth"
 	"shoal/internal/media"
 )
 
@@ -25,6 +26,7 @@ var (
 type Presenter struct {
 	Name     string `json:"name"`
 	Password string `json:"password"`
+	AddedBy  int64  `json:"addedBy,omitempty"` // see grants.Grant.Author
 }
 
 // ID identifies a presenter without revealing the password.
@@ -54,12 +56,6 @@ func (s *Store) Login(ctx context.Context, password string) (name, key string, e
 	return l.Name, l.streamKey, nil
 }
 
-// HasPresenters reports whether any stream has a presenter.
-func (s *Store) HasPresenters(ctx context.Context) (bool, error) {
-	snap, err := s.load(ctx)
-	return len(snap.logins) > 0, err
-}
-
 // AddPresenter creates a presenter with a new password.
 func (s *Store) AddPresenter(ctx context.Context, id media.LiveID, name string) (Presenter, error) {
 	stream, err := s.Get(ctx, id)
@@ -71,38 +67,18 @@ func (s *Store) AddPresenter(ctx context.Context, id media.LiveID, name string) 
 	case len(stream.Presenters) >= maxPresenters:
 		return Presenter{}, ErrPresenterLimit
 	}
-	return s.createPresenter(ctx, id, name)
+	p := newPresenter(name)
+	p.AddedBy = auth.UserOf(ctx)
+	return p, s.settings.Set(ctx, id, p.settingName(), p, false)
 }
 
-func (s *Store) createPresenter(ctx context.Context, id media.LiveID, name string) (Presenter, error) {
-	p := Presenter{Name: name, Password: strings.ToLower(rand.Text())}
-	return p, s.settings.Set(ctx, id, PresenterPrefix+p.ID(), p, false)
+func newPresenter(name string) Presenter {
+	return Presenter{Name: name, Password: strings.ToLower(rand.Text())}
 }
+
+func (p Presenter) settingName() string { return PresenterPrefix + p.ID() }
 
 // RemovePresenter revokes a presenter's password.
 func (s *Store) RemovePresenter(ctx context.Context, id media.LiveID, p Presenter) error {
-	return s.settings.Delete(ctx, id, PresenterPrefix+p.ID())
-}
-
-// ReplacePasswords gives each of a stream's presenters a new password, and reports whether the
-// stream has any presenters.
-func (s *Store) ReplacePasswords(ctx context.Context, id media.LiveID) (bool, error) {
-	stream, err := s.Get(ctx, id)
-	if err != nil {
-		return false, err
-	}
-	replaced := map[string]bool{}
-	for _, old := range stream.Presenters {
-		// In this order, a failure loses no presenter. It can leave a name twice, until the next call.
-		if !replaced[old.Name] {
-			if _, err := s.createPresenter(ctx, id, old.Name); err != nil {
-				return false, err
-			}
-			replaced[old.Name] = true
-		}
-		if err := s.RemovePresenter(ctx, id, old); err != nil {
-			return false, err
-		}
-	}
-	return len(stream.Presenters) > 0, nil
+	return s.settings.Delete(ctx, id, p.settingName())
 }

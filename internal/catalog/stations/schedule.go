@@ -20,6 +20,7 @@ type Schedule struct {
 	Jingles Jingles  `json:"jingles,omitzero"`
 	// Origins holds the streams to relay, by Slot.URL.
 	Origins map[string]Origin `json:"origins,omitempty"`
+	AddedBy int64             `json:"addedBy,omitempty"` // the user who saved it last
 }
 
 // Jingles is a playlist whose tracks are played between the others, except within a show.

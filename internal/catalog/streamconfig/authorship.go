@@ -1,11 +1,5 @@
 package streamconfig
 
-import (
-	"slices"
-
-	"shoal/internal/catalog"
-)
-
 // Authorship records who entered an address that receives or supplies a stream's media. A setting
 // embeds it next to the address.
 type Authorship struct {
@@ -18,18 +12,6 @@ type Authorship struct {
 // An AuthorFilter selects addresses by their Authorship.AddedBy. The byAdmin argument says that an
 // administrator entered the address.
 type AuthorFilter func(addedBy int64, byAdmin bool) bool
-
-// AnyOf selects the addresses that one of the users may have entered.
-func AnyOf(users []catalog.User) AuthorFilter {
-	return func(addedBy int64, byAdmin bool) bool {
-		return slices.ContainsFunc(users, func(u catalog.User) bool {
-			if addedBy != 0 {
-				return addedBy == u.ID
-			}
-			return !byAdmin || u.Role == catalog.Admin
-		})
-	}
-}
 
 // Suspend suspends the address if filter selects it, and reports whether that is a change.
 func (a *Authorship) Suspend(filter AuthorFilter, byAdmin bool) bool {

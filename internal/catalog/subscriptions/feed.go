@@ -32,19 +32,6 @@ func (s *Subscriptions) FeedOf(ctx context.Context, token string) (int64, error)
 	})
 }
 
-// RenewFeeds replaces every user's feed token, which invalidates the old ones.
-func (s *Subscriptions) RenewFeeds(ctx context.Context) error {
-	users, err := state.Get(ctx, s.reader, func(q state.Querier) ([]int64, error) {
-		return state.List(ctx, q, "feeds", state.ScanColumn[int64], `SELECT user FROM subscription_feed ORDER BY user`)
-	})
-	for _, user := range users {
-		if _, err := s.RenewFeed(ctx, user); err != nil {
-			return err
-		}
-	}
-	return err
-}
-
 // putFeed sets a user's feed token. Its result is the token now in effect.
 type putFeed struct {
 	User  int64  `json:"user"`

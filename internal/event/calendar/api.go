@@ -134,6 +134,7 @@ func (s *Service) put(c *api.Call, _ *api.None, in *StreamCalendar) (calendarRep
 		}
 	}
 	v.StreamCalendar = *in
+	v.AddedBy = c.User.ID
 	v.coming = v.upcoming(v.now)
 	_, onAir := v.current()
 	if !onAir && s.isOpen(c.Video.LiveID()) {
@@ -188,13 +189,17 @@ func (s *Service) remove(c *api.Call, _, _ *api.None) (api.None, error) {
 	if s.isOpen(c.Video.LiveID()) {
 		return api.None{}, api.CodeErrorf(http.StatusConflict, "already_live", "The stream is live, and nothing would end it. End the stream first.")
 	}
-	// The stored flags apply again, and must not put a connected camera on the air.
 	ctx, id := c.Context(), c.Video.LiveID()
-	change := catalog.EventChange{Rehearsal: new(true), Released: new(false), Schedules: new([]time.Time)}
-	if err := s.opts.Catalog.UpdateEvent(ctx, c.Video.UUID, change); err != nil {
+	if err := s.opts.Catalog.UpdateEvent(ctx, c.Video.UUID, withoutCalendar()); err != nil {
 		return api.None{}, err
 	}
 	return api.None{}, s.opts.Settings.Delete(ctx, id, settingName)
+}
+
+// withoutCalendar must be applied before a calendar is removed. The stored flags then apply again, and
+// must not put a connected camera on the air.
+func withoutCalendar() catalog.EventChange {
+	return catalog.EventChange{Rehearsal: new(true), Released: new(false), Schedules: new([]time.Time)}
 }
 
 func (s *Service) extend(c *api.Call, _ *api.None, in *extendRequest) (calendarReply, error) {

@@ -39,6 +39,7 @@ type calendar struct {
 	// AppliedBreak is the last session whose end during a break Overrides accounts for.
 	AppliedBreak string    `json:"appliedBreak,omitempty"`
 	Changed      time.Time `json:"changed"`
+	AddedBy      int64     `json:"addedBy,omitempty"` // the user who last saved the times
 }
 
 // periods returns the first periods of c.Times that end after from and start no later than to. It

@@ -55,7 +55,10 @@ func (r *Routes) Operations() []api.Operation {
 			Subject: linkSubject, SkipAuth: true, CORS: true, Cache: "private, no-store",
 		}
 	}
-	setting := api.Setting[linkRequest, link, link]{Name: SettingName, Summary: "control link", Save: r.saveLink}
+	setting := api.Setting[linkRequest, storedLink, link]{
+		Name: SettingName, Summary: "control link", Grant: Grants.Name, Save: r.saveLink,
+		Show: func(s storedLink) link { return s.link },
+	}
 	return append(setting.Operations(),
 		api.Handle(op("getControlStatus", "GET", "", "Get the status of a control link's stream."), r.status),
 		api.Handle(op("controlGoLive", "POST", "/go-live", "Go live."), r.action("goLive")),

@@ -11,6 +11,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/event/secretlink"
 )
 
@@ -24,22 +25,49 @@ type linkRequest struct {
 	Renew bool `json:"renew" doc:"Replace the key, which revokes the current link."`
 }
 
-// link is the stored setting.
 type link struct {
 	Key string `json:"key" doc:"The secret in /api/v1/shoal/control/KEY."`
+}
+
+// storedLink is the stored setting.
+type storedLink struct {
+	link
+	secretlink.Authorship
+}
+
+// Grants declares the control links.
+var Grants = &grants.Kind{
+	Name:           "control link",
+	StoredAs:       "link",
+	IsStreamSecret: true,
+	List:           secretlink.List(SettingName),
+	Revoke:         secretlink.Replace,
+
+	CrewLeft:  grants.Revoke,
+	AdminLeft: grants.RevokeOwnAskOthers,
+	Theft:     grants.Revoke,
+	Restore:   grants.Revoke,
+
+	AdviceIfRevoked: grants.NewLinks,
+	AdviceIfKept: grants.Advice{
+		Item: "control",
+		Text: "Replace the streams' control links. Until then, the thief can start and end broadcasts.",
+	},
 }
 
 // Secret implements secretlink.Link.
 func (l link) Secret() string { return l.Key }
 
-func (r *Routes) saveLink(_ context.Context, request api.SettingRequest, in linkRequest, old *link) (link, error) {
+func (r *Routes) saveLink(_ context.Context, request api.SettingRequest, in linkRequest, old *storedLink) (next storedLink, err error) {
 	if !r.opts.Upgraded() {
-		return link{}, state.ErrNotYet
+		return next, state.ErrNotYet
 	}
 	if old != nil && !in.Renew {
 		return *old, nil
 	}
-	return link{Key: secretlink.NewKey(request.Video.LiveID())}, nil
+	next.Key = secretlink.NewKey(request.Video.LiveID())
+	next.AddedBy = request.User.ID
+	return next, nil
 }
 
 // linkSubject sets Call.Video to the link's stream, and Call.TargetUser to its owner.

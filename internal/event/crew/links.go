@@ -18,6 +18,9 @@ import (
 const (
 	linkLifetime = 7 * 24 * time.Hour
 	maxLinks     = 20 // unused ones, per channel
+
+	settingPrefix = "crew-links/"
+	settingFormat = settingPrefix + "%d/%d/%s" // the account's ID, and the channel's ID and name
 )
 
 var (
@@ -41,7 +44,7 @@ type links struct {
 // linksOf returns the links of the request's channel. A new channel with the ID of a deleted one
 // does not inherit them.
 func linksOf(store *siteconfig.Store, c *api.Call) links {
-	setting := fmt.Sprintf("crew-links/%d/%d/%s", c.Channel.Account.ID, c.Channel.ID, c.Channel.Name)
+	setting := fmt.Sprintf(settingFormat, c.Channel.Account.ID, c.Channel.ID, c.Channel.Name)
 	return links{store: store, setting: setting, now: c.Now}
 }
 

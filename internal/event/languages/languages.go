@@ -42,6 +42,8 @@ type language struct {
 	Key   string         `json:"key"`
 	Input *languageInput `json:"input,omitempty"`
 
+	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
+
 	parent    media.LiveID
 	parentKey string
 }

@@ -12,8 +12,6 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/api"
-	"shoal/internal/catalog/streamconfig"
-	"shoal/internal/media"
 )
 
 // codePattern matches the usual forms of an RFC 5646 language tag: a language, and optionally a
@@ -45,7 +43,7 @@ type languageReply struct {
 
 func (a API) settingRoutes() api.Routes {
 	return api.Setting[languagesRequest, setting, languagesReply]{
-		Name: SettingName, Summary: "languages, with their interpreters' keys", Save: a.save, Show: a.show,
+		Name: SettingName, Summary: "languages, with their interpreters' keys", Grant: Grants.Name, Save: a.save, Show: a.show,
 	}
 }
 
@@ -72,6 +70,7 @@ func (a API) save(_ context.Context, r api.SettingRequest, in languagesRequest, 
 		}
 		if l.Key == "" || wanted.ResetKey {
 			l.Key = newKey()
+			l.AddedBy = r.User.ID
 		}
 		if err := a.checkInput(field, wanted.Input, l.Input, next.node(), r.Admin); err != nil {
 			return next, err
@@ -83,17 +82,6 @@ func (a API) save(_ context.Context, r api.SettingRequest, in languagesRequest, 
 }
 
 func newKey() string { return strings.ToLower(rand.Text()) }
-
-// ReplaceKeys gives each of a stream's languages a new key, which disconnects its interpreter. It
-// reports whether the stream has languages.
-func ReplaceKeys(ctx context.Context, settings *streamconfig.Store, stream media.LiveID) (bool, error) {
-	return streamconfig.Update(ctx, settings, stream, SettingName, func(s *setting, _ bool) bool {
-		for i := range s.Languages {
-			s.Languages[i].Key = newKey()
-		}
-		return true
-	})
-}
 
 func (a API) show(s setting) (reply languagesReply) {
 	for _, l := range s.Languages {

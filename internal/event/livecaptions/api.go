@@ -12,6 +12,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/event/secretlink"
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
@@ -35,10 +36,35 @@ type linkRequest struct {
 	Renew    bool   `json:"renew" doc:"Replace the key, which revokes the current links."`
 }
 
-// captionLink is the stored setting.
 type captionLink struct {
 	Language string `json:"language"`
 	Key      string `json:"key" doc:"The secret in /closedcaption?cid=KEY and /captioner#KEY."`
+}
+
+// storedLink is the stored setting.
+type storedLink struct {
+	captionLink
+	secretlink.Authorship
+}
+
+// Grants declares the caption links.
+var Grants = &grants.Kind{
+	Name:           "caption link",
+	StoredAs:       "link",
+	IsStreamSecret: true,
+	List:           secretlink.List(SettingName),
+	Revoke:         secretlink.Replace,
+
+	CrewLeft:  grants.Revoke,
+	AdminLeft: grants.RevokeOwnAskOthers,
+	Theft:     grants.Revoke,
+	Restore:   grants.Revoke,
+
+	AdviceIfRevoked: grants.NewLinks,
+	AdviceIfKept: grants.Advice{
+		Item: "captions",
+		Text: "Revoke the streams' caption links. Until then, the thief can post captions.",
+	},
 }
 
 // Secret implements secretlink.Link.
@@ -47,19 +73,24 @@ func (l captionLink) Secret() string { return l.Key }
 // Routes returns the routes of the caption link. The upgraded function reports whether every node
 // supports it.
 func Routes(upgraded func() bool) api.Routes {
-	return api.Setting[linkRequest, captionLink, captionLink]{
-		Name: SettingName, Summary: "link for posting live captions",
-		Save: func(_ context.Context, r api.SettingRequest, in linkRequest, old *captionLink) (captionLink, error) {
-			switch language, ok := parseLanguage(in.Language); {
+	return api.Setting[linkRequest, storedLink, captionLink]{
+		Name: SettingName, Summary: "link for posting live captions", Grant: Grants.Name,
+		Show: func(s storedLink) captionLink { return s.captionLink },
+		Save: func(_ context.Context, r api.SettingRequest, in linkRequest, old *storedLink) (next storedLink, err error) {
+			language, ok := parseLanguage(in.Language)
+			switch {
 			case !upgraded():
-				return captionLink{}, state.ErrNotYet
+				return next, state.ErrNotYet
 			case !ok:
-				return captionLink{}, api.Invalid("language", "must be a language code, such as en")
+				return next, api.Invalid("language", "must be a language code, such as en")
 			case old != nil && !in.Renew:
-				return captionLink{Language: language, Key: old.Key}, nil
+				next = *old
 			default:
-				return captionLink{Language: language, Key: secretlink.NewKey(r.Video.LiveID())}, nil
+				next.Key = secretlink.NewKey(r.Video.LiveID())
+				next.AddedBy = r.User.ID
 			}
+			next.Language = language
+			return next, nil
 		},
 	}
 }

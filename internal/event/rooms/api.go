@@ -1,6 +1,5 @@
 // Package rooms serves the routes that keep an event's rooms running: the number of streams that can
-// run at once, and continuing a stream that was ended by accident. It also replaces the rooms' secret
-// links when their crew changes.
+// run at once, and continuing a stream that was ended by accident.
 package rooms
 
 import (

@@ -8,6 +8,7 @@ import (
 	"crypto/subtle"
 	"strings"
 
+	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
 )
@@ -31,10 +32,34 @@ func Find[T Link](ctx context.Context, settings *streamconfig.Store, name, key s
 	return link, media.LiveID(id), nil
 }
 
-// Replace gives a stream's link a new key, and reports whether the stream has such a link.
-func Replace(ctx context.Context, settings *streamconfig.Store, name string, stream media.LiveID) (bool, error) {
-	return streamconfig.Update(ctx, settings, stream, name, func(link *map[string]any, _ bool) bool {
-		(*link)["key"] = NewKey(stream)
+// Authorship is embedded in a stored link.
+type Authorship struct {
+	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
+}
+
+// List returns the grants.Kind.List of a link's setting.
+func List(name string) func(context.Context, grants.View) ([]grants.Grant, error) {
+	type link struct {
+		Key string `json:"key"`
+		Authorship
+	}
+	return grants.InStreams(name, func(s grants.Stored[link]) []grants.Grant {
+		g := s.Grant(name, s.Value.Key)
+		g.Author = s.Value.AddedBy
+		return []grants.Grant{g}
+	})
+}
+
+// Replace is the grants.Kind.Revoke for the results of List. It gives the link a new key.
+func Replace(ctx context.Context, r grants.Revocation) error {
+	g := r.Grant
+	_, err := streamconfig.Update(ctx, r.Settings, g.Stream, g.Item, func(link *map[string]any, _ bool) bool {
+		if (*link)["key"] != g.Version {
+			return false
+		}
+		(*link)["key"] = NewKey(g.Stream)
+		delete(*link, "addedBy")
 		return true
 	})
+	return err
 }

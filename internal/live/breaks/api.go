@@ -36,7 +36,7 @@ type stored struct {
 // the air.
 func Routes(lives *broadcast.Lives, upgraded func() bool) api.Routes {
 	return api.Setting[notice, stored, notice]{
-		Name: settingName, Summary: "break, which takes the current broadcast off the air until it is removed",
+		Name: settingName, Summary: "break, which takes the current broadcast off the air until it is removed", Grant: api.NoGrant,
 		Show: func(s stored) notice { return notice{s.Message} },
 		Save: func(_ context.Context, r api.SettingRequest, in notice, _ *stored) (stored, error) {
 			if !upgraded() {

@@ -70,14 +70,13 @@ type actor struct {
 	rolloverRetryAt  time.Time   // earliest time to retry a rollover; owned by that goroutine
 
 	// The remaining fields are used only in a cluster.
-	standingIn      bool   // this node holds the broadcast open because its owner is unreachable
-	owner           string // the ID of that unreachable node
-	abandoned       string // the last broadcast that was ended because that node stayed unreachable
-	endedForOwner   string // like abandoned, for any reason and any unreachable owner
-	uncommitted     bool   // the broadcast is not in the register yet
-	takenOver       bool   // another node took over, so this node must not end the broadcast
-	busy            bool   // a goroutine is settling the claim or reopening the broadcast
-	keyCheckedIndex uint64 // state index at which the key was last valid; owned by the watcher
+	standingIn    bool   // this node holds the broadcast open because its owner is unreachable
+	owner         string // the ID of that unreachable node
+	abandoned     string // the last broadcast that was ended because that node stayed unreachable
+	endedForOwner string // like abandoned, for any reason and any unreachable owner
+	uncommitted   bool   // the broadcast is not in the register yet
+	takenOver     bool   // another node took over, so this node must not end the broadcast
+	busy          bool   // a goroutine is settling the claim or reopening the broadcast
 }
 
 func newActor(l *Lives, settings *Live) *actor {

@@ -54,6 +54,7 @@ type Session struct {
 	epoch            media.Epoch
 	request          Request // with its Key cleared
 	key              string
+	keyCheckedIndex  uint64 // the state index at which key was last valid; owned by the watcher
 	presenter        string // the presenter who logged in with key, if any
 	program          string // see Lives.SetProgram; guarded by the actor's mutex
 	planned          bool   // see Lives.SetProgram; guarded by the actor's mutex

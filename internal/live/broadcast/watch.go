@@ -185,22 +185,23 @@ func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, time
 // runs after each change to the replicated state, because the node that revoked the key may have
 // been unable to notify this node directly.
 func (w *watcher) recheckKey(ctx context.Context, a *actor) {
-	if a.keyCheckedIndex == w.index {
-		return
-	}
-	a.keyCheckedIndex = w.index
 	a.mu.Lock()
 	s, name := a.session, a.settings.Name
 	a.mu.Unlock()
-	if s == nil {
+	// The index is the session's, because its key may have been revoked while it was connecting.
+	if s == nil || s.keyCheckedIndex == w.index {
 		return
 	}
 	_, err := w.Register.ByKey(ctx, s.key)
-	var refusal *Refusal
-	if errors.Is(err, ErrUnknownKey) || errors.As(err, &refusal) && refusal.Reason == refusalBlocked {
+	refusal, isRefused := errors.AsType[*Refusal](err)
+	switch {
+	case errors.Is(err, ErrUnknownKey) || isRefused && refusal.Reason == refusalBlocked:
 		w.Log.Warn("disconnecting encoder: stream key revoked or owner blocked", "live", name)
 		s.disconnect()
+	case err != nil && !isRefused:
+		return // the next check tries again
 	}
+	s.keyCheckedIndex = w.index
 }
 
 // updateResponsibility takes over a broadcast if this node has become responsible for it, and

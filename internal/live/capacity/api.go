@@ -53,7 +53,7 @@ type Routes struct {
 // Operations implements api.Routes.
 func (r Routes) Operations() []api.Operation {
 	return append(api.SiteSetting[Uplink, Uplink, Uplink]{
-		Name: uplinkSetting, Summary: "uplink budget of each node",
+		Name: uplinkSetting, Summary: "uplink budget of each node", Grant: api.NoGrant,
 		Save: func(_ context.Context, in Uplink, _ *Uplink) (Uplink, error) { return in, nil },
 	}.Operations(), api.AdminCall[api.None, Report]{
 		ID: "getCapacity", Method: "GET", Path: "/capacity", Summary: "Get this node's memory and uplink budgets and their use.",

@@ -27,7 +27,7 @@ type setting struct {
 
 // Routes are the routes of the per-stream setting.
 var Routes api.Routes = api.Setting[setting, setting, setting]{
-	Name: settingName, Summary: "dead air detection",
+	Name: settingName, Summary: "dead air detection", Grant: api.NoGrant,
 	Save: func(_ context.Context, _ api.SettingRequest, in setting, _ *setting) (setting, error) {
 		if in.Seconds != 0 && in.Seconds < minSeconds {
 			return in, api.Invalid("seconds", "must be at least 5, or 0 to turn detection off")

@@ -23,7 +23,7 @@ type setting struct {
 // supports it.
 func Routes(lives *broadcast.Lives, upgraded func() bool) api.Routes {
 	return api.Setting[setting, setting, setting]{
-		Name: settingName, Summary: "safety delay, which applies from the next broadcast",
+		Name: settingName, Summary: "safety delay, which applies from the next broadcast", Grant: api.NoGrant,
 		Save: func(_ context.Context, r api.SettingRequest, in setting, old *setting) (setting, error) {
 			if !upgraded() {
 				return in, state.ErrNotYet

@@ -29,11 +29,18 @@ type Setting struct {
 // because the card plays the stream whatever its privacy.
 func (svc *Service) Register(supervisor *jobs.Supervisor) api.Routes {
 	jobs.Register(supervisor, jobs.Spec[Setting]{Name: settingName, Node: func(s Setting) string { return s.Node }, Run: svc.run})
-	return api.Setting[Setting, Setting, Setting]{Name: settingName, Summary: "sound card output", AdminOnly: true, Save: svc.save}
+	return api.Setting[Setting, storedSetting, Setting]{
+		Name: settingName, Summary: "sound card output", Grant: Grants.Name, AdminOnly: true,
+		Show: func(s storedSetting) Setting { return s.Setting },
+		Save: func(_ context.Context, r api.SettingRequest, in Setting, _ *storedSetting) (storedSetting, error) {
+			s, err := svc.complete(in)
+			return storedSetting{Setting: s, AddedBy: r.User.ID}, err
+		},
+	}
 }
 
-// save accepts a card that is not connected, so that the setting can be edited meanwhile.
-func (svc *Service) save(_ context.Context, _ api.SettingRequest, s Setting, _ *Setting) (Setting, error) {
+// complete accepts a card that is not connected, so that the setting can be edited meanwhile.
+func (svc *Service) complete(s Setting) (Setting, error) {
 	s.Node = cmp.Or(s.Node, svc.Self)
 	s.Buffer = cmp.Or(s.Buffer, defaultBufferMillis)
 	switch {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/api"
+	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/relay/volunteer/link"
 )
@@ -35,6 +36,7 @@ type invitedRelay struct {
 	ID      string    `json:"id"`
 	Name    string    `json:"name"`
 	Created time.Time `json:"created"`
+	AddedBy int64     `json:"addedBy,omitempty"` // see grants.Grant.Author
 }
 
 func (s *setting) has(id string) bool {
@@ -42,6 +44,8 @@ func (s *setting) has(id string) bool {
 }
 
 // HasRelays reports whether any relay has been invited and not revoked.
+//
+// Deprecated: Use [Grants].
 func HasRelays(ctx context.Context, settings *siteconfig.Store) (bool, error) {
 	s, err := siteconfig.Get[setting](ctx, settings, settingName)
 	return s != nil && len(s.Relays) > 0, err
@@ -63,7 +67,12 @@ func (p *Pool) Invite(ctx context.Context, name, host string, now time.Time) (li
 		if len(old.Relays) >= maxRelays {
 			return *old, errTooMany
 		}
-		old.Relays = append(old.Relays, invitedRelay{secret.ID(), name, now.UTC().Truncate(time.Second)})
+		old.Relays = append(old.Relays, invitedRelay{
+			ID:      secret.ID(),
+			Name:    name,
+			Created: now.UTC().Truncate(time.Second),
+			AddedBy: auth.UserOf(ctx),
+		})
 		return *old, nil
 	})
 	if err != nil {
@@ -108,6 +117,8 @@ func Revoke(ctx context.Context, settings *siteconfig.Store, id string) error {
 
 // RevokeAll withdraws every invitation, so that the next one replaces the cluster's key. Until then,
 // nodes use the old key only to tell relays that they are revoked.
+//
+// Deprecated: Use [Grants].
 func RevokeAll(ctx context.Context, settings *siteconfig.Store) error {
 	s, err := siteconfig.Get[setting](ctx, settings, settingName)
 	if err != nil || s == nil {

@@ -8,12 +8,10 @@ import (
 	"slices"
 
 	"shoal/cluster/state"
-	"shoal/federation/webhooks"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/siteconfig"
-	"shoal/internal/event/rooms"
-	"shoal/internal/storage/publishing"
 )
 
 // Target is the state to which restrictions are applied.
@@ -22,9 +20,7 @@ type Target struct {
 	Catalog    *catalog.Catalog
 	Playlists  *playlists.Playlists
 	SiteConfig *siteconfig.Store
-	Publishing *publishing.Store
-	Webhooks   *webhooks.Store
-	Revoker    rooms.Revoker
+	Grants     *grants.Registry
 	Log        *slog.Logger
 
 	KeepAdmins bool // no administrator is blocked or demoted
@@ -33,16 +29,16 @@ type Target struct {
 // Apply narrows every audience that exceeds its limit, and revokes the revoked grants. It never widens
 // an audience and deletes no media. It continues after an error, returns the first, and can be repeated.
 func (t Target) Apply(ctx context.Context, limits []Restriction) error {
-	key, err := state.Get(ctx, t.Reader, func(q state.Querier) (siteKey, error) { return readSiteKey(ctx, q) })
+	key, err := state.Get(ctx, t.Reader, func(q state.Querier) (grants.SiteKey, error) { return grants.ReadSiteKey(ctx, q) })
 	if err != nil {
 		return err
 	}
-	if len(limits) == 0 || limits[0].Fingerprint != key.fingerprint() {
+	if len(limits) == 0 || limits[0].Fingerprint != key.Fingerprint() {
 		// Another site that has used the disk lists the same recordings, as private recovered videos.
 		return nil
 	}
 	existing := map[string]Restriction{}
-	err = Each(ctx, t.Reader, func(r Restriction) error {
+	err = Each(ctx, t.Grants, func(r Restriction) error {
 		existing[r.subject()] = r
 		return nil
 	})
@@ -68,7 +64,8 @@ func (t Target) Apply(ctx context.Context, limits []Restriction) error {
 			revoked[limit.Fingerprint] = true
 		}
 	}
-	return cmp.Or(err, t.revokeGrants(ctx, key, revoked))
+	_, revokeErr := t.Grants.Run(ctx, grants.Event{Type: grants.Restore, Revoked: revoked, KeepAdmins: t.KeepAdmins})
+	return cmp.Or(err, revokeErr)
 }
 
 func (r Restriction) subject() string { return cmp.Or(r.Session, r.UUID) }

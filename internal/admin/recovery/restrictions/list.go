@@ -11,6 +11,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 )
 
 // MaxListSize limits a list in bytes. It is enough for 500,000 videos.
@@ -36,7 +37,7 @@ func Read(list []byte, visit func(Restriction)) error {
 }
 
 // Checksum returns a value that changes with a catalog's restrictions and grants.
-func Checksum(ctx context.Context, r state.Reader) (uint64, error) {
+func Checksum(ctx context.Context, r *grants.Registry) (uint64, error) {
 	hash := crc64.New(crc64.MakeTable(crc64.ECMA))
 	encoder := json.NewEncoder(hash)
 	err := Each(ctx, r, func(current Restriction) error { return encoder.Encode(current) })
@@ -46,7 +47,7 @@ func Checksum(ctx context.Context, r state.Reader) (uint64, error) {
 // Write writes a catalog's list and returns its Checksum. The catalog keeps no trace of revoked grants,
 // or of deleted videos and playlists that were never public, so Write finds them in the node's
 // previous lists.
-func Write(ctx context.Context, w io.Writer, r state.Reader, previous ...[]byte) (checksum uint64, err error) {
+func Write(ctx context.Context, w io.Writer, r *grants.Registry, previous ...[]byte) (checksum uint64, err error) {
 	compressor, err := gzip.NewWriterLevel(w, gzip.BestSpeed)
 	if err != nil {
 		return 0, err
@@ -71,7 +72,7 @@ func Write(ctx context.Context, w io.Writer, r state.Reader, previous ...[]byte)
 			}
 		})
 	}
-	published, err := existingUUIDs(ctx, r, missing)
+	published, err := existingUUIDs(ctx, r.Reader, missing)
 	if err != nil {
 		return 0, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 )
 
 // Kind is the type of a restriction's subject.
@@ -68,7 +69,7 @@ const (
 )
 
 // Each calls visit for the site and each of its restrictions and grants. It omits what is entirely public.
-func Each(ctx context.Context, r state.Reader, visit func(Restriction) error) error {
+func Each(ctx context.Context, r *grants.Registry, visit func(Restriction) error) error {
 	sources := []struct {
 		table, query string
 		scan         func(state.Row) (Restriction, error)
@@ -79,12 +80,12 @@ func Each(ctx context.Context, r state.Reader, visit func(Restriction) error) er
 		{"playlist", playlistsQuery, privacyScanner(Playlist)},
 		{"playlist", deletedPlaylistsQuery, privacyScanner(Playlist)},
 	}
-	return r.Read(ctx, func(q state.Querier) error {
-		key, err := readSiteKey(ctx, q)
+	return r.Reader.Read(ctx, func(q state.Querier) error {
+		key, err := grants.ReadSiteKey(ctx, q)
 		if err != nil {
 			return err
 		}
-		if err := visit(Restriction{Kind: Site, Fingerprint: key.fingerprint()}); err != nil {
+		if err := visit(Restriction{Kind: Site, Fingerprint: key.Fingerprint()}); err != nil {
 			return err
 		}
 		for _, source := range sources {
@@ -99,13 +100,11 @@ func Each(ctx context.Context, r state.Reader, visit func(Restriction) error) er
 				return err
 			}
 		}
-		streams, err := resumableStreams(ctx, q)
-		if err != nil {
-			return err
+		ids, err := r.Snapshot(ctx, q)
+		for _, id := range ids {
+			err = cmp.Or(err, visit(Restriction{Kind: Grant, Fingerprint: id}))
 		}
-		return eachGrant(ctx, q, streams, func(g grant) error {
-			return visit(Restriction{Kind: Grant, Fingerprint: g.fingerprint(key)})
-		})
+		return err
 	})
 }
 

@@ -32,7 +32,7 @@ func TestApplyToSources(t *testing.T) {
 			ctx, site := t.Context(), siteWith(t, []account{{role: catalog.Admin}})
 			stream, err := site.Catalog.CreateLive(ctx, catalog.NewLive{ChannelID: 1, Name: "Hall", Privacy: catalog.Public})
 			must(t, err)
-			settings := site.Revoker.Settings
+			settings := site.Grants.Settings
 			withSource := func(source any) Target {
 				must(t, settings.Delete(ctx, stream.LiveID(), tt.setting))
 				if source != nil {

@@ -10,9 +10,12 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/ingest/capture"
+	"shoal/ingest/pull"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/grants/accounts"
 	"shoal/internal/catalog/streamconfig"
-	"shoal/internal/event/rooms"
 )
 
 type account struct {
@@ -30,14 +33,14 @@ func must(t *testing.T, err error) {
 }
 
 // siteWith returns a state of one site. Each account has a login whose token is the account's name.
-func siteWith(t *testing.T, accounts []account) Target {
+func siteWith(t *testing.T, users []account) Target {
 	ctx := t.Context()
 	db := fsmtest.New(t, func(reg *state.Registry) {
 		catalog.Register(reg)
 		streamconfig.Register(reg)
 	})
 	c := catalog.New(db, db)
-	for i, a := range accounts {
+	for i, a := range users {
 		user, err := c.CreateUser(ctx, catalog.NewUser{Name: fmt.Sprint("user", i), Role: a.role, PasswordHash: a.hash})
 		must(t, err)
 		must(t, c.Issue(ctx, catalog.NewToken{
@@ -47,15 +50,21 @@ func siteWith(t *testing.T, accounts []account) Target {
 			RefreshExpires: db.Now().Add(time.Hour),
 		}))
 	}
-	for i, a := range accounts {
+	for i, a := range users {
 		_, err := c.UpdateUser(ctx, int64(i+1), catalog.UserChange{Blocked: &a.blocked})
 		must(t, err)
 	}
 	return Target{
 		Reader:  db,
 		Catalog: c,
-		Revoker: rooms.Revoker{Catalog: c, Settings: streamconfig.New(db, db)},
-		Log:     slog.New(slog.DiscardHandler),
+		Grants: &grants.Registry{
+			Kinds:    append([]*grants.Kind{pull.Grants, pull.AudioGrants, capture.Grants}, accounts.Kinds...),
+			Reader:   db,
+			Catalog:  c,
+			Settings: streamconfig.New(db, db),
+			Log:      slog.New(slog.DiscardHandler),
+		},
+		Log: slog.New(slog.DiscardHandler),
 	}
 }
 
@@ -64,7 +73,7 @@ func listAfter[T any](t *testing.T, siteIn func(T) Target, history ...T) (list [
 	var stored []byte
 	for _, step := range history {
 		var next bytes.Buffer
-		_, err := Write(t.Context(), &next, siteIn(step).Reader, stored)
+		_, err := Write(t.Context(), &next, siteIn(step).Grants, stored)
 		must(t, err)
 		stored = next.Bytes()
 	}
@@ -96,7 +105,7 @@ func TestApplyToAccounts(t *testing.T) {
 			name:   "replaced passwords",
 			backup: []account{admin, moderator, user, user},
 			later:  []account{loggedOut(admin, "new"), loggedOut(moderator, "new"), loggedOut(user, "new"), user},
-			want:   []account{loggedOut(admin, disabledPassword), loggedOut(moderator, disabledPassword), loggedOut(user, disabledPassword), user},
+			want:   []account{loggedOut(admin, "disabled"), loggedOut(moderator, "disabled"), loggedOut(user, "disabled"), user},
 		},
 		{
 			name:   "the oldest administrator stays",

@@ -1,0 +1,51 @@
+package search
+
+import (
+	"cmp"
+	"context"
+
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/siteconfig"
+)
+
+type storedSettings struct {
+	Settings
+	AddedBy int64 `json:"addedBy,omitempty"` // the user who entered IndexURL
+}
+
+func (s *Service) saveSettings(ctx context.Context, in Settings, old *storedSettings) (next storedSettings, err error) {
+	old = cmp.Or(old, &storedSettings{})
+	next.Settings, err = s.Prepare(ctx, in, &old.Settings)
+	next.AddedBy = auth.UserOf(ctx)
+	if next.Mode == old.Mode && next.IndexURL == old.IndexURL {
+		next.AddedBy = old.AddedBy
+	}
+	return next, err
+}
+
+// Grants declares the remote index, which receives what users search for.
+var Grants = &grants.Kind{
+	Name: "search index",
+	List: grants.InSite(SettingName, func(s storedSettings) []grants.Grant {
+		return []grants.Grant{{Version: s.IndexURL, Label: grants.Host(s.IndexURL), Author: s.AddedBy, Off: s.Mode != ModeRemote}}
+	}),
+	Revoke: turnOff,
+
+	CrewLeft:  grants.NotForCrew,
+	AdminLeft: grants.AskAboutOwn,
+	Theft:     grants.Keep("it holds no secret"),
+	Restore:   grants.Revoke,
+}
+
+func turnOff(ctx context.Context, r grants.Revocation) error {
+	_, err := siteconfig.Update(ctx, r.SiteConfig, SettingName, func(s *storedSettings) (storedSettings, error) {
+		if s == nil || s.Mode != ModeRemote || s.IndexURL != r.Grant.Version {
+			return storedSettings{}, catalog.ErrNotFound
+		}
+		s.Mode = ModeOff
+		return *s, nil
+	})
+	return err
+}

@@ -1,0 +1,84 @@
+package webhooks
+
+import (
+	"context"
+	"fmt"
+
+	"shoal/cluster/state"
+	"shoal/internal/api"
+	"shoal/internal/catalog/grants"
+)
+
+// authorPrefix and a webhook's ID name the instance-wide setting that holds its authorship.
+const authorPrefix = "webhook-author/"
+
+type authorship struct {
+	AddedBy int64 `json:"addedBy"`
+	// URL is what the user has entered. An older node can change the webhook's without recording by whom.
+	URL string `json:"url"`
+}
+
+// Grants declares the webhooks. Revoking one disables it.
+var Grants = &grants.Kind{
+	Name:         "webhook",
+	ActsByItself: true,
+	List:         listGrants,
+	Revoke: func(ctx context.Context, r grants.Revocation) error {
+		return New(r.Proposer, r.Reader).Update(ctx, r.Grant.Subject, Change{Enabled: new(false)})
+	},
+
+	CrewLeft:  grants.NotForCrew,
+	AdminLeft: grants.RevokeOwn,
+	Theft:     grants.AskOwner,
+	Restore:   grants.Revoke,
+
+	AdviceIfKept: grants.Advice{Item: "webhooks", Text: "Replace the webhooks' secrets and any secret URLs."},
+}
+
+const grantsQuery = `SELECT id, url, secret, name, NOT enabled FROM webhook`
+
+func scanGrant(row state.Row) (g grants.Grant, err error) {
+	var name string
+	err = row.Scan(&g.Subject, &g.Item, &g.Version, &name, &g.Off)
+	g.Label = fmt.Sprintf("%s (%s)", name, grants.Host(g.Item))
+	return g, err
+}
+
+func listGrants(ctx context.Context, v grants.View) ([]grants.Grant, error) {
+	all, err := grants.Rows(ctx, v, "webhook", scanGrant, grantsQuery+` ORDER BY created, id`)
+	if err != nil || len(all) == 0 {
+		return nil, err
+	}
+	listAuthors := grants.InSite(authorPrefix+"*", func(a authorship) []grants.Grant {
+		return []grants.Grant{{Item: a.URL, Author: a.AddedBy}}
+	})
+	authors, err := listAuthors(ctx, v)
+	for i, g := range all {
+		for _, a := range authors {
+			if a.Subject == authorPrefix+g.Subject && a.Item == g.Item {
+				all[i].Author = a.Author
+			}
+		}
+	}
+	return all, err
+}
+
+// grant returns a webhook without its author, or the zero value if it does not exist.
+func (s *Store) grant(ctx context.Context, id string) (grants.Grant, error) {
+	found, err := query(ctx, s, scanGrant, grantsQuery+` WHERE id = ?`, id)
+	if len(found) == 0 {
+		return grants.Grant{}, err
+	}
+	return found[0], nil
+}
+
+// recordAuthor makes the caller the author of a webhook that has got a new URL, or was enabled again.
+func (s *Store) recordAuthor(c *api.Call, id string, before grants.Grant) error {
+	ctx := context.WithoutCancel(c.Context())
+	after, err := s.grant(ctx, id)
+	isResumed := before.Off && !after.Off
+	if err != nil || after.Item == before.Item && !isResumed {
+		return err
+	}
+	return c.Server.SiteConfig.Set(ctx, authorPrefix+id, authorship{AddedBy: c.User.ID, URL: after.Item})
+}

@@ -1,0 +1,28 @@
+package capture
+
+import (
+	"cmp"
+
+	"shoal/internal/catalog/grants"
+)
+
+var isLocalDevice = grants.Keep("the devices are connected to a node, and give nobody access")
+
+// Grants declares the capture devices that feed streams.
+var Grants = &grants.Kind{
+	Name:         "capture",
+	StoredAs:     "source",
+	ActsByItself: true,
+	List: grants.InStreams(Name, func(s grants.Stored[Setting]) []grants.Grant {
+		g := s.Grant(Name, grants.Tuple(nil, s.Value.Audio, s.Value.Video))
+		g.Label = cmp.Or(s.Value.Video, s.Value.Audio)
+		g.Author = s.Value.AddedBy
+		return []grants.Grant{g}
+	}),
+	Revoke: grants.DeleteStreamSetting(Name),
+
+	CrewLeft:  isLocalDevice,
+	AdminLeft: isLocalDevice,
+	Theft:     isLocalDevice,
+	Restore:   grants.Revoke,
+}

@@ -1,0 +1,73 @@
+package station
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"shoal/ingest/fallback"
+	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/stations"
+	"shoal/internal/catalog/streamconfig"
+)
+
+// ScheduleGrants declares the stations' schedules.
+var ScheduleGrants = &grants.Kind{
+	Name:         "station schedule",
+	ActsByItself: true,
+	List: grants.InStreams(stations.ScheduleSetting, func(s grants.Stored[stations.Schedule]) []grants.Grant {
+		g := s.Grant("", "")
+		g.Author = s.Value.AddedBy
+		return []grants.Grant{g}
+	}),
+	Revoke: grants.DeleteStreamSetting(stations.ScheduleSetting),
+
+	CrewLeft:  fallback.PlaysOwnVideos,
+	AdminLeft: fallback.PlaysOwnVideos,
+	Theft:     fallback.PlaysOwnVideos,
+	Restore:   grants.Revoke,
+}
+
+// URLGrants declares the URLs that the slots of a schedule relay.
+var URLGrants = &grants.Kind{
+	Name:         "schedule URL",
+	ActsByItself: true,
+	List:         grants.InStreams(stations.ScheduleSetting, listURLs),
+	Revoke:       suspendURL,
+	Suspend: func(ctx context.Context, r grants.Revocation) error {
+		_, err := SuspendURLs(ctx, r.Settings, r.Grant.Stream, r.HasSameAuthor)
+		return err
+	},
+
+	CrewLeft:  grants.SuspendOwn,
+	AdminLeft: grants.SuspendOwn,
+	Theft:     grants.AskOwner,
+	Restore:   grants.Revoke,
+
+	AdviceIfKept: grants.CameraPasswords,
+}
+
+func listURLs(s grants.Stored[stations.Schedule]) (all []grants.Grant) {
+	for _, url := range slices.Sorted(maps.Keys(s.Value.Origins)) {
+		origin := s.Value.Origins[url]
+		g := s.Grant(url, "")
+		g.Label = grants.Host(origin.URL)
+		g.Author, g.ByAdmin = origin.AddedBy, origin.Admin
+		g.Off, g.Suspended = origin.Suspended, origin.Suspended
+		all = append(all, g)
+	}
+	return all
+}
+
+// suspendURL keeps the URL's slots, which then play their playlists.
+func suspendURL(ctx context.Context, r grants.Revocation) error {
+	_, err := streamconfig.Update(ctx, r.Settings, r.Grant.Stream, stations.ScheduleSetting, func(s *stations.Schedule, _ bool) bool {
+		origin, ok := s.Origins[r.Grant.Item]
+		if ok {
+			origin.Suspended = true
+			s.Origins[r.Grant.Item] = origin
+		}
+		return ok
+	})
+	return err
+}

@@ -1,0 +1,31 @@
+package apitokens
+
+import (
+	"context"
+	"strconv"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog/grants"
+)
+
+var actsAsUser = grants.Keep("it has only the rights that its user has now, and ends with a block")
+
+// Grants declares the API tokens.
+var Grants = &grants.Kind{
+	Name: "API token",
+	List: func(ctx context.Context, v grants.View) ([]grants.Grant, error) {
+		return grants.Rows(ctx, v, "api_token", scanGrant, `SELECT user_id, access, name FROM api_token CROSS JOIN token USING (id) ORDER BY id`)
+	},
+	Revoke: func(ctx context.Context, r grants.Revocation) error { return r.Catalog.Revoke(ctx, r.Grant.Item) },
+
+	CrewLeft:  actsAsUser,
+	AdminLeft: actsAsUser,
+	Theft:     grants.Revoke,
+	Restore:   grants.Revoke,
+}
+
+func scanGrant(row state.Row) (g grants.Grant, err error) {
+	err = row.Scan(&g.Author, &g.Item, &g.Label)
+	g.Subject = strconv.FormatInt(g.Author, 10)
+	return g, err
+}

@@ -1,0 +1,154 @@
+// Package accounts declares the kinds of grant that package catalog stores: accounts, roles, crews,
+// passwords and stream keys.
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/grants"
+)
+
+// disabledPassword is not a valid hash, so no password matches it.
+const disabledPassword = "disabled"
+
+var isPersonal = grants.Keep("it belongs to another person, or is what the event has taken away")
+
+// Kinds lists the kinds that belong to people, in the order of revocation. The last administrator
+// stays, so blocks come before demotions, and newer accounts before older ones.
+var Kinds = []*grants.Kind{
+	{
+		Name:      "crew",
+		List:      listCrew,
+		Revoke:    removeFromCrew,
+		CrewLeft:  isPersonal,
+		AdminLeft: isPersonal,
+		Theft:     grants.Keep("it needs a login, and all logins end"),
+		Restore:   grants.Revoke,
+	},
+	ofUsers("user", `SELECT name, id, 0 FROM user WHERE NOT blocked ORDER BY id DESC`, block, grants.Keep("it needs a password")),
+	// The thief may have given someone a role.
+	ofUsers("administrator", `SELECT name, id, 0 FROM user WHERE role = 0 ORDER BY id DESC`, demoteTo(catalog.Moderator), grants.AskOwner),
+	ofUsers("moderator", `SELECT name, id, 0 FROM user WHERE role <= 1`, demoteTo(catalog.RegularUser), grants.AskOwner),
+	ofUsers("password", `SELECT name, password, id FROM user`, revokePassword, grants.AskOwner),
+}
+
+// ofUsers declares a kind whose query selects a user's name, the version and the author.
+func ofUsers(name, query string, revoke func(context.Context, grants.Revocation) error, theft grants.Action) *grants.Kind {
+	scan := func(row state.Row) (g grants.Grant, err error) {
+		err = row.Scan(&g.Subject, &g.Version, &g.Author)
+		g.Label = g.Subject
+		return g, err
+	}
+	return &grants.Kind{
+		Name: name,
+		List: func(ctx context.Context, v grants.View) ([]grants.Grant, error) {
+			return grants.Rows(ctx, v, "user", scan, query)
+		},
+		Revoke:    revoke,
+		CrewLeft:  isPersonal,
+		AdminLeft: isPersonal,
+		Theft:     theft,
+		Restore:   grants.Revoke,
+	}
+}
+
+func listCrew(ctx context.Context, v grants.View) ([]grants.Grant, error) {
+	scan := func(row state.Row) (g grants.Grant, err error) {
+		err = row.Scan(&g.Subject, &g.Version, &g.Channel, &g.Title, &g.Owner)
+		g.Item = strconv.FormatInt(g.Channel, 10)
+		g.Label = g.Subject
+		return g, err
+	}
+	return grants.Rows(ctx, v, "crew", scan, `SELECT u.name, m.id, c.id, c.name, coalesce(a.user_id, 0) FROM crew m
+		JOIN user u ON u.id = m.user_id JOIN channel c ON c.id = m.channel_id JOIN account a ON a.id = c.account_id ORDER BY m.id`)
+}
+
+func removeFromCrew(ctx context.Context, r grants.Revocation) error {
+	user, _, err := r.Catalog.UserByName(ctx, r.Grant.Subject)
+	if err != nil {
+		return err
+	}
+	memberships, err := r.Catalog.Memberships(ctx, user.ID)
+	i := slices.IndexFunc(memberships, func(m catalog.CrewMember) bool { return m.ChannelID == r.Grant.Channel })
+	if i < 0 {
+		return cmp.Or[error](err, catalog.ErrNotFound)
+	}
+	_, err = grants.Around(
+		func() (grants.Outcome, error) { return r.LeaveCrews(ctx, user, memberships[i]) },
+		func() error { return r.Catalog.RemoveCrew(ctx, memberships[i].ID) },
+	)
+	return err
+}
+
+func block(ctx context.Context, r grants.Revocation) error {
+	return restrict(ctx, r, catalog.UserChange{Blocked: new(true)})
+}
+
+func demoteTo(role catalog.Role) func(context.Context, grants.Revocation) error {
+	return func(ctx context.Context, r grants.Revocation) error {
+		return restrict(ctx, r, catalog.UserChange{Role: &role})
+	}
+}
+
+// restrict blocks or demotes a user, and ends what the user has without a login. It spares the last
+// administrator, whose successor may not be in a restored backup.
+func restrict(ctx context.Context, r grants.Revocation, change catalog.UserChange) error {
+	former, _, err := r.Catalog.UserByName(ctx, r.Grant.Subject)
+	if err != nil {
+		return err
+	}
+	if former.Role == catalog.Admin && r.Event.KeepAdmins {
+		r.Log.Warn("keeping an administrator that the lost voter had removed", "user", former.Name)
+		return grants.ErrKept
+	}
+	memberships, err := r.Catalog.Memberships(ctx, former.ID)
+	if err != nil {
+		return err
+	}
+	user := former
+	user.Role = *cmp.Or(change.Role, &former.Role)
+	user.Blocked = *cmp.Or(change.Blocked, &former.Blocked)
+	if r.Event.Type == grants.Restore {
+		// A repeated restore would no longer find the grant, and the person has left even if the account stays.
+		if _, err := r.Depart(ctx, user, former.Role, memberships); err != nil {
+			return err
+		}
+	}
+	_, err = r.Catalog.UpdateUser(ctx, user.ID, change)
+	if errors.Is(err, catalog.ErrLastAdmin) {
+		r.Log.Warn("keeping the last administrator", "user", user.Name)
+		return fmt.Errorf("%w: %w", grants.ErrKept, err)
+	}
+	if err != nil || r.Event.Type == grants.Restore {
+		return err
+	}
+	_, err = r.Depart(ctx, user, former.Role, memberships)
+	return err
+}
+
+// revokePassword disables a password, and ends its logins. After a promotion, an administrator keeps the
+// password, because a thief may have replaced it.
+func revokePassword(ctx context.Context, r grants.Revocation) error {
+	user, hash, err := r.Catalog.UserByName(ctx, r.Grant.Subject)
+	if err != nil {
+		return err
+	}
+	isAdmin := auth.CanAdminister(user)
+	if isAdmin && r.Event.Type != grants.Restore {
+		return grants.ErrKept // there may be nobody else to set a new one
+	}
+	if !isAdmin || !r.Event.KeepAdmins {
+		hash = disabledPassword
+	}
+	// Storing any hash ends the user's logins.
+	_, err = r.Catalog.UpdateUser(ctx, user.ID, catalog.UserChange{PasswordHash: &hash})
+	return err
+}

@@ -1,0 +1,26 @@
+package soundout
+
+import "shoal/internal/catalog/grants"
+
+type storedSetting struct {
+	Setting
+	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
+}
+
+// Grants declares the sound cards that play streams.
+var Grants = &grants.Kind{
+	Name:         "sound output",
+	ActsByItself: true,
+	List: grants.InStreams(settingName, func(s grants.Stored[storedSetting]) []grants.Grant {
+		g := s.Grant(s.Value.Node, s.Value.Device)
+		g.Label = s.Value.Device
+		g.Author = s.Value.AddedBy
+		return []grants.Grant{g}
+	}),
+	Revoke: grants.DeleteStreamSetting(settingName),
+
+	CrewLeft:  grants.Keep("only an administrator can choose a card"),
+	AdminLeft: grants.AskAboutOwn,
+	Theft:     grants.Keep("it holds no secret"),
+	Restore:   grants.Revoke,
+}
