@@ -31,6 +31,7 @@ import (
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/catalog/subscriptions"
 	"shoal/internal/catalog/tracks"
+	"shoal/internal/catalog/withdrawals"
 	"shoal/internal/event/talks"
 	"shoal/internal/network/acme"
 	"shoal/internal/storage/publishing"
@@ -90,6 +91,7 @@ func commands(version string) *state.Registry {
 	publishing.Register(reg)
 	apitokens.Register(reg)
 	catalog.RegisterDeletions(reg)
+	withdrawals.Register(reg)
 	markEssential(reg)
 	return reg
 }

@@ -1,0 +1,115 @@
+package withdrawals
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"reflect"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+)
+
+// Limit is the widest audience that a video or a playlist may have. Its JSON form is stored, and
+// Shoal 0.5.0 reads it after a rollback.
+type Limit struct {
+	Kind    string `json:"kind"`
+	UUID    string `json:"uuid,omitempty"`
+	Session string `json:"session,omitempty"` // the video's recording
+
+	Privacy       catalog.Privacy `json:"privacy,omitempty"`
+	Passwords     []string        `json:"passwords,omitempty"` // hashes
+	NoDownload    bool            `json:"noDownload,omitempty"`
+	ReplayPrivacy catalog.Privacy `json:"replayPrivacy,omitempty"` // of a stream's next replay; 0 for no limit
+	TrimStart     time.Duration   `json:"trimStart,omitempty"`
+	TrimEnd       time.Duration   `json:"trimEnd,omitempty"` // 0 for the end of the recording
+}
+
+func (l Limit) subject() string { return cmp.Or(l.Session, l.UUID) }
+
+// Audiences is a Kind whose subjects are withdrawn by restricting or deleting them. An older state
+// hides a deleted subject, because a restore deletes nothing.
+type Audiences struct {
+	Info
+	// List visits the subjects that are not entirely public.
+	List func(ctx context.Context, q state.Querier, visit func(Limit) error) error
+	// Existing and Freed are queries for Select, about UUIDs that List no longer visits. An existing
+	// subject has become public, a freed one keeps its last limit, and the others were deleted.
+	Existing, Freed string
+	// Apply restricts a subject whose own limit, which is zero if it is public, differs from the newer one.
+	Apply func(ctx context.Context, own, newer Limit) error
+}
+
+func (a Audiences) write(ctx context.Context, q state.Querier, previous []json.RawMessage, out *json.Encoder) error {
+	listed := map[string]bool{"": true}
+	err := a.List(ctx, q, func(l Limit) error {
+		l.Kind = a.Name
+		listed[l.UUID] = true
+		return out.Encode(l)
+	})
+	if err != nil {
+		return err
+	}
+	var missing []Limit
+	var uuids []string
+	for _, l := range decode[Limit](previous) {
+		if !listed[l.UUID] {
+			listed[l.UUID] = true
+			missing, uuids = append(missing, l), append(uuids, l.UUID)
+		}
+	}
+	existing, err := Select(ctx, q, a.Existing, uuids)
+	if err != nil {
+		return err
+	}
+	var freed map[string]bool
+	if a.Freed != "" {
+		freed, err = Select(ctx, q, a.Freed, uuids)
+	}
+	for _, l := range missing {
+		if !freed[l.UUID] {
+			l = Limit{Kind: a.Name, UUID: l.UUID, Privacy: catalog.Private}
+		}
+		if err == nil && !existing[l.UUID] {
+			err = out.Encode(l)
+		}
+	}
+	return err
+}
+
+func (a Audiences) plan(ctx context.Context, q state.Querier, newer []json.RawMessage) (steps []step, err error) {
+	current := map[string]Limit{}
+	err = a.List(ctx, q, func(l Limit) error {
+		l.Kind = a.Name
+		current[l.subject()] = l
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, limit := range decode[Limit](newer) {
+		if own := current[limit.subject()]; !reflect.DeepEqual(own, limit) {
+			steps = append(steps, func(ctx context.Context) error { return a.Apply(ctx, own, limit) })
+		}
+	}
+	return steps, nil
+}
+
+// QueryLimits returns an Audiences.List for SQL that selects a UUID, a session and a privacy. It may
+// use the tables of catalog.DeletionTables.
+func QueryLimits(query string) func(context.Context, state.Querier, func(Limit) error) error {
+	return func(ctx context.Context, q state.Querier, visit func(Limit) error) error {
+		deletions, err := catalog.DeletionTables(ctx, q)
+		if err != nil {
+			return err
+		}
+		return state.Each(ctx, q, "audiences", func(row state.Row) error {
+			var l Limit
+			if err := row.Scan(&l.UUID, &l.Session, &l.Privacy); err != nil {
+				return err
+			}
+			return visit(l)
+		}, `WITH `+deletions+` `+query)
+	}
+}

@@ -1,0 +1,192 @@
+package withdrawals
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+)
+
+// OfCatalog returns the kinds for the tables of package catalog, which cannot import this package.
+func OfCatalog(p state.Proposer, r state.Reader) []Kind {
+	c := catalogKinds{proposer: p, reader: r, catalog: catalog.New(p, r)}
+	return []Kind{
+		c.videoAudiences(), c.deletedRecordings(), c.heldStreams(),
+		c.videoDetails(), c.thumbnails(), c.captions(),
+		c.channelDetails(), c.accountDetails(), c.siteDetails(),
+	}
+}
+
+type catalogKinds struct {
+	proposer state.Proposer
+	reader   state.Reader
+	catalog  *catalog.Catalog
+}
+
+// heldStreams keeps a stream off the air that was on a break or waited for Go live. A restore ends the
+// broadcast to which a break belongs, so the stream continues in rehearsal.
+func (c catalogKinds) heldStreams() Kind {
+	return Content[struct{}]{
+		Info:     Info{Name: "held stream", Table: "live_event", Commands: []string{"catalog.event.update", "streamconfig.set"}},
+		Additive: true,
+		List: Query(`SELECT uuid, uuid, '{}' FROM video WHERE id IN (
+			SELECT video_id FROM live_event WHERE rehearsal AND NOT released UNION
+			SELECT s.video_id FROM stream_config b CROSS JOIN session s ON s.uuid = b.value ->> 'session'
+				WHERE b.name = 'break' AND s.end_at = 0) ORDER BY id`),
+		Apply: func(ctx context.Context, stream string, _, newer *struct{}) error {
+			open, err := c.catalog.OpenSessions(ctx)
+			isOnAir := slices.ContainsFunc(open, func(s catalog.Session) bool { return s.Video == stream })
+			if err != nil || newer == nil || isOnAir { // the list comes late, and someone has gone live since
+				return err
+			}
+			return c.catalog.UpdateEvent(ctx, stream, catalog.EventChange{Rehearsal: new(true), Released: new(false)})
+		},
+	}
+}
+
+// texts describes a video, a channel, an account or the site.
+type texts struct {
+	Name        string `json:"name"`
+	Description string `json:"description"`
+	Support     string `json:"support"`
+}
+
+type videoDetails struct {
+	texts
+	Tags     []string `json:"tags"`
+	NSFW     bool     `json:"nsfw"`
+	Comments int      `json:"comments"`
+	Channel  string   `json:"channel"`
+}
+
+func (c catalogKinds) videoDetails() Kind {
+	return Content[videoDetails]{
+		Info: Info{Name: "video details", Table: "video", Commands: []string{"catalog.video.update"}},
+		List: Query(`SELECT v.uuid, v.uuid, json_object('name', v.name, 'description', v.description, 'support', v.support,
+				'tags', json(v.tags), 'nsfw', json(iif(v.nsfw, 'true', 'false')), 'comments', v.comments, 'channel', c.name)
+			FROM video v CROSS JOIN channel c ON c.id = v.channel_id WHERE v.privacy <> 9 ORDER BY v.id`),
+		Apply: c.replaceVideoDetails,
+	}
+}
+
+func (c catalogKinds) replaceVideoDetails(ctx context.Context, uuid string, _, newer *videoDetails) error {
+	if newer == nil {
+		return nil
+	}
+	change := catalog.VideoChange{
+		Name:        &newer.Name,
+		Description: &newer.Description,
+		Support:     &newer.Support,
+		Tags:        &newer.Tags,
+		NSFW:        &newer.NSFW,
+		Comments:    &newer.Comments,
+	}
+	channel, err := c.catalog.Channel(ctx, newer.Channel)
+	if err == nil {
+		change.ChannelID = &channel.ID
+	} else if !errors.Is(err, catalog.ErrNotFound) {
+		return err
+	}
+	_, err = c.catalog.UpdateVideo(ctx, uuid, change)
+	if errors.Is(err, catalog.ErrDeclared) { // the configuration file sets the name
+		change.Name = nil
+		_, err = c.catalog.UpdateVideo(ctx, uuid, change)
+	}
+	return err
+}
+
+// thumbnails removes a replaced thumbnail. The newer image is not in the backup.
+func (c catalogKinds) thumbnails() Kind {
+	return Content[int64]{
+		Info: Info{Name: "thumbnail", Table: "video", Commands: []string{"catalog.video.update", "trim.set"}},
+		List: Query(`SELECT uuid, uuid, CAST(poster AS TEXT) FROM video WHERE poster <> 0 AND privacy <> 9 ORDER BY id`),
+		Apply: func(ctx context.Context, uuid string, _, _ *int64) error {
+			_, err := c.catalog.UpdateVideo(ctx, uuid, catalog.VideoChange{Poster: new(int64(0))})
+			return err
+		},
+	}
+}
+
+// captions are keyed by their recording if they have one, because Reopen moves both to another video.
+// Their length stands for their text, which would be too slow to read after every change.
+func (c catalogKinds) captions() Kind {
+	type file struct {
+		Video string `json:"video"`
+		Bytes int    `json:"bytes"`
+	}
+	return Content[file]{
+		Info: Info{Name: "captions", Table: "caption", Commands: []string{"catalog.caption.drop"}},
+		List: Query(`SELECT owner || '/' || language, owner, json_object('video', uuid, 'bytes', bytes) FROM (
+				SELECT v.uuid, p.language, length(p.body) AS bytes,
+					coalesce((SELECT session FROM recording WHERE video_id = v.id ORDER BY position), v.uuid) AS owner
+				FROM caption p CROSS JOIN video v ON v.id = p.video_id ORDER BY p.video_id, p.language)`),
+		Apply: func(ctx context.Context, key string, old, newer *file) error {
+			if newer != nil && newer.Bytes == old.Bytes {
+				return nil
+			}
+			_, language, _ := strings.Cut(key, "/")
+			return c.catalog.DropCaption(ctx, old.Video, language)
+		},
+	}
+}
+
+// channelDetails leaves only the handle of a deleted channel.
+func (c catalogKinds) channelDetails() Kind {
+	return Content[texts]{
+		Info: Info{Name: "channel details", Table: "channel", Commands: []string{"catalog.channel.update", "catalog.channel.delete"}},
+		List: Query(`SELECT name, '', json_object('name', display, 'description', description, 'support', support)
+			FROM channel WHERE instr(name, '@') = 0 ORDER BY id`),
+		Apply: func(ctx context.Context, handle string, _, newer *texts) error {
+			newer = cmp.Or(newer, &texts{Name: handle})
+			_, err := c.catalog.UpdateChannel(ctx, handle, catalog.ChannelChange{
+				DisplayName: &newer.Name,
+				Description: &newer.Description,
+				Support:     &newer.Support,
+			})
+			return err
+		},
+	}
+}
+
+// accountDetails leaves only the username of a deleted account.
+func (c catalogKinds) accountDetails() Kind {
+	return Content[texts]{
+		Info: Info{Name: "account details", Table: "account", Commands: []string{"catalog.user.update", "catalog.user.delete", "catalog.account.update"}},
+		List: Query(`SELECT name, '', json_object('name', display, 'description', description)
+			FROM account WHERE user_id IS NOT NULL ORDER BY id`),
+		Apply: func(ctx context.Context, name string, _, newer *texts) error {
+			user, _, err := c.catalog.UserByName(ctx, name)
+			if err != nil {
+				return err
+			}
+			newer = cmp.Or(newer, &texts{Name: name})
+			_, err = c.catalog.UpdateUser(ctx, user.ID, catalog.UserChange{Display: &newer.Name, Description: &newer.Description})
+			return err
+		},
+	}
+}
+
+func (c catalogKinds) siteDetails() Kind {
+	type details struct {
+		texts
+		Short string `json:"short"`
+		Terms string `json:"terms"`
+	}
+	return Content[details]{
+		Info: Info{Name: "site details", Table: "settings", Commands: []string{"catalog.settings.update"}},
+		List: Query(`SELECT 'site', '', json_object('name', body ->> 'Name', 'description', body ->> 'Description',
+			'short', body ->> 'Short', 'terms', body ->> 'Terms') FROM settings`),
+		Apply: func(ctx context.Context, _ string, _, newer *details) error {
+			s, err := c.catalog.Settings(ctx)
+			if err != nil || newer == nil {
+				return err
+			}
+			s.Name, s.Description, s.Short, s.Terms = newer.Name, newer.Description, newer.Short, newer.Terms
+			return c.catalog.UpdateSettings(ctx, s)
+		},
+	}
+}

@@ -1,0 +1,173 @@
+package withdrawals
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"slices"
+
+	"shoal/cluster/state"
+)
+
+// Content is a Kind whose items are withdrawn by removing or replacing them, such as captions or a
+// description. A list holds a checksum of each item, and the checksums that it had before. It
+// therefore never affects an item that its node has not seen.
+type Content[T any] struct {
+	Info
+	List Lister
+	// Additive is set if a new item must reach the older state too, as a block must.
+	Additive bool
+	// Apply replaces the older state's item with the newer one. It gets nil for an item that a state
+	// lacks; old is nil only if the kind is Additive.
+	Apply func(ctx context.Context, key string, old, newer *T) error
+}
+
+// Item is one piece of Content.
+type Item struct {
+	Key string // the same in every state of the site
+	// Owner, if set, is the UUID of the item's video or recording. An item that disappears with its
+	// owner is not withdrawn: the owner may have been freed for space, and is hidden otherwise.
+	Owner string
+	Value json.RawMessage // a T; lists are not encrypted, so it must not be a secret
+}
+
+// Lister visits the current items in a stable order.
+type Lister func(ctx context.Context, q state.Querier, visit func(Item) error) error
+
+// Query returns a Lister for SQL that selects the key, the owner and the value.
+func Query(query string) Lister {
+	return func(ctx context.Context, q state.Querier, visit func(Item) error) error {
+		return state.Each(ctx, q, "content", func(row state.Row) error {
+			var it Item
+			if err := row.Scan(&it.Key, &it.Owner, (*[]byte)(&it.Value)); err != nil {
+				return err
+			}
+			return visit(it)
+		}, query)
+	}
+}
+
+func (it Item) version() string {
+	sum := sha256.Sum256(it.Value)
+	return hex.EncodeToString(sum[:8])
+}
+
+// contentLine is the stored form of an item's history.
+type contentLine struct {
+	Kind    string   `json:"kind"`
+	Key     string   `json:"key"`
+	Owner   string   `json:"owner,omitempty"`
+	Version string   `json:"version,omitempty"` // empty if the item was removed
+	Former  []string `json:"former,omitempty"`  // the withdrawn versions
+	// Value is stored only if an older state can need it.
+	Value json.RawMessage `json:"value,omitempty"`
+}
+
+// follow makes an earlier line's versions former ones.
+func (l *contentLine) follow(earlier *contentLine) {
+	versions := slices.Concat(l.Former, earlier.Former, []string{earlier.Version})
+	slices.Sort(versions)
+	l.Former = slices.DeleteFunc(slices.Compact(versions), func(v string) bool { return v == "" || v == l.Version })
+}
+
+func (c Content[T]) write(ctx context.Context, q state.Querier, previous []json.RawMessage, out *json.Encoder) error {
+	lines := decode[contentLine](previous)
+	unseen := make(map[string]*contentLine, len(lines))
+	for i := range lines {
+		if other := unseen[lines[i].Key]; other != nil { // from another list of this node
+			lines[i].follow(other)
+		}
+		unseen[lines[i].Key] = &lines[i]
+	}
+	err := c.List(ctx, q, func(it Item) error {
+		line := contentLine{Kind: c.Name, Key: it.Key, Owner: it.Owner, Version: it.version()}
+		if earlier := unseen[it.Key]; earlier != nil {
+			line.follow(earlier)
+			delete(unseen, it.Key)
+		}
+		if c.Additive || len(line.Former) > 0 {
+			line.Value = it.Value
+		}
+		return out.Encode(line)
+	})
+	if err != nil {
+		return err
+	}
+	var missing []*contentLine
+	for i := range lines {
+		if unseen[lines[i].Key] == &lines[i] {
+			missing = append(missing, &lines[i])
+		}
+	}
+	return writeMissing(ctx, q, missing, out)
+}
+
+// writeMissing writes the lines of the items that are no longer in the state.
+func writeMissing(ctx context.Context, q state.Querier, missing []*contentLine, out *json.Encoder) error {
+	var owners []string
+	for _, l := range missing {
+		if l.Owner != "" && l.Version != "" {
+			owners = append(owners, l.Owner)
+		}
+	}
+	exists, err := Select(ctx, q, `SELECT value FROM given
+		WHERE value IN (SELECT uuid FROM video) OR value IN (SELECT session FROM recording)`, owners)
+	if err != nil {
+		return err
+	}
+	for _, l := range missing {
+		if l.Owner == "" || exists[l.Owner] {
+			removed := &contentLine{Kind: l.Kind, Key: l.Key}
+			removed.follow(l)
+			l = removed
+		}
+		if len(l.Former) == 0 {
+			continue
+		}
+		if err := out.Encode(l); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c Content[T]) plan(ctx context.Context, q state.Querier, newer []json.RawMessage) (steps []step, err error) {
+	lines := decode[contentLine](newer)
+	unseen := make(map[string]*contentLine, len(lines))
+	for i := range lines {
+		unseen[lines[i].Key] = &lines[i]
+	}
+	err = c.List(ctx, q, func(it Item) error {
+		if l := unseen[it.Key]; l != nil && slices.Contains(l.Former, it.version()) {
+			steps = append(steps, c.replace(it.Key, it.Value, l.Value))
+		}
+		delete(unseen, it.Key)
+		return nil
+	})
+	if err != nil || !c.Additive {
+		return steps, err
+	}
+	for _, l := range lines {
+		if unseen[l.Key] != nil && l.Value != nil {
+			steps = append(steps, c.replace(l.Key, nil, l.Value))
+		}
+	}
+	return steps, nil
+}
+
+func (c Content[T]) replace(key string, old, newer json.RawMessage) step {
+	return func(ctx context.Context) error {
+		var values [2]*T
+		for i, text := range []json.RawMessage{old, newer} {
+			if text == nil {
+				continue
+			}
+			values[i] = new(T)
+			if err := json.Unmarshal(text, values[i]); err != nil {
+				return &state.Refusal{Code: "invalid", Text: "damaged line: " + err.Error()}
+			}
+		}
+		return c.Apply(ctx, key, values[0], values[1])
+	}
+}

@@ -1,0 +1,148 @@
+package withdrawals
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/sys/effect"
+)
+
+// Register adds the command that applies a video's Limit. The catalog must be registered first.
+func Register(reg *state.Registry) { reg.AddSince(state.CommandSet060, enforceAudience{}) }
+
+// enforceAudience reads and narrows an audience in one step, so it cannot undo a concurrent change.
+type enforceAudience struct {
+	Audience catalog.Audience `json:"audience"`
+}
+
+func (enforceAudience) Kind() string { return "withdrawals.audience.enforce/1" }
+
+func (*enforceAudience) Declare() effect.Declaration {
+	return effect.Online(effect.Video, effect.Always)
+}
+
+func (c enforceAudience) Apply(tx *state.Tx) (any, error) { return c.Audience.Enforce(tx) }
+
+// In these queries, privacy 1 is catalog.Public, 3 is Private, 5 is PasswordProtected and 9 is
+// RemotePublic. The filter of videosQuery does not use the joined recording, so that it is read only
+// for listed videos. The table news has the public videos that were deleted before deleted_video existed.
+const (
+	videosQuery = `SELECT v.uuid, coalesce(r.session, ''), v.privacy, NOT v.download,
+			CASE v.privacy WHEN 5 THEN
+				(SELECT json_group_array(hash ORDER BY position) FROM video_password WHERE video_id = v.id) END,
+			CASE WHEN l.video_id IS NULL THEN 0 WHEN l.save_replay THEN coalesce(nullif(l.replay_privacy, 0), v.privacy) ELSE 3 END AS replay,
+			coalesce(t.start_at, 0), coalesce(t.end_at, 0)
+		FROM video v
+		LEFT JOIN live l ON l.video_id = v.id
+		LEFT JOIN recording r ON r.video_id = v.id
+		LEFT JOIN trim t ON t.session = r.session
+		WHERE v.privacy <> 9 AND (v.privacy <> 1 OR NOT v.download OR replay > 1
+			OR v.id IN (SELECT video_id FROM trim CROSS JOIN recording USING (session) WHERE start_at + end_at > 0))
+		ORDER BY v.id`
+	deletedVideosQuery = `SELECT uuid, '', 3 FROM (
+			SELECT uuid FROM deleted_video UNION
+			SELECT video FROM news WHERE gone AND instr(video, '/') = 0 AND video NOT IN (SELECT video FROM freed_recording))
+		WHERE uuid NOT IN (SELECT uuid FROM video)`
+	deletedRecordingsQuery = `SELECT '', session, 3 FROM deleted_recording
+		WHERE session NOT IN (SELECT session FROM recording) AND session NOT IN (SELECT session FROM freed_recording)`
+)
+
+func (c catalogKinds) videoAudiences() Kind {
+	return Audiences{
+		Info: Info{Name: "video", Table: "trim", Commands: []string{
+			"catalog.video.update", "catalog.video.delete", "catalog.live.update", "catalog.channel.delete", "catalog.user.delete",
+			"trim.set", "trim.split", "withdrawals.audience.enforce",
+		}},
+		List:     listVideos,
+		Existing: `SELECT uuid FROM video WHERE uuid IN given`,
+		Freed:    `SELECT video FROM freed_recording WHERE video IN given`,
+		Apply:    c.restrictVideo,
+	}
+}
+
+// deletedRecordings finds a replay whose UUID the older state does not know, or whose cut was moved.
+func (c catalogKinds) deletedRecordings() Kind {
+	return Audiences{
+		Info:  Info{Name: "deletedRecording", Table: "deleted_recording", Commands: []string{"catalog.video.delete", "trim.cut.move"}},
+		List:  QueryLimits(deletedRecordingsQuery),
+		Apply: c.restrictVideo,
+	}
+}
+
+func listVideos(ctx context.Context, q state.Querier, visit func(Limit) error) error {
+	err := state.Each(ctx, q, "audiences", func(row state.Row) error {
+		var l Limit
+		var passwords []byte
+		err := row.Scan(&l.UUID, &l.Session, &l.Privacy, &l.NoDownload, &passwords, &l.ReplayPrivacy, &l.TrimStart, &l.TrimEnd)
+		if err == nil && passwords != nil {
+			err = json.Unmarshal(passwords, &l.Passwords)
+		}
+		if err != nil {
+			return err
+		}
+		return visit(l)
+	}, videosQuery)
+	if err != nil {
+		return err
+	}
+	return QueryLimits(deletedVideosQuery)(ctx, q, visit)
+}
+
+func (l Limit) trimsMoreThan(other Limit) bool {
+	endsEarlier := l.TrimEnd != 0 && (other.TrimEnd == 0 || l.TrimEnd < other.TrimEnd)
+	return endsEarlier || l.TrimStart > other.TrimStart
+}
+
+// findAudience finds a limit's subject by its video or, failing that, by its recording.
+func findAudience(ctx context.Context, q state.Querier, l Limit) (catalog.Audience, error) {
+	if l.UUID != "" {
+		a, err := catalog.ReadAudience(ctx, q, l.UUID, "")
+		if err != nil || !a.Deleted || l.Session == "" {
+			return a, err
+		}
+	}
+	return catalog.ReadAudience(ctx, q, "", l.Session)
+}
+
+func (c catalogKinds) restrictVideo(ctx context.Context, own, limit Limit) error {
+	current, err := state.Get(ctx, c.reader, func(q state.Querier) (catalog.Audience, error) { return findAudience(ctx, q, limit) })
+	if err != nil || current.Deleted {
+		return err
+	}
+	if current.Video == "" { // the replay has yet to be recovered
+		return c.catalog.WithholdReplay(ctx, limit.Session)
+	}
+	allowed := catalog.Audience{
+		Video:         current.Video,
+		Privacy:       limit.Privacy,
+		Passwords:     limit.Passwords,
+		Download:      !limit.NoDownload,
+		SaveReplay:    true,
+		ReplayPrivacy: cmp.Or(limit.ReplayPrivacy, catalog.Public),
+	}
+	if limit.trimsMoreThan(own) {
+		allowed.Privacy = catalog.Private
+	}
+	bothProtected := current.Privacy == catalog.PasswordProtected && allowed.Privacy == current.Privacy
+	if !current.WiderThan(allowed) && !bothProtected {
+		return nil
+	}
+	_, err = c.proposer.Propose(ctx, enforceAudience{allowed})
+	if errors.Is(err, state.ErrNotYet) {
+		return c.hideVideo(ctx, current.Video)
+	}
+	return err
+}
+
+// hideVideo stands in for enforceAudience after a promotion in the middle of an upgrade.
+func (c catalogKinds) hideVideo(ctx context.Context, uuid string) error {
+	v, err := c.catalog.UpdateVideo(ctx, uuid, catalog.VideoChange{Privacy: new(catalog.Private)})
+	if err == nil && v.ReplayMorePublic() {
+		_, err = c.catalog.UpdateLive(ctx, uuid, catalog.LiveChange{ReplayPrivacy: new(catalog.Private)})
+	}
+	return err
+}

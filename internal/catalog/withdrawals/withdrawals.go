@@ -1,0 +1,133 @@
+// Package withdrawals carries withdrawals of content from a newer state of a site to an older one,
+// such as a restored backup.
+//
+// Each feature declares a Kind beside its tables. A node writes the lines of all kinds to a list
+// outside the database, and a restore, a join or a promotion applies that list. Keys, links and
+// roles are declared in package grants instead. See docs/design/storage.md.
+package withdrawals
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+)
+
+// Kind is a Content or an Audiences.
+type Kind interface {
+	About() Info
+	// write lists the current state, given the kind's lines in the previous lists.
+	write(ctx context.Context, q state.Querier, previous []json.RawMessage, out *json.Encoder) error
+	// plan returns the steps that bring the current state in line with a newer state's lines.
+	plan(ctx context.Context, q state.Querier, newer []json.RawMessage) ([]step, error)
+}
+
+type step func(context.Context) error
+
+// Info describes a Kind.
+type Info struct {
+	Name string // stored in lists, so it must never change
+	// Commands names the Raft commands, without versions, whose withdrawals the kind carries.
+	Commands []string
+	// Table is the newest table that the kind reads. The kind is empty while that table is missing,
+	// as during an upgrade from an early release.
+	Table string
+}
+
+// About implements Kind.
+func (i Info) About() Info { return i }
+
+// Lines holds the lines of a list by the name of their kind.
+type Lines map[string][]json.RawMessage
+
+// Registry holds all kinds, in the order in which they are applied.
+type Registry []Kind
+
+// Write writes one JSON object per line. The state keeps no trace of most withdrawals, so Write finds
+// them by comparing it with the previous lines.
+func (r Registry) Write(ctx context.Context, w io.Writer, q state.Querier, previous Lines) error {
+	out := json.NewEncoder(w)
+	return r.eachKind(ctx, q, func(k Kind) error { return k.write(ctx, q, previous[k.About().Name], out) })
+}
+
+// Apply withdraws what a newer state's lines have withdrawn. It never widens an audience and erases
+// no media. It continues after an error, and can be repeated.
+func (r Registry) Apply(ctx context.Context, reader state.Reader, newer Lines, log *slog.Logger) (err error) {
+	for _, k := range r {
+		name := k.About().Name
+		var steps []step
+		readErr := reader.Read(ctx, func(q state.Querier) error {
+			return Registry{k}.eachKind(ctx, q, func(k Kind) (err error) {
+				steps, err = k.plan(ctx, q, newer[name])
+				return err
+			})
+		})
+		err = errors.Join(err, readErr)
+		var firstErr error
+		for _, run := range steps {
+			stepErr := catalog.IgnoreNotFound(run(ctx))
+			if state.IsRefusal(stepErr) && !errors.Is(stepErr, state.ErrNotYet) {
+				log.Error("failed to repeat a withdrawal", "kind", name, "error", stepErr) // so would a retry
+			} else if stepErr != nil && firstErr == nil {
+				firstErr = fmt.Errorf("withdraw %s: %w", name, stepErr)
+			}
+		}
+		err = errors.Join(err, firstErr)
+	}
+	return err
+}
+
+// eachKind visits the kinds whose tables exist.
+func (r Registry) eachKind(ctx context.Context, q state.Querier, visit func(Kind) error) error {
+	for _, k := range r {
+		exists, err := state.HasTable(ctx, q, k.About().Table)
+		if exists {
+			err = visit(k)
+		}
+		if err != nil {
+			return fmt.Errorf("list %s: %w", k.About().Name, err)
+		}
+	}
+	return nil
+}
+
+// decode skips lines that do not fit T, because a damaged line must not hold back the others.
+func decode[T any](lines []json.RawMessage) []T {
+	all := make([]T, 0, len(lines))
+	for _, line := range lines {
+		var v T
+		if json.Unmarshal(line, &v) == nil {
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
+// Select returns those of the given strings that a query selects. The query reads them from the
+// table "given", whose column is "value".
+func Select(ctx context.Context, q state.Querier, query string, given []string) (map[string]bool, error) {
+	found := map[string]bool{}
+	if len(given) == 0 {
+		return found, nil
+	}
+	array, err := json.Marshal(given)
+	if err != nil {
+		return nil, err
+	}
+	deletions, err := catalog.DeletionTables(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	add := func(row state.Row) error {
+		value, err := state.ScanColumn[string](row)
+		found[value] = true
+		return err
+	}
+	query = `WITH given AS (SELECT value FROM json_each(?)), ` + deletions + ` ` + query
+	return found, state.Each(ctx, q, "listed items", add, query, string(array))
+}
