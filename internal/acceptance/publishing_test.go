@@ -113,7 +113,8 @@ func TestPublishingFollowsVideo(t *testing.T) {
 	p.await(replay, "published")
 
 	p.mustCall(http.MethodPut, "/api/v1/shoal/videos/"+replay+"/trim", map[string]any{"start": 1500}, nil)
-	p.await(replay, "outdated")
+	p.await(replay, "outdated trimmed_private")
+	tube.await(t, "Keynote:3")
 	p.act("replace", replay)
 	p.await(replay, "published")
 	tube.checkBytes(p.site, replay)
@@ -261,7 +262,7 @@ func TestPublishingToShoal(t *testing.T) {
 		t.Errorf("after connecting again, the copy is %s, want %s with the new name", again, copied)
 	}
 	p.await(audio, "absent")
-	there.awaitVideo(audioCopy, "kept, because it was deleted while disconnected", isReplay)
+	there.expectStatus(there.Account, http.StatusNotFound, http.MethodGet, "/api/v1/videos/"+audioCopy, nil) // deleted while disconnected
 
 	p.edit(talk, "privacy", 4)
 	there.awaitVideo(copied, "private", func(v video) bool { return v.Privacy.ID == 3 })
@@ -299,6 +300,15 @@ func TestPublishingToWebDAV(t *testing.T) {
 	}
 	if data, err := os.ReadFile(files[2]); !bytes.Equal(data, p.downloadOf(replay)) {
 		t.Errorf("%s differs from the download: %v", files[2], err)
+	}
+	p.mustCall(http.MethodPut, "/api/v1/shoal/videos/"+replay+"/trim", map[string]any{"start": 1500}, nil)
+	p.await(replay, "published")
+	files, _ = filepath.Glob(dir + "/Our talks/*/*.mp4")
+	if len(files) != 1 {
+		t.Fatalf("after the trim: %q, want one video", files)
+	}
+	if data, err := os.ReadFile(files[0]); !bytes.Equal(data, p.downloadOf(replay)) {
+		t.Errorf("%s differs from the trimmed download: %v", files[0], err)
 	}
 	p.edit(replay, "privacy", 2)
 	p.await(replay, "absent")

@@ -69,9 +69,9 @@ func TestPublishingPages(t *testing.T) {
 
 	owner.put("/shoal/videos/"+keynote+"/trim", object{"start": 2500})
 	p.Goto(s.URL + "/my/videos/" + keynote)
-	p.Wait(waitTimeout, shows("#publishing", "has been trimmed"))
+	p.Wait(waitTimeout, shows("#publishing", "Its copy is private"))
 	click("#trim-editor summary")
-	p.Wait(waitTimeout, shows("#trim-form", "keeps the removed part"))
+	p.Wait(waitTimeout, shows("#trim-form", "is withdrawn with the removed part"))
 	inspect("publishing-video", "#publishing")
 	tube.Do(func(s *peertube.State) { s.Access, s.Refresh = "", "" })
 	click("#publishing .replace")

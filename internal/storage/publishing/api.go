@@ -1,6 +1,7 @@
 package publishing
 
 import (
+	"context"
 	"net/http"
 	"slices"
 
@@ -26,7 +27,7 @@ func (q *Queue) Operations() []api.Operation {
 			Summary: "Log in to a PeerTube account or a WebDAV folder. Doing so again renews the login.",
 		}, q.connect),
 		api.Handle(one("updateDestination", "PUT", "", "Choose the remote channel, and the channels that are published automatically."), q.configure),
-		api.Handle(one("disconnectDestination", "DELETE", "", "Log out of a destination. Its copies stay there."), q.disconnect),
+		api.Handle(one("disconnectDestination", "DELETE", "", "Log out of a destination. Its copies stay as they are until the same account is connected again."), q.disconnect),
 		api.Handle(one("publishVideos", "POST", "/videos", "Publish videos, or replace or remove their copies."), q.changeCopies),
 		api.Handle(one("publishLive", "POST", "/lives", "Set whether a stream also goes live on a PeerTube account."), q.switchLive),
 	}
@@ -98,7 +99,7 @@ func (q *Queue) changeCopies(c *api.Call, _ *api.None, in *copiesRequest) (none 
 		if err != nil {
 			return none, err
 		}
-		if in.Action == "replace" && !q.isReadable(c, &v) { // the copy may be the only one left
+		if in.Action == "replace" && !q.isReadable(c.Context(), &v) { // the copy may be the only one left
 			return none, api.Errorf(http.StatusConflict, "The recording cannot be read at the moment, so its copy was not replaced.")
 		}
 		videos = append(videos, v)
@@ -114,18 +115,20 @@ func (q *Queue) changeCopies(c *api.Call, _ *api.None, in *copiesRequest) (none 
 	return none, q.Store.updateDestination(c.Context(), d.ID, func(d *destination) { d.Revision++ })
 }
 
-// subject returns the caller's video, or one without recordings if it was deleted before its upload.
+// subject returns the caller's video. If the destination lists a video that is gone or is now another
+// user's, it returns one without recordings, whose copy can only be removed.
 func (q *Queue) subject(c *api.Call, d *destination, ref string) (catalog.Video, error) {
-	it, err := q.Store.item(c.Context(), d.ID, ref)
-	if err == nil && it.uuid == ref && it.isMissed() {
-		return catalog.Video{UUID: it.uuid}, nil
+	v, err := q.ownVideo(c, ref)
+	it, itemErr := q.Store.item(c.Context(), d.ID, ref)
+	if err != nil && itemErr == nil && it.uuid == ref {
+		return catalog.Video{UUID: it.uuid, Name: it.Name}, nil
 	}
-	return q.ownVideo(c, ref)
+	return v, err
 }
 
 // isReadable reads the end of a video's file, because its size alone may come from a cache.
-func (q *Queue) isReadable(c *api.Call, v *catalog.Video) bool {
-	file, err := openDownload(c.Context(), q.Media, v)
+func (q *Queue) isReadable(ctx context.Context, v *catalog.Video) bool {
+	file, err := openDownload(ctx, q.Media, v)
 	if err != nil {
 		return false
 	}

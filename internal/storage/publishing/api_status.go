@@ -123,6 +123,10 @@ func (it *item) status(a activity) CopyStatus {
 		s.Percent, s.Reason, s.Detail = a.Percent, a.Reason, a.Detail
 	} else if it.isMissed() {
 		s.Reason = reasonMissed
+	} else if it.isUnmatched() {
+		s.Reason = reasonUnmatched
+	} else if it.hasRemovedPart() {
+		s.Reason = reasonHidden
 	} else if it.Refusal != "" {
 		s.Reason, s.Detail = remote.Refused, it.Refusal
 	}
@@ -146,6 +150,10 @@ func (it *item) state(a activity) string {
 		return "removed"
 	case it.isMissed():
 		return "missed"
+	case it.isUnmatched() && it.Ref.ID == "":
+		return "waiting"
+	case it.isUnmatched():
+		return "published"
 	case it.Ref.ID == "":
 		return "refused"
 	case it.isOutdated():

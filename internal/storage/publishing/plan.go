@@ -17,10 +17,14 @@ type item struct {
 // source is the state of the local video.
 type source struct {
 	name      string
-	privacy   catalog.Privacy // 0 if it has been deleted
+	privacy   catalog.Privacy // 0 if the catalog lacks the video
+	deleted   bool            // the catalog records that a person has deleted it
+	movedTo   string          // the UUID of another video that now has the copy's recording
 	automatic bool            // its channel is in destination.Automatic
 	media     string          // changes with a trim, or a split by AAC configuration
 	details   string          // changes with what remote.Server.Describe sends
+	mediaText string          // what media is a digest of, apart from the UUID
+	excerpt   excerpt
 }
 
 // step is a kind of work. The lower values are done first.
@@ -28,6 +32,7 @@ type step int
 
 const (
 	stepNone step = iota
+	stepAdopt
 	stepRemove
 	stepRestrict
 	stepForget
@@ -42,16 +47,23 @@ const (
 
 // nextStep returns what brings the copy closer to its video.
 func (it *item) nextStep() step {
-	if it.Ref.ID == "" {
+	switch {
+	case it.Discard:
+		return stepRemove
+	case it.source.movedTo != "", it.Restored != nil && it.source.privacy != 0:
+		return stepAdopt
+	case it.isUnmatched():
+		return stepNone
+	case it.Ref.ID == "":
 		return it.nextUploadStep()
 	}
 	hasPrivacy := it.to.Kind == kindPeerTube
 	switch {
-	case it.Discard, it.privacy() == 0:
+	case it.isDeleted():
 		return stepRemove
-	case !hasPrivacy && it.isRestricted(): // the folder may be shared with anyone
+	case !hasPrivacy && (it.isRestricted() || it.hasRemovedPart()): // the folder may be shared with anyone
 		return stepRemove
-	case hasPrivacy && it.Privacy.MorePublicThan(remotePrivacy(it.privacy())):
+	case hasPrivacy && it.Privacy.MorePublicThan(it.copyPrivacy()):
 		return stepRestrict
 	case it.source.privacy == 0:
 		return stepForget
@@ -61,7 +73,7 @@ func (it *item) nextStep() step {
 		return stepDescribe
 	case !hasPrivacy:
 		return stepNone
-	case !it.Confirmed || it.Privacy != remotePrivacy(it.privacy()):
+	case !it.Confirmed || it.Privacy != it.copyPrivacy():
 		return stepReveal
 	case !it.Playable:
 		return stepCheck
@@ -75,7 +87,7 @@ func (it *item) nextUploadStep() step {
 	isChosen := it.Chosen != 0 || it.source.automatic
 	isWanted := isChosen && it.source.privacy != 0 && !it.Excluded && !it.isRestricted()
 	switch {
-	case it.Discard, it.hasUpload() && (!isWanted || it.isOutdated()):
+	case it.hasUpload() && (!isWanted || it.isOutdated()):
 		return stepRemove
 	case it.Excluded && it.source.privacy != 0, it.isMissed():
 		return stepNone
@@ -92,6 +104,30 @@ func (it *item) nextUploadStep() step {
 func (it *item) isMissed() bool {
 	isFreed := it.source.privacy == 0 && it.Kept != 0
 	return isFreed && it.Ref.ID == "" && !it.Excluded
+}
+
+// isUnmatched reports whether a restore has lost the copy's video. Its recording may yet be recovered.
+func (it *item) isUnmatched() bool {
+	return it.Restored != nil && it.source.privacy == 0 && !it.source.deleted && it.hasBegun()
+}
+
+// isDeleted reports whether a person has deleted the video. A copy's record is made after its video, so
+// without a restore in between, only a deletion or a storage limit can have removed the video.
+func (it *item) isDeleted() bool {
+	return it.privacy() == 0 && it.source.movedTo == "" && !it.isUnmatched()
+}
+
+// copyPrivacy returns the privacy that a copy on PeerTube should have.
+func (it *item) copyPrivacy() catalog.Privacy {
+	if it.hasRemovedPart() {
+		return catalog.Private
+	}
+	return remotePrivacy(it.privacy())
+}
+
+// hasRemovedPart reports whether the copy may show something that a trim or a moved cut has removed.
+func (it *item) hasRemovedPart() bool {
+	return it.source.privacy != 0 && it.Ref.ID != "" && it.isOutdated() && !it.source.excerpt.contains(it.Excerpt)
 }
 
 // privacy returns the video's last privacy, or 0 if a user has deleted it.

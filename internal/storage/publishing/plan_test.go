@@ -2,6 +2,7 @@ package publishing
 
 import (
 	"testing"
+	"time"
 
 	"shoal/internal/catalog"
 	"shoal/internal/storage/publishing/remote"
@@ -12,6 +13,12 @@ func TestNextStep(t *testing.T) {
 	uploading := transfer{Upload: remote.Upload{ID: "u"}}
 	arrived := func(p catalog.Privacy, confirmed bool) transfer {
 		return transfer{Ref: remote.Ref{ID: "r"}, Privacy: p, Confirmed: confirmed, Playable: true, Listed: true}
+	}
+	first := func(length time.Duration) excerpt { return excerpt{Session: "s", End: length} }
+	sent := func(e excerpt) transfer {
+		t := arrived(public, true)
+		t.Excerpt = e
+		return t
 	}
 	for name, c := range map[string]struct {
 		copy   videoCopy
@@ -31,6 +38,13 @@ func TestNextStep(t *testing.T) {
 		"internal stays private":           {videoCopy{transfer: arrived(private, true)}, source{privacy: catalog.Internal}, stepNone},
 		"trimmed, then made public":        {videoCopy{transfer: arrived(private, true)}, source{privacy: public, media: "x"}, stepNone},
 		"trimmed, then restricted":         {videoCopy{transfer: arrived(public, true)}, source{privacy: private, media: "x"}, stepRestrict},
+		"trimmed":                          {videoCopy{transfer: sent(first(10))}, source{privacy: public, media: "x", excerpt: first(5)}, stepRestrict},
+		"trimmed after 0.5.0 sent it":      {videoCopy{transfer: arrived(public, true)}, source{privacy: public, media: "x", excerpt: first(5)}, stepRestrict},
+		"trim undone":                      {videoCopy{transfer: sent(first(5))}, source{privacy: public, media: "x", excerpt: first(0)}, stepNone},
+		"cut moved":                        {videoCopy{transfer: sent(first(0))}, source{privacy: public, media: "x", excerpt: excerpt{Session: "new"}}, stepRestrict},
+		"missing after a restore":          {videoCopy{Restored: &restoredCopy{}, transfer: sent(first(0))}, source{}, stepNone},
+		"deleted after a restore":          {videoCopy{Restored: &restoredCopy{}, transfer: sent(first(0))}, source{deleted: true}, stepRemove},
+		"continued at the same link":       {videoCopy{transfer: sent(first(0))}, source{movedTo: "other"}, stepAdopt},
 		"freed before its upload":          {videoCopy{Kept: public}, source{}, stepNone},
 		"freed, then dismissed":            {videoCopy{Kept: public, Excluded: true}, source{}, stepForget},
 		"restricted, then freed for space": {videoCopy{Kept: private, transfer: arrived(public, true)}, source{}, stepRestrict},

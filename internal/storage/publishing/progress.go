@@ -15,6 +15,9 @@ const (
 	reasonBoard     remote.Reason = "board"
 	reasonMedia     remote.Reason = "media"
 	reasonMissed    remote.Reason = "missed"
+	reasonOnlyCopy  remote.Reason = "only_copy"
+	reasonUnmatched remote.Reason = "unmatched"
+	reasonHidden    remote.Reason = "trimmed_private"
 	reasonSpareLine remote.Reason = "spare_line"
 	reasonInternal  remote.Reason = "internal"
 )

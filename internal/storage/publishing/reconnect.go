@@ -24,17 +24,18 @@ func (s *Store) Disconnect(ctx context.Context, id string) error {
 }
 
 // resumeCopies updates the records that Disconnect has left, before the destination is used again.
+// The queue then catches up with the deletions, restrictions and trims in between.
 func (s *Store) resumeCopies(ctx context.Context, d *destination) error {
 	items, err := s.items(ctx, d, "")
 	if err != nil {
 		return err
 	}
 	for _, it := range items {
-		// The user was told that deletions would not reach the copy, which may now be the only one.
-		isDeleted := it.source.privacy == 0
+		// Shoal 0.5.0 did not record whether a person or a storage limit removed such a video.
+		mayBeOnlyCopy := it.isDeleted() && !it.source.deleted && !it.Discard
 		isOnlyQueued := !it.hasBegun() && !it.Excluded
 		err := s.updateCopy(ctx, d.ID, it.uuid, func(c *videoCopy) {
-			if isDeleted || isOnlyQueued {
+			if mayBeOnlyCopy || isOnlyQueued {
 				*c = videoCopy{}
 			}
 			c.Playable = false // it may have been deleted there

@@ -45,13 +45,34 @@ type videoCopy struct {
 	SkipBoards bool            `json:"skipBoards,omitempty"` // the user does not wait for unreachable boards
 	// Kept is the privacy of a video that was deleted only to free space. Its copy stays.
 	Kept catalog.Privacy `json:"kept,omitempty"`
+	// Restored is set if the record comes from a list of withdrawals, until the catalog has its video.
+	Restored *restoredCopy `json:"restored,omitempty"`
 
 	transfer
 }
 
+// restoredCopy describes a copy's video before a restore.
+type restoredCopy struct {
+	Session    string `json:"session"`
+	Restricted bool   `json:"restricted,omitempty"` // see item.isRestricted
+}
+
+// excerpt is the part of a recording that a video shows.
+type excerpt struct {
+	Session string        `json:"session"`
+	Start   time.Duration `json:"start,omitempty"`
+	End     time.Duration `json:"end,omitempty"` // 0 for the end of the recording
+}
+
+func (e excerpt) contains(other excerpt) bool {
+	endsLater := e.End == 0 || other.End != 0 && other.End <= e.End
+	return e.Session == other.Session && e.Start <= other.Start && endsLater
+}
+
 // transfer is the part of a videoCopy that starts anew with each upload.
 type transfer struct {
-	Media       string        `json:"media,omitempty"` // source.media at the upload's start
+	Media       string        `json:"media,omitempty"`  // source.media at the upload's start
+	Excerpt     excerpt       `json:"excerpt,omitzero"` // likewise; Shoal 0.5.0 did not record it
 	Fingerprint string        `json:"fingerprint,omitempty"`
 	Upload      remote.Upload `json:"upload,omitzero"` // until Ref is known
 	Ref         remote.Ref    `json:"ref,omitzero"`

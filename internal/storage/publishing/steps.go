@@ -19,6 +19,8 @@ func (q *Queue) syncCopy(ctx context.Context, t task) error {
 		return err
 	}
 	switch t.step {
+	case stepAdopt:
+		return q.Store.adopt(ctx, it)
 	case stepRemove:
 		return q.remove(ctx, it)
 	case stepForget:
@@ -74,6 +76,9 @@ func (q *Queue) save(ctx context.Context, it *item, change func(*videoCopy)) err
 }
 
 func (q *Queue) remove(ctx context.Context, it *item) error {
+	if err := q.checkOriginal(ctx, it); err != nil {
+		return err
+	}
 	// Once the request may have arrived, there is no way back.
 	err := q.save(ctx, it, func(c *videoCopy) { c.Discard = true })
 	switch {
@@ -87,6 +92,22 @@ func (q *Queue) remove(ctx context.Context, it *item) error {
 		return err
 	}
 	return q.save(ctx, it, func(c *videoCopy) { c.Discard, c.transfer = false, transfer{} })
+}
+
+// checkOriginal fails if removing a copy would destroy the last one, unless a person has asked for that.
+// A restriction must not, and a restore restricts videos whose media is gone.
+func (q *Queue) checkOriginal(ctx context.Context, it *item) error {
+	if it.Discard || it.Ref.ID == "" || it.isDeleted() {
+		return nil
+	}
+	v, err := q.Catalog.Video(ctx, it.uuid)
+	if catalog.IgnoreNotFound(err) != nil {
+		return err
+	}
+	if err != nil || !q.isReadable(ctx, &v) {
+		return &remote.Error{Reason: reasonOnlyCopy}
+	}
+	return nil
 }
 
 func (q *Queue) forget(ctx context.Context, it *item) error {
@@ -161,7 +182,7 @@ func splitRefusal(err error) (refusal string, other error) {
 }
 
 func (q *Queue) setPrivacy(ctx context.Context, it *item, s step) error {
-	privacy, account := remotePrivacy(it.privacy()), q.account(it.to)
+	privacy, account := it.copyPrivacy(), q.account(it.to)
 	send, widest := account.SetPrivacy, privacy
 	if s == stepRestrict {
 		send, widest = account.Restrict, it.Privacy

@@ -107,7 +107,7 @@ func (s *Store) destination(ctx context.Context, id string) (*destination, error
 // itemsQuery reads the copies of destination ?1, or only that of video ?2, and adds the videos that
 // are yet to be copied automatically.
 const itemsQuery = `
-WITH automatic (channel) AS (
+automatic (channel) AS (
 	SELECT c.id FROM publishing_destination d, json_each(d.value, '$.automatic') j
 	JOIN channel c ON c.id = j.value JOIN account a ON a.id = c.account_id JOIN user u ON u.id = a.user_id
 	WHERE d.id = ?1 AND u.id = d.user_id AND NOT u.blocked
@@ -117,31 +117,56 @@ WITH automatic (channel) AS (
 		AND EXISTS (SELECT 1 FROM recording WHERE video_id = v.id)
 )
 SELECT l.uuid, coalesce(c.value, '{}'), coalesce(v.name, ''), coalesce(v.privacy, 0), coalesce(v.channel_id IN automatic, 0),
+	v.id IS NULL AND (l.uuid IN deleted_video OR ` + isRestoredRecordingDeleted + `),
+	coalesce((SELECT other.uuid FROM recording r CROSS JOIN video other ON other.id = r.video_id
+		WHERE r.session = ` + copiedSession + ` AND other.uuid <> l.uuid), ''),
 	(SELECT json_group_array(json_array(r.session || coalesce(t.section -> '$.format.aac', ''), r.duration / 1000,
 			coalesce(t.start_at, 0), coalesce(t.end_at, 0)))
 		FROM recording r LEFT JOIN trim t USING (session) WHERE r.video_id = v.id),
+	coalesce((SELECT json_object('session', r.session, 'start', t.start_at, 'end', t.end_at)
+		FROM recording r LEFT JOIN trim t USING (session) WHERE r.video_id = v.id ORDER BY r.position), '{}'),
 	json_array(v.name, v.description, v.tags, v.original, v.poster, v.language, v.licence, v.category, v.nsfw, v.download,
 		(SELECT group_concat(language || updated) FROM caption WHERE video_id = v.id))
 FROM listed l
 LEFT JOIN publishing_copy c ON c.destination = ?1 AND c.video = l.uuid
 LEFT JOIN video v ON v.uuid = l.uuid AND NOT v.is_live
-ORDER BY coalesce(nullif(v.original, 0), v.published), v.id`
+ORDER BY coalesce(nullif(v.original, 0), v.published), v.id, l.uuid`
+
+// copiedSession is the recording that copy c shows. If the record does not say, and its video has
+// continued as a stream (see catalog.Reopen), it is that stream's last replay.
+const copiedSession = `coalesce(c.value ->> '$.restored.session', c.value ->> '$.excerpt.session',
+	(SELECT s.uuid FROM video stream CROSS JOIN session s ON s.video_id = stream.id
+		WHERE stream.uuid = l.uuid AND stream.is_live AND s.replay <> '' ORDER BY s.id DESC))`
+
+// isRestoredRecordingDeleted covers a recovered recording that was deleted before its copy was adopted.
+const isRestoredRecordingDeleted = `EXISTS (SELECT 1 FROM deleted_recording d
+	WHERE d.session = c.value ->> '$.restored.session' AND d.session NOT IN (SELECT session FROM freed_recording))`
 
 // items lists a destination's videos, oldest first, or only one if video is set.
 func (s *Store) items(ctx context.Context, d *destination, video string) ([]*item, error) {
+	return state.Get(ctx, s.reader, func(q state.Querier) ([]*item, error) { return readItems(ctx, q, d, video) })
+}
+
+func readItems(ctx context.Context, q state.Querier, d *destination, video string) ([]*item, error) {
 	scan := func(row state.Row) (*item, error) {
 		it := &item{to: d}
-		var value, media, details string
-		if err := row.Scan(&it.uuid, &value, &it.source.name, &it.source.privacy, &it.source.automatic, &media, &details); err != nil {
+		local := &it.source
+		var value, shown []byte
+		var details string
+		err := row.Scan(&it.uuid, &value, &local.name, &local.privacy, &local.automatic, &local.deleted, &local.movedTo,
+			&local.mediaText, &shown, &details)
+		if err != nil {
 			return nil, err
 		}
-		it.source.media = digest(it.uuid, media)
-		it.source.details = digest(details)
-		return it, json.Unmarshal([]byte(value), &it.videoCopy)
+		local.media = digest(it.uuid, local.mediaText)
+		local.details = digest(details)
+		return it, errors.Join(json.Unmarshal(value, &it.videoCopy), json.Unmarshal(shown, &local.excerpt))
 	}
-	return state.Get(ctx, s.reader, func(q state.Querier) ([]*item, error) {
-		return state.List(ctx, q, "copies", scan, itemsQuery, d.ID, video)
-	})
+	deletions, err := catalog.DeletionTables(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return state.List(ctx, q, "copies", scan, `WITH `+deletions+`,`+itemsQuery, d.ID, video)
 }
 
 // item returns the current state of a video at a destination, or catalog.ErrNotFound.
@@ -163,36 +188,53 @@ func digest(values ...any) string {
 
 // KeepCopies lets a video's copies outlive it. It precedes a deletion that only frees space.
 func (s *Store) KeepCopies(ctx context.Context, video string) error {
-	return s.updateCopies(ctx, video, func(c *videoCopy, local source) {
-		c.Kept = cmp.Or(local.privacy, c.Kept)
-		c.Name = cmp.Or(local.name, c.Name)
+	return s.updateCopies(ctx, video, func(c *videoCopy, it *item) {
+		c.Kept = cmp.Or(it.source.privacy, c.Kept)
+		c.Name = cmp.Or(it.source.name, c.Name)
+		if it.hasRemovedPart() {
+			c.Kept = catalog.Private
+		}
 	})
 }
 
 // ReleaseCopies undoes KeepCopies, unless the video has been deleted.
 func (s *Store) ReleaseCopies(ctx context.Context, video string) error {
-	return s.updateCopies(ctx, video, func(c *videoCopy, local source) {
-		if local.privacy != 0 {
+	return s.updateCopies(ctx, video, func(c *videoCopy, it *item) {
+		if it.source.privacy != 0 {
 			c.Kept = 0
 		}
 	})
 }
 
-func (s *Store) updateCopies(ctx context.Context, video string, change func(*videoCopy, source)) error {
-	all, err := s.destinations(ctx, 0)
+// updateCopies changes a video's records at all destinations, including the disconnected ones.
+func (s *Store) updateCopies(ctx context.Context, video string, change func(*videoCopy, *item)) error {
+	all, err := state.Get(ctx, s.reader, func(q state.Querier) ([]*item, error) { return readAllItems(ctx, q, video) })
 	if err != nil {
 		return err
 	}
-	for _, d := range all {
-		it, err := s.item(ctx, d.ID, video)
-		if err == nil {
-			err = s.updateCopy(ctx, d.ID, video, func(c *videoCopy) { change(c, it.source) })
-		}
-		if err != nil && !errors.Is(err, catalog.ErrNotFound) {
+	for _, it := range all {
+		err := s.updateCopy(ctx, it.to.ID, video, func(c *videoCopy) { change(c, it) })
+		if catalog.IgnoreNotFound(err) != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// readAllItems is like readItems, for all destinations, including the disconnected ones.
+func readAllItems(ctx context.Context, q state.Querier, video string) (all []*item, err error) {
+	destinations, err := state.List(ctx, q, "destinations", scanDestination, `SELECT value FROM publishing_destination ORDER BY id`)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range destinations {
+		items, err := readItems(ctx, q, d, video)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, items...)
+	}
+	return all, nil
 }
 
 // Login names an account at which a user has logged in.

@@ -37,7 +37,7 @@ func (q *Queue) send(ctx context.Context, t task, it *item) error {
 		if err != nil {
 			return err
 		}
-		begun := transfer{Media: it.source.media, Fingerprint: file.Fingerprint, Upload: upload}
+		begun := transfer{Media: it.source.media, Excerpt: it.source.excerpt, Fingerprint: file.Fingerprint, Upload: upload}
 		if err := q.save(ctx, it, func(c *videoCopy) { c.Name, c.transfer = v.Name, begun }); err != nil {
 			return err
 		}
@@ -56,7 +56,9 @@ func (q *Queue) send(ctx context.Context, t task, it *item) error {
 	if err != nil {
 		return err
 	}
-	return q.save(ctx, it, func(c *videoCopy) { c.transfer = transfer{Media: c.Media, Ref: ref, Privacy: catalog.Private} })
+	return q.save(ctx, it, func(c *videoCopy) {
+		c.transfer = transfer{Media: c.Media, Excerpt: c.Excerpt, Ref: ref, Privacy: catalog.Private}
+	})
 }
 
 func (q *Queue) pace(ctx context.Context, size int) (int, error) {

@@ -58,8 +58,9 @@ export function copyRow(
       await reload();
       node.focus(); // the button may be hidden now
     });
+  let mayBeOnlyCopy = false;
   const change = async (name: "replace" | "remove") => {
-    if (await ask(`publish.${name}`, `publish.${name}.text`, to))
+    if (await ask(`publish.${name}`, mayBeOnlyCopy ? "publish.remove.only" : `publish.${name}.text`, to))
       await changeCopies(to.id, { action: name, videos: [uuid], nonPublic: true });
   };
   const send = action("send", async () => publish(to, [await getVideo(uuid)]));
@@ -81,7 +82,9 @@ export function copyRow(
     const isActive = !isAbsent && copy.state !== "removing";
     const isOutdated = copy?.state === "outdated";
     const isMissed = copy?.state === "missed";
-    const why = isOutdated ? { reason: "trimmed", detail: "" } : copy;
+    const isUnmatched = copy?.reason === "unmatched";
+    mayBeOnlyCopy = isUnmatched || copy?.reason === "only_copy";
+    const why = isOutdated && copy.reason !== "trimmed_private" ? { reason: "trimmed", detail: "" } : copy;
     state.replaceChildren(copy ? badge(copy) : "");
     refill(reason, [why?.reason, why?.detail], () => (why ? explanation(why) : []));
     refill(link, [copy?.url], () => (copy?.url ? [remoteLink(copy.url)] : []));
@@ -91,7 +94,8 @@ export function copyRow(
     replace.hidden = !isOutdated;
     remove.hidden = !isActive || isMissed;
     dismiss.hidden = !isMissed;
-    if (isMissed && title instanceof HTMLAnchorElement) title.removeAttribute("href"); // the video is gone
+    const isVideoGone = isMissed || isUnmatched;
+    if (isVideoGone && title instanceof HTMLAnchorElement) title.removeAttribute("href");
   }
   return { node, update };
 }

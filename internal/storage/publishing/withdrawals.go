@@ -1,0 +1,146 @@
+package publishing
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"strings"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/withdrawals"
+)
+
+// listedCopy is a copy's record in a list of withdrawals. It has no login.
+type listedCopy struct {
+	User int64     `json:"user"`
+	Copy videoCopy `json:"copy"`
+}
+
+// Withdrawals carries the records of copies across a restore, because a withdrawal cannot reach a copy
+// that is forgotten. It must be applied after the videos' audiences.
+func (s *Store) Withdrawals() withdrawals.Kind {
+	return withdrawals.Content[listedCopy]{
+		Info:     withdrawals.Info{Name: "copy", Table: copyTable, Commands: []string{"publishing.set"}},
+		Additive: true,
+		List:     listCopies,
+		Apply:    s.restoreCopy,
+	}
+}
+
+func listCopies(ctx context.Context, q state.Querier, visit func(withdrawals.Item) error) error {
+	all, err := readAllItems(ctx, q, "")
+	if err != nil {
+		return err
+	}
+	for _, it := range all {
+		if !it.hasBegun() && !it.Excluded {
+			continue
+		}
+		value, err := json.Marshal(listedCopy{User: it.to.User, Copy: it.listed()})
+		if err != nil {
+			return err
+		}
+		if err := visit(withdrawals.Item{Key: it.to.ID + "/" + it.uuid, Value: value}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listed adds to a record what an older catalog cannot derive from its own version of the video.
+func (it *item) listed() videoCopy {
+	c := it.videoCopy
+	switch {
+	case it.isDeleted() && it.source.deleted:
+		c.Discard, c.Excluded = c.hasBegun(), true
+	case c.Restored == nil:
+		c.Restored = &restoredCopy{Session: cmp.Or(it.source.excerpt.Session, c.Excerpt.Session), Restricted: it.isRestricted()}
+	}
+	if it.source.privacy != 0 && c.Details != it.source.details {
+		c.Details = ""
+	}
+	if !it.isOutdated() {
+		c.Excerpt = it.source.excerpt
+	}
+	return c
+}
+
+// restoreCopy replaces a record. It gives an account that was connected after the backup the remainder
+// that Disconnect leaves, so that the records apply once its user connects it again.
+func (s *Store) restoreCopy(ctx context.Context, key string, _, newer *listedCopy) error {
+	id, video, _ := strings.Cut(key, "/")
+	if newer == nil {
+		return s.updateCopy(ctx, id, video, func(c *videoCopy) { *c = videoCopy{} })
+	}
+	to := &destination{ID: id, User: newer.User, Disconnected: true}
+	err := update(ctx, s, set{Destination: id}, func(d *destination) error {
+		if d.ID == "" {
+			*d = *to
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	newer.Copy.Playable = false // the list may be old, so check that the copy still exists
+	if err := s.updateCopy(ctx, id, video, func(c *videoCopy) { *c = newer.Copy }); err != nil {
+		return err
+	}
+	// Later, a person's restriction could not be told from one that the restore has made.
+	items, err := s.items(ctx, to, video)
+	if err != nil || len(items) == 0 || items[0].nextStep() != stepAdopt {
+		return err
+	}
+	return s.adopt(ctx, items[0])
+}
+
+// adopt gives a record to the video that has its recording, after a restore or catalog.Reopen.
+func (s *Store) adopt(ctx context.Context, it *item) error {
+	uuid := cmp.Or(it.source.movedTo, it.uuid)
+	c := it.videoCopy
+	c.Restored = nil
+	isDuplicate := false
+	// The video's details can be read only through a record.
+	err := s.updateCopy(ctx, it.to.ID, uuid, func(saved *videoCopy) { saved.Name = cmp.Or(saved.Name, c.Name, uuid) })
+	if err != nil {
+		return err
+	}
+	items, err := s.items(ctx, it.to, uuid)
+	if err != nil || len(items) == 0 {
+		return cmp.Or[error](err, catalog.ErrNotFound)
+	}
+	owner := items[0]
+	if c.Media == digest(it.uuid, owner.source.mediaText) {
+		c.Media = owner.source.media
+	}
+	if it.Restored != nil {
+		c.acceptRestored(owner.source, it.Restored.Restricted)
+	}
+	err = s.updateCopy(ctx, it.to.ID, uuid, func(saved *videoCopy) {
+		isDuplicate = saved.hasBegun() && (saved.Ref != c.Ref || saved.Upload != c.Upload)
+		if !isDuplicate && !saved.Discard { // the user may just have removed the copy
+			*saved = c
+		}
+	})
+	if err != nil || uuid == it.uuid {
+		return err
+	}
+	return s.updateCopy(ctx, it.to.ID, it.uuid, func(old *videoCopy) {
+		*old = videoCopy{}
+		if isDuplicate && c.hasBegun() { // the video has been sent again, and only one copy can be kept in step
+			*old = videoCopy{Name: c.Name, Discard: true, transfer: c.transfer}
+		}
+	})
+}
+
+// acceptRestored keeps what a restore has done to the video from reaching the copy. A recovered
+// recording is private and has no title, but nobody has withdrawn anything.
+func (c *videoCopy) acceptRestored(local source, wasRestricted bool) {
+	if !wasRestricted && cmp.Or(c.Chosen, catalog.Public).MorePublicThan(local.privacy) {
+		c.Chosen = local.privacy
+	}
+	if c.Details != "" {
+		c.Details = local.details
+	}
+}
