@@ -10,6 +10,7 @@ import (
 
 	"shoal/cluster/fsm"
 	"shoal/cluster/state"
+	"shoal/internal/sys/effect/watch"
 )
 
 const (
@@ -49,6 +50,7 @@ func unknownOutcome(cause error) error { return fmt.Errorf("%w: %w", state.ErrUn
 // larger than 4 MiB or not registered causes an error that does not match any of the errors in
 // package state.
 func (n *Node) Propose(ctx context.Context, c state.Command) (any, error) {
+	watch.Note(ctx, c)
 	start := time.Now()
 	v, err := n.propose(ctx, c)
 	n.metrics.proposals.WithLabelValues(resultLabel(err)).Inc()

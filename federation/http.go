@@ -47,10 +47,7 @@ func (s *Service) ConfigureAPI(apiOptions *rest.Options) {
 	apiOptions.Elsewhere, apiOptions.Finder, apiOptions.Assets = s.intake, s.intake, assets.New(s.client)
 	apiOptions.Views, apiOptions.Mirrors, apiOptions.Carried = s.views, s.mirrors.Mirrors, s.edge.Path
 	apiOptions.FindPlaylist, apiOptions.InboxStats, apiOptions.MirrorBytes = s.selections.Find, s.inbox.Stats, s.edge.CachedBytes
-	apiOptions.Moderator.Office = &moderation.Service{
-		At: s.addrs, Moderation: s.moderation, Follows: s.follows, Flows: s.flows, Videos: s.intake,
-		Shelf: s.o.Catalog, Actors: s.actors, Letters: outbox{s},
-	}
+	apiOptions.Moderator.Office = s.moderationService()
 }
 
 // Mount registers the feeds and, if federation is active, the ActivityPub and mirror routes. It

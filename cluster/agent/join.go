@@ -231,6 +231,16 @@ func requestJoinAt(ctx context.Context, token ca.Token, address string, key *ecd
 	return join.Ask(ctx, conn, token, key, self)
 }
 
+// PreparedJoin returns a directory whose subdirectory "cluster" replaces that of dataDir at the next
+// Open, or "" if no join is waiting for that.
+func PreparedJoin(dataDir string) string {
+	staging := filepath.Join(dataDir, joiningDir)
+	if _, err := os.Stat(filepath.Join(staging, "cluster", "joined.json")); errors.Is(err, fs.ErrNotExist) {
+		return ""
+	}
+	return staging
+}
+
 // completeJoin completes a join that the previous run prepared, and reports whether that run
 // requested a forced promotion.
 func completeJoin(dataDir string) (promote bool, err error) {
@@ -238,7 +248,7 @@ func completeJoin(dataDir string) (promote bool, err error) {
 		promote = true
 	}
 	prepared := filepath.Join(dataDir, joiningDir, "cluster")
-	if _, err := os.Stat(filepath.Join(prepared, "joined.json")); errors.Is(err, fs.ErrNotExist) {
+	if PreparedJoin(dataDir) == "" {
 		return promote, nil
 	}
 	// Old data is moved aside, never deleted. After a crash, the next start resumes here.

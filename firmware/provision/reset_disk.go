@@ -6,13 +6,17 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"time"
 )
 
 const (
 	// diskBackupsDir is where package recovery keeps the automatic backups on the USB disk.
-	diskBackupsDir   = "recordings/.backups"
-	resetDiskTimeout = 30 * time.Second
+	diskBackupsDir = "recordings/.backups"
+	// restrictionsSuffix marks the lists of what was withdrawn. They hold no logins or keys, and stay with the
+	// recordings, because a board is reset in order to join a restored server.
+	restrictionsSuffix = ".restrictions"
+	resetDiskTimeout   = 30 * time.Second
 )
 
 // resetDisk erases the backups on the USB disk, which hold every account and key. It runs only
@@ -40,12 +44,15 @@ func (s *System) eraseBackups() error {
 		if err != nil || !file.Type().IsRegular() {
 			return err
 		}
-		return fillWithZeros(disk, name)
+		if path.Ext(name) == restrictionsSuffix {
+			return nil
+		}
+		return errors.Join(fillWithZeros(disk, name), disk.Remove(name))
 	})
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return errors.Join(err, disk.RemoveAll(diskBackupsDir))
+	return err
 }
 
 // fillWithZeros overwrites a file in place, because removing it would leave its content recoverable.

@@ -65,11 +65,13 @@ func TestFactoryResetDuringTrial(t *testing.T) {
 
 func TestFactoryResetErasesBackups(t *testing.T) {
 	const backup = diskMount + "/" + diskBackupsDir + "/1.backup"
+	const list = diskMount + "/" + diskBackupsDir + "/1.restrictions"
 	const video = diskMount + "/recordings/" + firstRecording + "/media"
 	synctest.Test(t, func(t *testing.T) {
 		b := newBoard(t)
 		b.write(backup, "secret")
 		b.write(video, "media")
+		b.write(list, "withdrawals")
 		b.ok(os.Link(b.path(backup), b.path("/blocks"))) // shows what remains after the unlink
 		reset := func(disks, more string) {
 			b.connect("", func() string { return disks })
@@ -86,6 +88,7 @@ func TestFactoryResetErasesBackups(t *testing.T) {
 
 		reset(prepared, "")
 		b.wantMissing(backup, errorsPath)
+		b.wantFile(list, "withdrawals")
 		b.wantFile("/blocks", "\x00\x00\x00\x00\x00\x00")
 		b.wantFile(video, "media")
 	})

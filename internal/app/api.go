@@ -81,7 +81,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	api.UseGrants(n.grants)
 	api.UseListeners(rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: n.cfg.TLS.LocalCA})
 	for _, prefix := range rest.Prefixes {
-		n.mux.Handle(prefix, api)
+		n.mux.Handle(prefix, n.backups.SyncBeforeReply(api))
 	}
 	// Forward the requests that concern another node's hardware, or an upload on another node.
 	machineHandler := machine.Forward(api, n.proxy, n.agent.ID(), n.agent.MayBeMember)

@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 
 	"shoal/cluster"
@@ -11,6 +12,7 @@ import (
 	"shoal/federation/notices"
 	"shoal/federation/webhooks"
 	"shoal/firmware/update/rollout"
+	"shoal/internal/admin/recovery"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/apitokens"
 	"shoal/internal/catalog/auth"
@@ -62,6 +64,11 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	if n.helper != nil {
 		n.updateTrial = rollout.NewTrial(n.helper, n.log, n.metrics)
 		o.HoldVersions = n.updateTrial.Held
+	}
+	if staging := agent.PreparedJoin(n.cfg.Data); staging != "" {
+		if err := recovery.MarkBehind(staging, recovery.Position{Joined: true}); err != nil {
+			return nil, fmt.Errorf("record the join: %w", err)
+		}
 	}
 	err = n.reportProgress(func() string { return "opening the database" }, func() (err error) {
 		n.agent, err = agent.Open(ctx, o)

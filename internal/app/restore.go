@@ -20,7 +20,6 @@ import (
 	"shoal/internal/admin/recovery/restrictions"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
-	"shoal/internal/catalog/playlists"
 	"shoal/internal/config"
 	"shoal/internal/storage/objects"
 	"shoal/internal/storage/replica"
@@ -73,19 +72,24 @@ func (n *services) attachBackups(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	files := &backup.Routes{Write: n.admin().Backup, Target: restoreTarget(n.cfg, n.opts.Version), Restart: n.requestRestart, IsNew: n.isNew}
+	write := func(ctx context.Context, w io.Writer, withRecordings bool) error {
+		n.backups.PrepareBackup(ctx)
+		return n.admin().Backup(ctx, w, withRecordings)
+	}
+	files := &backup.Routes{Write: write, Target: restoreTarget(n.cfg, n.opts.Version), Restart: n.requestRestart, IsNew: n.isNew}
 	n.backups = recovery.NewScheduler(store, recovery.Source{
 		Node: n.agent.ID(), Index: n.cluster.Index, IsNew: n.isNew, DiskErr: n.store.Err,
 		Write: func(ctx context.Context, w io.Writer) error { return files.Write(ctx, w, false) },
 
 		Generation: n.cluster.Generation(),
 		State: restrictions.Target{
-			Reader:     n.queue,
-			Catalog:    n.catalog,
-			Playlists:  playlists.New(n.cluster, n.cluster),
-			SiteConfig: n.siteConfig,
-			Grants:     n.grants,
-			Log:        n.log,
+			Reader:           n.queue,
+			Catalog:          n.catalog,
+			SiteConfig:       n.siteConfig,
+			Grants:           n.grants,
+			Withdrawals:      n.withdrawalKinds(),
+			HasQueuedChanges: n.offline.Pending,
+			Log:              n.log,
 		},
 	})
 	n.mount(recovery.Routes{Store: store, Files: files, Auth: n.auth})
@@ -119,11 +123,31 @@ func prepareRestored(ctx context.Context, p state.Proposer, r state.Reader, remo
 			return err
 		}
 	}
-	if err := catalog.New(p, r).EndRestoredSessions(ctx); err != nil {
+	restored := catalog.New(p, r)
+	if err := keepUnsavedSessions(ctx, restored); err != nil {
+		return err
+	}
+	if err := restored.EndRestoredSessions(ctx); err != nil {
 		return err
 	}
 	if err := recovery.SaveLogin(ctx, p, r); err != nil {
 		return err
 	}
 	return follows.New(p, r).UnconfirmDomain(ctx)
+}
+
+// keepUnsavedSessions precedes the end of the broadcasts whose real end the state has missed. The session
+// of a Do not record talk saves no replay, but may have gone on to record other talks. Withholding it
+// makes those a private replay, where they would otherwise be erased.
+func keepUnsavedSessions(ctx context.Context, c *catalog.Catalog) error {
+	open, err := c.OpenSessions(ctx)
+	for _, s := range open {
+		if err == nil && !s.SaveReplay {
+			err = c.WithholdReplay(ctx, s.UUID)
+		}
+	}
+	if errors.Is(err, state.ErrNotYet) {
+		return nil // such a state has no talks
+	}
+	return err
 }

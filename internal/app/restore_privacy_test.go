@@ -72,7 +72,7 @@ func (c adminClient) recordStream(n *apptest.Node, uuid string) string {
 	return uuid
 }
 
-// hideAndAwaitList makes a video private, and waits until a list of restrictions in dir names it.
+// hideAndAwaitList makes a video private, and waits until a list of restrictions in dir has its audience.
 func (c adminClient) hideAndAwaitList(uuid, dir string) {
 	c.Helper()
 	c.must("PUT", "/../videos/"+uuid, `{"privacy":3}`, nil)
@@ -84,7 +84,7 @@ func (c adminClient) hideAndAwaitList(uuid, dir string) {
 			if err != nil {
 				return err
 			}
-			if text, _ := io.ReadAll(r); bytes.Contains(text, []byte(uuid)) {
+			if text, _ := io.ReadAll(r); bytes.Contains(text, []byte(`"kind":"video","uuid":"`+uuid)) {
 				return nil
 			}
 		}

@@ -81,6 +81,9 @@ func (n *database) removeLostVoter(ctx context.Context) error {
 }
 
 func (n *database) endPromotedSessions(ctx context.Context) error {
+	if err := keepUnsavedSessions(ctx, n.catalog); err != nil {
+		return err
+	}
 	sessions, err := n.catalog.OpenSessions(ctx)
 	if err != nil {
 		return err

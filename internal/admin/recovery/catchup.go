@@ -6,11 +6,13 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 
 	"shoal/internal/admin/recovery/restrictions"
 	"shoal/internal/sys/atomicfile"
+	"shoal/internal/sys/damage"
 )
 
 // Position is a point in a site's history. A restore or a forced promotion starts a new generation.
@@ -18,6 +20,15 @@ type Position struct {
 	Generation uint64 `json:"generation"`
 	Index      uint64 `json:"index"`
 	Promoted   bool   `json:"promoted,omitempty"` // a forced promotion continues from here
+	// Joined means that the node has joined a cluster, so the state is not its own and has no position.
+	Joined bool `json:"joined,omitempty"`
+}
+
+// readPosition returns the zero Position for a damaged marker, so that every list applies.
+func readPosition(marker string) (p Position, err error) {
+	content, err := os.ReadFile(marker)
+	_ = json.Unmarshal(content, &p)
+	return p, err
 }
 
 // markerPath returns the file that holds a Position until a location's later lists have been applied.
@@ -26,17 +37,21 @@ func markerPath(dataDir string, l location) string {
 }
 
 // MarkBehind records that the state in a data directory may lack the changes after p, so that
-// Scheduler.CatchUp looks for them. An earlier mark is kept.
+// Scheduler.CatchUp looks for them. An earlier mark is kept, unless it is a join's.
 func MarkBehind(dataDir string, p Position) error {
 	content, err := json.Marshal(p)
 	if err != nil {
 		return err
 	}
-	for _, l := range []location{diskLocation(""), bucketLocation{}} {
-		path := markerPath(dataDir, l)
-		_, err := os.Stat(path)
-		if errors.Is(err, fs.ErrNotExist) {
-			err = atomicfile.Write(path, content, 0o600)
+	locations := []location{diskLocation(""), bucketLocation{}}
+	if p.Joined {
+		locations = locations[:1] // the cluster has the bucket without this node
+	}
+	for _, l := range locations {
+		marker := markerPath(dataDir, l)
+		earlier, err := readPosition(marker)
+		if errors.Is(err, fs.ErrNotExist) || earlier.Joined {
+			err = atomicfile.Write(marker, content, 0o600)
 		}
 		if err != nil {
 			return err
@@ -45,7 +60,7 @@ func MarkBehind(dataDir string, p Position) error {
 	return nil
 }
 
-// CatchUp applies the stored restrictions that a restored or promoted state has missed. It must be
+// CatchUp applies the stored restrictions that a restored, promoted or joined state has missed. It must be
 // called before the node serves requests. KeepRestrictions retries and reports any failure.
 func (s *Scheduler) CatchUp(ctx context.Context) {
 	for _, k := range s.keepers {
@@ -57,7 +72,7 @@ func (k *keeper) catchUp(ctx context.Context) error {
 	if k.caughtUp {
 		return nil
 	}
-	content, err := os.ReadFile(markerPath(k.store.target.Data, k.location))
+	position, err := readPosition(markerPath(k.store.target.Data, k.location))
 	if errors.Is(err, fs.ErrNotExist) {
 		k.caughtUp = true
 		return nil
@@ -65,44 +80,62 @@ func (k *keeper) catchUp(ctx context.Context) error {
 		return err
 	}
 	known, err := k.src.readLineage(ctx)
-	if err == nil && known.Branches[k.src.Generation] == 0 {
-		err = k.src.extendLineage(ctx)
+	if err == nil && known.Branches[k.src.Generation] == 0 && !position.Joined {
+		err = k.src.beginBranch(ctx, position)
 	}
 	if err != nil || k.isDiskAway() {
 		return err
 	}
-	var position Position
-	_ = json.Unmarshal(content, &position) // with a damaged marker, every list applies
 	err = k.applyMissed(ctx, known, position)
 	k.caughtUp = err == nil
 	return err
 }
 
 func (k *keeper) applyMissed(ctx context.Context, known lineage, position Position) error {
-	lists, err := k.store.listIn(ctx, k.location, restrictionsSuffix)
+	lists, err := k.otherLists(ctx, position)
 	if err != nil {
 		return err
 	}
-	lists = slices.DeleteFunc(lists, func(e entry) bool { return e.node == k.src.Node })
 	if _, onDisk := k.location.(diskLocation); onDisk && len(lists) == 0 {
 		return nil // the old disk may be mounted before a later start
 	}
 	for _, e := range lists {
-		if !known.includes(e, position) {
-			err = errors.Join(err, k.applyList(ctx, e, position))
+		if !known.hasApplied(e) {
+			err = errors.Join(err, k.applyList(ctx, e, position, known.hasCommitted(e, position, k.src.Generation)))
 		}
 	}
 	if err != nil {
 		return err
 	}
-	if err := k.src.extendLineage(ctx, lists...); err != nil {
+	if err := k.src.addToLineage(ctx, lists); err != nil {
 		return err
 	}
 	marker := markerPath(k.store.target.Data, k.location)
 	return errors.Join(os.Remove(marker), atomicfile.Sync(filepath.Dir(marker)))
 }
 
-func (k *keeper) applyList(ctx context.Context, e entry, position Position) error {
+// otherLists returns the lists of other nodes, which include this machine's earlier identities.
+func (k *keeper) otherLists(ctx context.Context, position Position) (lists []entry, err error) {
+	locations := []location{k.location}
+	if position.Joined { // a join may have set the recordings aside
+		data := k.store.target.Data
+		dirs, _ := fs.Glob(os.DirFS(data), path.Join(damage.DiscardedDirPrefix+"*", k.store.target.Recordings, diskDir))
+		for _, dir := range dirs {
+			locations = append(locations, diskLocation(filepath.Join(data, dir)))
+		}
+	}
+	for _, l := range locations {
+		found, err := k.store.listIn(ctx, l, restrictionsSuffix)
+		if err != nil {
+			return nil, err
+		}
+		lists = append(lists, found...)
+	}
+	return slices.DeleteFunc(lists, k.isOwn), nil
+}
+
+// applyList applies a list, unless the state has all that its node had committed and nothing was queued.
+func (k *keeper) applyList(ctx context.Context, e entry, position Position, hasCommitted bool) error {
 	content, err := readAll(ctx, e)
 	if err != nil {
 		return err
@@ -113,8 +146,11 @@ func (k *keeper) applyList(ctx context.Context, e entry, position Position) erro
 		k.store.log.Error("ignoring damaged restrictions; check who can see your videos", "name", e.name(), "error", err)
 		return nil
 	}
+	if len(list) == 0 || hasCommitted && !list[0].Queued {
+		return nil
+	}
 	target := k.src.State
-	// The lost voter may have been stolen, and its thief must not lock the owner out.
-	target.KeepAdmins = position.Promoted
+	// The lost voter or the joining node may have been stolen, and a thief must not lock the owner out.
+	target.KeepAdmins = position.Promoted || position.Joined
 	return k.src.keepingLogin(ctx, func() error { return target.Apply(ctx, list) })
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +21,8 @@ const (
 	// limits the load of a large catalog that changes constantly.
 	restFactor = 50
 	maxRest    = time.Minute
+	// maxRequests is how many withdrawals can share one update.
+	maxRequests = 64
 )
 
 // keeper keeps a current list of the node's restrictions in one location. A backup is too large to be
@@ -30,7 +33,10 @@ type keeper struct {
 	location location
 	// needed is set once there may be a backup for the list to correct.
 	needed  atomic.Bool
+	running atomic.Bool
 	lastErr atomic.Pointer[error]
+	// requests cuts a rest short. The keeper closes each channel after its next update.
+	requests chan chan struct{}
 
 	caughtUp bool
 	scanned  uint64 // index of the state that the stored list describes
@@ -41,23 +47,52 @@ func (k *keeper) run(ctx context.Context) {
 	if backups, _ := k.store.listIn(ctx, k.location, backupSuffix); len(backups) > 0 {
 		k.needed.Store(true)
 	}
+	if lists, _ := k.store.listIn(ctx, k.location, restrictionsSuffix); slices.ContainsFunc(lists, k.isOwn) {
+		k.needed.Store(true) // for a backup that was downloaded
+	}
+	k.running.Store(true)
+	defer k.running.Store(false)
 	backoff := retry.Backoff{Min: keeperInterval, Max: checkInterval}
-	for range retry.Every(ctx, keeperInterval) {
-		catchUpErr := k.catchUp(ctx)
-		rest, err := k.update(ctx)
-		err = errors.Join(catchUpErr, err)
-		if err != nil && ctx.Err() == nil {
-			err = fmt.Errorf("privacy settings on the %s: %w", k.location, err)
-			k.store.log.Warn("failed to synchronize restrictions", "error", err)
-			k.lastErr.Store(new(err))
-			rest = max(rest, backoff.Next())
-		} else {
-			k.lastErr.Store(nil)
-			backoff.Reset()
+	var restUntil time.Time
+	for tick := retry.NewTicker(keeperInterval); ; {
+		var waiting []chan struct{}
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.Next():
+			if time.Now().Before(restUntil) {
+				continue
+			}
+		case done := <-k.requests:
+			waiting = append(waiting, done)
 		}
-		_ = retry.Sleep(ctx, rest)
+		for len(k.requests) > 0 {
+			waiting = append(waiting, <-k.requests)
+		}
+		restUntil = time.Now().Add(k.synchronize(ctx, &backoff))
+		for _, done := range waiting {
+			close(done)
+		}
 	}
 }
+
+// synchronize applies the other nodes' lists and stores this node's. It returns how long to rest.
+func (k *keeper) synchronize(ctx context.Context, backoff *retry.Backoff) time.Duration {
+	catchUpErr := k.catchUp(ctx)
+	rest, err := k.update(ctx)
+	err = errors.Join(catchUpErr, err)
+	if err == nil || ctx.Err() != nil {
+		k.lastErr.Store(nil)
+		backoff.Reset()
+		return rest
+	}
+	err = fmt.Errorf("privacy settings on the %s: %w", k.location, err)
+	k.store.log.Warn("failed to synchronize restrictions", "error", err)
+	k.lastErr.Store(new(err))
+	return max(rest, backoff.Next())
+}
+
+func (k *keeper) isOwn(list entry) bool { return list.node == k.src.Node }
 
 // isDiskAway reports whether the location is a missing or failed disk, which has its own alert.
 func (k *keeper) isDiskAway() bool {
@@ -72,28 +107,29 @@ func (k *keeper) update(ctx context.Context) (rest time.Duration, err error) {
 		return 0, nil
 	}
 	start := time.Now()
-	checksum, err := restrictions.Checksum(ctx, k.src.State.Grants)
+	checksum, err := k.src.State.Checksum(ctx)
 	rest = min(restFactor*time.Since(start), maxRest)
 	if err == nil && checksum != k.checksum {
-		k.checksum, err = k.save(ctx)
+		k.checksum = 0
+		err = k.save(ctx)
 	}
-	if err == nil {
-		k.scanned = index
+	if err == nil && k.src.State.Reader.Index() == index { // otherwise the list may be of a later state
+		k.scanned, k.checksum = index, checksum
 	}
 	return rest, err
 }
 
-// save replaces the node's stored list unless it is current, and returns its checksum.
-func (k *keeper) save(ctx context.Context) (checksum uint64, err error) {
+// save replaces the node's stored list unless it is current.
+func (k *keeper) save(ctx context.Context) error {
 	all, err := k.store.listIn(ctx, k.location, restrictionsSuffix)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	var own []entry
 	var previous [][]byte
 	var readErr error
 	for _, e := range all {
-		if e.node != k.src.Node {
+		if !k.isOwn(e) {
 			continue
 		}
 		content, err := readAll(ctx, e)
@@ -104,27 +140,22 @@ func (k *keeper) save(ctx context.Context) (checksum uint64, err error) {
 		own = append(own, e)
 		previous = append(previous, content)
 	}
-	checksum, err = k.replace(ctx, own, previous)
-	if readErr != nil {
-		// An unreadable list does not hold back new restrictions. It stays for the next attempt.
-		return 0, readErr
-	}
-	return checksum, err
+	// An unreadable list does not hold back new restrictions. It stays for the next attempt.
+	return errors.Join(k.replace(ctx, own, previous), readErr)
 }
 
 // replace writes the list that follows the given ones, whose contents are previous.
-func (k *keeper) replace(ctx context.Context, own []entry, previous [][]byte) (checksum uint64, err error) {
+func (k *keeper) replace(ctx context.Context, own []entry, previous [][]byte) error {
 	var list bytes.Buffer
-	checksum, err = restrictions.Write(ctx, &list, k.src.State.Grants, previous...)
-	if err != nil {
-		return 0, err
+	if err := k.src.State.Write(ctx, &list, previous...); err != nil {
+		return err
 	}
 	if len(previous) == 1 && bytes.Equal(previous[0], list.Bytes()) {
-		return checksum, nil
+		return nil
 	}
 	known, err := k.src.readLineage(ctx)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	e := entry{
 		sequence: known.branch(k.src.Generation),
@@ -134,7 +165,7 @@ func (k *keeper) replace(ctx context.Context, own []entry, previous [][]byte) (c
 		suffix:   restrictionsSuffix,
 	}
 	if err := k.location.putBytes(ctx, e, list.Bytes()); err != nil {
-		return 0, err
+		return err
 	}
 	for _, old := range own {
 		if old.name() == e.name() {
@@ -144,7 +175,10 @@ func (k *keeper) replace(ctx context.Context, own []entry, previous [][]byte) (c
 			k.store.log.Warn("failed to remove old restrictions", "name", old.name(), "error", err)
 		}
 	}
-	return checksum, nil
+	if disk, ok := k.location.(diskLocation); ok {
+		disk.reserve(list.Len())
+	}
+	return nil
 }
 
 func readAll(ctx context.Context, e entry) ([]byte, error) {

@@ -21,17 +21,24 @@ import (
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/catalog/withdrawals"
 	"shoal/internal/storage/trim"
+	"shoal/internal/testkit/smalldisk"
 )
 
-func newKeeper(tb testing.TB) (*keeper, state.Proposer) {
+func newKeeper(tb testing.TB, dataDir string) (*keeper, state.Proposer) {
 	db := fsmtest.New(tb, func(reg *state.Registry) { catalogtest.Register(reg, playlists.Register, trim.Register) })
-	store := NewStore(backup.Target{Data: tb.TempDir()}, nil, slog.New(slog.DiscardHandler))
+	store := NewStore(backup.Target{Data: dataDir}, nil, slog.New(slog.DiscardHandler))
 	k := NewScheduler(store, Source{
 		Node:    "a",
 		Index:   db.Index,
 		DiskErr: func() error { return nil },
-		State:   restrictions.Target{Reader: db, Grants: &grants.Registry{Reader: db}, SiteConfig: siteconfig.New(db, db)},
+		State: restrictions.Target{
+			Reader:      db,
+			Grants:      &grants.Registry{Reader: db},
+			Withdrawals: withdrawals.OfCatalog(db, db),
+			SiteConfig:  siteconfig.New(db, db),
+		},
 	}).keepers[0]
 	k.needed.Store(true)
 	return k, db
@@ -51,7 +58,7 @@ func (l badSector) open(ctx context.Context, e entry) (io.ReadCloser, error) {
 }
 
 func TestUnreadableListDoesNotBlockNewOnes(t *testing.T) {
-	k, db := newKeeper(t)
+	k, db := newKeeper(t, t.TempDir())
 	disk := k.location
 	update := func(wantErr error, wantLists int) []entry {
 		t.Helper()
@@ -73,6 +80,32 @@ func TestUnreadableListDoesNotBlockNewOnes(t *testing.T) {
 	update(nil, 1)
 }
 
+func TestListIsSavedOnFullDisk(t *testing.T) {
+	smalldisk.Run(t, 1<<20, func(t *testing.T, folder string) {
+		k, db := newKeeper(t, folder)
+		change := func(c state.Command) {
+			t.Helper()
+			_, err := db.Propose(t.Context(), c)
+			if err == nil {
+				_, err = k.update(t.Context())
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		change(catalogtest.User(1, "owner"))
+		change(catalogtest.Video(1, "replay", 1))
+		for _, sql := range []string{`UPDATE video SET download = 0`, `UPDATE video SET privacy = 3`} {
+			smalldisk.Fill(t, folder)
+			change(catalogtest.SQLCommand{SQL: sql})
+		}
+		lists, err := k.store.listIn(t.Context(), k.location, restrictionsSuffix)
+		if err != nil || len(lists) != 1 || lists[0].index != k.src.Index() {
+			t.Errorf("got %+v, %v; want the list of index %d", lists, err, k.src.Index())
+		}
+	})
+}
+
 func cpuTime() time.Duration {
 	var usage syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
@@ -81,7 +114,7 @@ func cpuTime() time.Duration {
 
 // BenchmarkKeeper measures the work after one change in a catalog of 10,000 replays.
 func BenchmarkKeeper(b *testing.B) {
-	k, db := newKeeper(b)
+	k, db := newKeeper(b, b.TempDir())
 	exec := func(b *testing.B, sql string) {
 		if _, err := db.Propose(b.Context(), catalogtest.SQLCommand{SQL: sql}); err != nil {
 			b.Fatal(err)

@@ -20,15 +20,26 @@ type lineage struct {
 	// one backup have the same generation, but their log indexes cannot be compared.
 	Branches map[uint64]uint64 `json:"branches"`
 	Lists    []string          `json:"lists"` // by entry.id
+	// Forks has, for each earlier branch, the log index up to which the state includes it.
+	Forks map[uint64]uint64 `json:"forks,omitempty"`
 }
 
 func (l lineage) branch(generation uint64) uint64 { return cmp.Or(l.Branches[generation], generation) }
 
-// includes reports whether a state that continues from p includes a list. A list with p's index can
-// still add the changes that its node accepted without quorum.
-func (l lineage) includes(list entry, p Position) bool {
-	isEarlier := list.sequence == l.branch(p.Generation) && list.index < p.Index
-	return isEarlier || slices.Contains(l.Lists, list.id())
+func (l lineage) hasApplied(list entry) bool { return slices.Contains(l.Lists, list.id()) }
+
+// precedes reports whether a list was written before p. One with p's index counts as later, because
+// Shoal 0.5.0 did not mark the lists that include queued changes.
+func (l lineage) precedes(list entry, p Position) bool {
+	return list.sequence == l.branch(p.Generation) && list.index < p.Index
+}
+
+// hasCommitted reports whether a state of the given generation includes all that a list's node had committed.
+func (l lineage) hasCommitted(list entry, p Position, generation uint64) bool {
+	if p.Joined {
+		return list.sequence == l.branch(generation) || list.index < l.Forks[list.sequence]
+	}
+	return l.precedes(list, p)
 }
 
 func (s Source) readLineage(ctx context.Context) (lineage, error) {
@@ -36,20 +47,36 @@ func (s Source) readLineage(ctx context.Context) (lineage, error) {
 	return *cmp.Or(stored, &lineage{}), err
 }
 
-// extendLineage gives the current generation a branch ID if it has none, and adds the lists.
-func (s Source) extendLineage(ctx context.Context, lists ...entry) error {
+// beginBranch gives the current generation, which continues from p, a branch ID if it has none.
+func (s Source) beginBranch(ctx context.Context, p Position) error {
+	return s.updateLineage(ctx, func(l *lineage) {
+		if l.Branches[s.Generation] == 0 {
+			l.Forks[l.branch(p.Generation)] = p.Index
+			l.Branches[s.Generation] = uint64(rand.Int64())
+		}
+	})
+}
+
+// addToLineage records that the state includes some lists.
+func (s Source) addToLineage(ctx context.Context, lists []entry) error {
+	return s.updateLineage(ctx, func(l *lineage) {
+		for _, e := range lists {
+			if !l.hasApplied(e) {
+				l.Lists = append(l.Lists, e.id())
+			}
+		}
+	})
+}
+
+func (s Source) updateLineage(ctx context.Context, change func(*lineage)) error {
 	_, err := siteconfig.Update(ctx, s.State.SiteConfig, lineageSetting, func(l *lineage) (lineage, error) {
 		if l == nil {
 			l = &lineage{Branches: map[uint64]uint64{}}
 		}
-		if l.Branches[s.Generation] == 0 {
-			l.Branches[s.Generation] = uint64(rand.Int64())
+		if l.Forks == nil {
+			l.Forks = map[uint64]uint64{}
 		}
-		for _, e := range lists {
-			if !slices.Contains(l.Lists, e.id()) {
-				l.Lists = append(l.Lists, e.id())
-			}
-		}
+		change(l)
 		return *l, nil
 	})
 	if errors.Is(err, state.ErrNotYet) {

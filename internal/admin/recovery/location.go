@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"shoal/internal/storage/objects"
 	"shoal/internal/sys/atomicfile"
@@ -18,6 +19,8 @@ const (
 	diskDir      = ".backups" // in the recordings directory
 	bucketPrefix = "backups/"
 	downloadSize = 4 << 20 // bytes per request
+	// reserveMargin is how many bytes a list can always grow by on a full disk.
+	reserveMargin = 64 << 10
 )
 
 // location is a place that stores backups.
@@ -65,7 +68,21 @@ func (d diskLocation) putBytes(_ context.Context, e entry, content []byte) error
 	if err := os.Mkdir(string(d), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return atomicfile.Write(d.path(e), content, 0o600)
+	err := atomicfile.Write(d.path(e), content, 0o600)
+	if errors.Is(err, syscall.ENOSPC) && os.Remove(d.reservePath()) == nil {
+		err = atomicfile.Write(d.path(e), content, 0o600)
+	}
+	return err
+}
+
+func (d diskLocation) reservePath() string { return filepath.Join(string(d), "reserve") }
+
+// reserve sets space aside for the list that follows one of the given size, so that a withdrawal is
+// saved on a full disk. There it takes whatever space is left.
+func (d diskLocation) reserve(size int) {
+	if info, err := os.Stat(d.reservePath()); err != nil || info.Size() < int64(size+reserveMargin) {
+		_ = os.WriteFile(d.reservePath(), make([]byte, size+2*reserveMargin), 0o600)
+	}
 }
 
 func (d diskLocation) remove(_ context.Context, e entry) error { return os.Remove(d.path(e)) }

@@ -176,7 +176,7 @@ func (s *Store) currentHashes(ctx context.Context, o *owners, source location) (
 func (s *Store) addRevoked(ctx context.Context, l location, o *owners, revoked map[string]bool) error {
 	lists, err := s.listIn(ctx, l, restrictionsSuffix)
 	for _, e := range lists {
-		if o.lineage.includes(e, o.position) {
+		if o.lineage.hasApplied(e) || o.lineage.precedes(e, o.position) {
 			continue
 		}
 		content, readErr := readAll(ctx, e)

@@ -61,7 +61,7 @@ func NewScheduler(store *Store, src Source) *Scheduler {
 	s := &Scheduler{Store: store, src: src, saving: make(chan struct{}, 1)}
 	for _, l := range store.locations {
 		s.jobs = append(s.jobs, &job{location: l, interval: firstInterval})
-		s.keepers = append(s.keepers, &keeper{store: store, src: src, location: l})
+		s.keepers = append(s.keepers, &keeper{store: store, src: src, location: l, requests: make(chan chan struct{}, maxRequests)})
 	}
 	return s
 }
@@ -111,9 +111,6 @@ func (s *Scheduler) backUp(ctx context.Context, force bool) (err error) {
 	// If the database cannot be read, the backup fails and reports it.
 	if isNew, _ := s.src.IsNew(ctx); isNew {
 		return errNew
-	}
-	for _, k := range s.keepers {
-		k.needed.Store(true)
 	}
 	var failures error
 	for _, j := range s.jobs {

@@ -16,6 +16,7 @@ import (
 	"shoal/internal/network/rpc"
 	"shoal/internal/sys/clock"
 	"shoal/internal/sys/effect"
+	"shoal/internal/sys/effect/watch"
 )
 
 const (
@@ -134,6 +135,7 @@ func (q *Queue) ruleFor(c state.Command, user int64) (rule, bool) {
 // Propose implements state.Proposer. A user's change is queued only if the context names the user
 // (see auth.WithUser).
 func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
+	watch.Note(ctx, c)
 	if q.Registry.Since(c.Kind()) > q.Node.Versions().Commands {
 		return nil, state.ErrNotYet // the caller may have an older command that can wait
 	}

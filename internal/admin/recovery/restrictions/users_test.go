@@ -73,8 +73,7 @@ func listAfter[T any](t *testing.T, siteIn func(T) Target, history ...T) (list [
 	var stored []byte
 	for _, step := range history {
 		var next bytes.Buffer
-		_, err := Write(t.Context(), &next, siteIn(step).Grants, stored)
-		must(t, err)
+		must(t, siteIn(step).Write(t.Context(), &next, stored))
 		stored = next.Bytes()
 	}
 	must(t, Read(stored, func(r Restriction) { list = append(list, r) }))

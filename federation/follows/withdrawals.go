@@ -1,0 +1,44 @@
+package follows
+
+import (
+	"context"
+
+	"shoal/internal/catalog/withdrawals"
+)
+
+// Withdrawals keeps rejected followers rejected after a restore, and ended follows ended.
+func (f *Follows) Withdrawals() []withdrawals.Kind {
+	type actors struct {
+		Remote string `json:"remote"`
+		Local  string `json:"local"`
+	}
+	const list = `SELECT local || ' ' || remote, '', json_object('remote', remote, 'local', local) FROM follow WHERE `
+	return []withdrawals.Kind{
+		withdrawals.Content[actors]{
+			Info:     withdrawals.Info{Name: "rejected follower", Table: "follow", Commands: []string{"follows.follower.judge"}},
+			Additive: true,
+			List:     withdrawals.Query(list + `NOT ours AND state = 2 ORDER BY id`),
+			Apply: func(ctx context.Context, _ string, _, newer *actors) error {
+				if newer == nil {
+					return nil
+				}
+				follow, err := f.findByActors(ctx, newer.Remote, newer.Local, incoming)
+				if err == nil {
+					_, err = f.Judge(ctx, follow.ID, Rejected)
+				}
+				return err
+			},
+		},
+		withdrawals.Content[actors]{
+			Info: withdrawals.Info{Name: "following", Table: "follow", Commands: []string{"follows.following.drop"}},
+			List: withdrawals.Query(list + `ours ORDER BY id`),
+			Apply: func(ctx context.Context, _ string, old, _ *actors) error {
+				follow, err := f.findByActors(ctx, old.Remote, old.Local, outgoing)
+				if err == nil {
+					_, err = f.Unfollow(ctx, follow.ID)
+				}
+				return err
+			},
+		},
+	}
+}

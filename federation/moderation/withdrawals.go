@@ -1,0 +1,100 @@
+package moderation
+
+import (
+	"context"
+	"strconv"
+	"strings"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog/withdrawals"
+)
+
+// Withdrawals keeps the moderators' decisions in force after a restore. The service, which is nil if
+// federation is off, also ends a blocked server's follows and removes its videos.
+func (m *Moderation) Withdrawals(svc *Service) []withdrawals.Kind {
+	block, admit := m.Block, m.Admit
+	if svc != nil {
+		block, admit = svc.Block, svc.Admit
+	}
+	return []withdrawals.Kind{
+		m.blockWithdrawals(block),
+		withdrawals.Content[struct{}]{
+			Info:     withdrawals.Info{Name: "rejected server", Table: "moderation_host", Commands: []string{"moderation.host.judge"}},
+			Additive: true,
+			List:     withdrawals.Query(`SELECT host, '', '{}' FROM moderation_host WHERE state = 2 ORDER BY host`),
+			Apply: func(ctx context.Context, host string, _, newer *struct{}) error {
+				if newer == nil {
+					return nil
+				}
+				return admit(ctx, host, Rejected)
+			},
+		},
+		withdrawals.Content[int64]{
+			Info: withdrawals.Info{Name: "report message", Table: "moderation_message", Commands: []string{"moderation.message.drop"}},
+			List: withdrawals.Query(`SELECT id || '/' || created, '', CAST(report_id AS TEXT) FROM moderation_message ORDER BY id`),
+			Apply: func(ctx context.Context, key string, report, _ *int64) error {
+				number, _, _ := strings.Cut(key, "/")
+				id, err := strconv.ParseInt(number, 10, 64)
+				if err != nil {
+					return err
+				}
+				return m.DropMessage(ctx, *report, id)
+			},
+		},
+		withdrawals.Content[Rules]{
+			Info:     withdrawals.Info{Name: "moderation rules", Table: "moderation_rules", Commands: []string{"moderation.rules.set"}},
+			Additive: true,
+			List:     withdrawals.Query(`SELECT 'site', '', body FROM moderation_rules`),
+			Apply:    m.tightenRules,
+		},
+	}
+}
+
+// listedBlock names a mute's owner, because a restored state gives a user's ID away again.
+type listedBlock struct {
+	User    string `json:"user"` // "" for the instance
+	Account string `json:"account"`
+	Host    string `json:"host"`
+	Reason  string `json:"reason"`
+	Setter  string `json:"setter"`
+}
+
+func (m *Moderation) blockWithdrawals(block func(context.Context, Block) (Block, error)) withdrawals.Kind {
+	return withdrawals.Content[listedBlock]{
+		Info:     withdrawals.Info{Name: "block", Table: "moderation_block", Commands: []string{"moderation.block.put"}},
+		Additive: true,
+		List: withdrawals.Query(`SELECT coalesce(u.name, '') || ' ' || b.account || ' ' || b.host, '',
+				json_object('user', coalesce(u.name, ''), 'account', b.account, 'host', b.host, 'reason', b.reason, 'setter', b.setter)
+			FROM moderation_block b LEFT JOIN user u ON u.id = b.owner WHERE b.owner = 0 OR u.id NOT NULL ORDER BY b.id`),
+		Apply: func(ctx context.Context, _ string, _, newer *listedBlock) (err error) {
+			if newer == nil {
+				return nil
+			}
+			b := Block{Account: newer.Account, Host: newer.Host, Reason: newer.Reason, Setter: newer.Setter}
+			if newer.User == "" {
+				_, err = block(ctx, b)
+				return err
+			}
+			b.Owner, err = state.Get(ctx, m.reader, func(q state.Querier) (int64, error) {
+				return state.One(ctx, q, "user", ErrNotFound, state.ScanColumn[int64], `SELECT id FROM user WHERE name = ?`, newer.User)
+			})
+			if err == nil {
+				_, err = m.Block(ctx, b)
+			}
+			return err
+		},
+	}
+}
+
+// tightenRules never opens the registration, because anyone who can write a list could then sign up.
+func (m *Moderation) tightenRules(ctx context.Context, _ string, _, newer *Rules) error {
+	own, err := m.Rules(ctx)
+	if err != nil || newer == nil {
+		return err
+	}
+	if own.Registration == Open || newer.Registration == Closed {
+		own.Registration = newer.Registration
+	}
+	own.NewHosts = own.NewHosts || newer.NewHosts
+	return m.SetRules(ctx, own)
+}

@@ -1,0 +1,87 @@
+package recovery
+
+import (
+	"context"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"shoal/internal/sys/effect/watch"
+)
+
+// syncTimeout limits the wait for the disk's list. A withdrawal succeeds even if that disk hangs.
+const syncTimeout = 5 * time.Second
+
+// SyncBeforeReply holds back the reply to a withdrawal until the list on the disk includes it.
+func (s *Scheduler) SyncBeforeReply(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet || r.Method == http.MethodHead {
+			next.ServeHTTP(w, r)
+			return
+		}
+		ctx, proposed := watch.Withdrawals(r.Context())
+		held := &heldReply{ResponseWriter: w, proposed: proposed, sync: func() { s.syncDisk(ctx) }}
+		next.ServeHTTP(held, r.WithContext(ctx))
+		held.await()
+	})
+}
+
+// PrepareBackup must be called before a backup is written. A list can withdraw only what it has seen.
+func (s *Scheduler) PrepareBackup(ctx context.Context) {
+	for _, k := range s.keepers {
+		k.needed.Store(true)
+	}
+	s.syncDisk(ctx)
+}
+
+// syncDisk waits until the keeper of the disk has tried to store the current state. It only wakes the
+// keeper of the bucket, which may be far away.
+func (s *Scheduler) syncDisk(ctx context.Context) {
+	for _, k := range s.keepers[1:] {
+		select {
+		case k.requests <- make(chan struct{}):
+		default:
+		}
+	}
+	k := s.keepers[0]
+	if !k.needed.Load() || !k.running.Load() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
+	done := make(chan struct{})
+	select {
+	case k.requests <- done:
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+}
+
+// heldReply calls sync before it sends anything that follows a withdrawal.
+type heldReply struct {
+	http.ResponseWriter
+	proposed *atomic.Bool
+	sync     func()
+}
+
+func (h *heldReply) await() {
+	if h.proposed.Swap(false) {
+		h.sync()
+	}
+}
+
+func (h *heldReply) WriteHeader(status int) {
+	h.await()
+	h.ResponseWriter.WriteHeader(status)
+}
+
+func (h *heldReply) Write(p []byte) (int, error) {
+	h.await()
+	return h.ResponseWriter.Write(p)
+}
+
+// Unwrap supports http.ResponseController.
+func (h *heldReply) Unwrap() http.ResponseWriter { return h.ResponseWriter }

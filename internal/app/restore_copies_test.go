@@ -1,0 +1,108 @@
+package app_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/net/webdav"
+
+	"shoal/internal/app/apptest"
+	"shoal/internal/storage/publishing"
+)
+
+// sharedFolder is a WebDAV server.
+type sharedFolder struct{ url, dir string }
+
+func startSharedFolder(t *testing.T) sharedFolder {
+	dir := t.TempDir()
+	server := httptest.NewServer(&webdav.Handler{FileSystem: webdav.Dir(dir), LockSystem: webdav.NewMemLS()})
+	t.Cleanup(server.Close)
+	return sharedFolder{url: server.URL + "/talks", dir: dir}
+}
+
+// connect returns the destination's path.
+func (f sharedFolder) connect(c adminClient) string {
+	var reply struct{ ID string }
+	c.must("POST", "/publishing", fmt.Sprintf(`{"kind":"webdav","url":%q,"username":"user","password":"secret"}`, f.url), &reply)
+	return "/publishing/" + reply.ID
+}
+
+// await waits until the page lists these copies, each as "NAME STATE REASON", and checks the folder's videos.
+func (f sharedFolder) await(c adminClient, files []string, copies ...string) (uuids map[string]string) {
+	c.Helper()
+	c.await("the copies", func() error {
+		var status publishing.Status
+		c.must("GET", "/publishing", "", &status)
+		var got []string
+		uuids = map[string]string{}
+		for _, v := range status.Destinations[0].Videos {
+			name, _, _ := strings.Cut(v.Name, " ")
+			got, uuids[name] = append(got, strings.TrimSpace(fmt.Sprint(name, " ", v.State, " ", v.Reason))), v.UUID
+		}
+		if slices.Sort(got); !slices.Equal(got, copies) {
+			return fmt.Errorf("got %q, want %q", got, copies)
+		}
+		return nil
+	})
+	found, _ := filepath.Glob(f.dir + "/talks/*/*.mp4")
+	for i, name := range found {
+		found[i] = strings.TrimSuffix(filepath.Base(name), ".mp4")
+	}
+	if slices.Sort(found); !slices.Equal(found, files) {
+		c.Fatalf("the folder has %q, want %q", found, files)
+	}
+	return uuids
+}
+
+func TestRestoreErasesNoCopy(t *testing.T) {
+	t.Parallel()
+	folder := startSharedFolder(t)
+	cfg := apptest.Config(t, "--broadcast.grace", "1s")
+	old, c := startOldMill(t, cfg)
+	destination := folder.connect(c)
+	publish := func(name string) string {
+		uuid := c.recordReplay(old)
+		c.must("PUT", "/../videos/"+uuid, fmt.Sprintf(`{"name":%q}`, name), nil)
+		c.must("POST", destination+"/videos", fmt.Sprintf(`{"action":"publish","videos":[%q]}`, uuid), nil)
+		return uuid
+	}
+	freed, lost := publish("Freed"), publish("Lost")
+	folder.await(c, []string{"Freed", "Lost"}, "Freed published", "Lost published")
+	var backup []byte
+	c.must("GET", "/backup", "", &backup)
+
+	if err := old.FreeReplay(t.Context(), freed); err != nil {
+		t.Fatal(err)
+	}
+	later := publish("Later")
+	all := []string{"Freed", "Later", "Lost"}
+	folder.await(c, all, "Later published", "Lost published")
+	// Continuing at the same link gives the replay another UUID.
+	c.must("POST", "/studio/"+later+"/reopen", "", nil)
+	c.await("the copy to follow its replay", func() error {
+		if folder.await(c, all, "Later published", "Lost published")["Later"] == later {
+			return fmt.Errorf("it belongs to the stream")
+		}
+		return nil
+	})
+	c.must("PUT", "/../videos/"+later, `{"privacy":3}`, nil) // saves the list
+	session := old.RecordingOf(t, lost)
+	old.Stop()
+	if err := os.RemoveAll(filepath.Join(cfg.Data, "recordings", session)); err != nil {
+		t.Fatal(err)
+	}
+
+	_, c = restoreWithOldDisk(t, cfg, backup)
+	c.wantGuestStatus("freed replay", "/videos/"+freed, http.StatusOK)
+	c.must("PUT", "/../videos/"+lost, `{"privacy":3}`, nil)
+	uuids := folder.await(c, all, "Lost removing only_copy", "Recovered published")
+	c.must("DELETE", "/../videos/"+uuids["Recovered"], "", nil)
+	c.must("POST", destination+"/videos", fmt.Sprintf(`{"action":"remove","videos":[%q]}`, lost), nil)
+	folder.await(c, []string{"Freed"}, "Lost removed")
+}

@@ -1,0 +1,72 @@
+package playlists
+
+import (
+	"context"
+	"errors"
+
+	"shoal/internal/catalog/withdrawals"
+)
+
+// limitsQuery lists the playlists that are not public (1) or remote (9), and the deleted ones that were
+// once public, which the table news remembers.
+const limitsQuery = `SELECT uuid, '', privacy FROM playlist WHERE privacy NOT IN (1, 9) AND NOT later UNION ALL
+	SELECT substr(video, instr(video, '/') + 1) AS list, '', 3 FROM news
+		WHERE gone AND instr(video, '` + ChangeKeyPrefix + `') = 1 AND list NOT IN (SELECT uuid FROM playlist)`
+
+// Withdrawals keeps playlists restricted after a restore, and removed texts and entries away.
+func (p *Playlists) Withdrawals() []withdrawals.Kind {
+	return []withdrawals.Kind{
+		withdrawals.Audiences{
+			Info:     withdrawals.Info{Name: "playlist", Table: "playlist", Commands: []string{"playlists.change", "playlists.drop"}},
+			List:     withdrawals.QueryLimits(limitsQuery),
+			Existing: `SELECT uuid FROM playlist WHERE uuid IN given`,
+			Apply:    p.restrict,
+		},
+		withdrawals.Content[listedTexts]{
+			Info: withdrawals.Info{Name: "playlist details", Table: "playlist", Commands: []string{"playlists.change"}},
+			List: withdrawals.Query(`SELECT uuid, '', json_object('name', name, 'description', description)
+				FROM playlist WHERE privacy <> 9 AND NOT later ORDER BY id`),
+			Apply: p.replaceTexts,
+		},
+		withdrawals.Content[listedEntry]{
+			Info: withdrawals.Info{
+				Name: "playlist entry", Table: "playlist", Commands: []string{"playlists.video.remove", "playlists.videos.remove"},
+			},
+			List: withdrawals.Query(`SELECT p.uuid || '/' || e.id, v.uuid, json_object('playlist', p.id, 'element', e.id)
+				FROM playlist p CROSS JOIN playlist_video e ON e.playlist = p.id CROSS JOIN video v ON v.id = e.video
+				WHERE p.privacy <> 9 AND NOT p.later ORDER BY p.id, e.id`),
+			Apply: func(ctx context.Context, _ string, old, _ *listedEntry) error {
+				return p.Remove(ctx, old.Playlist, old.Element)
+			},
+		},
+	}
+}
+
+type listedTexts struct {
+	Name        string `json:"name"`
+	Description string `json:"description"`
+}
+
+type listedEntry struct {
+	Playlist int64 `json:"playlist"`
+	Element  int64 `json:"element"`
+}
+
+func (p *Playlists) restrict(ctx context.Context, _, limit withdrawals.Limit) error {
+	list, err := p.Get(ctx, limit.UUID)
+	if errors.Is(err, ErrNotFound) {
+		return nil // it was created after the backup
+	}
+	if err != nil || list.Privacy >= limit.Privacy { // Public, Unlisted and Private are numbered in that order
+		return err
+	}
+	return p.Change(ctx, list.ID, Change{Privacy: &limit.Privacy})
+}
+
+func (p *Playlists) replaceTexts(ctx context.Context, uuid string, _, newer *listedTexts) error {
+	list, err := p.Get(ctx, uuid)
+	if err != nil || newer == nil {
+		return err
+	}
+	return p.Change(ctx, list.ID, Change{Name: &newer.Name, Description: &newer.Description})
+}

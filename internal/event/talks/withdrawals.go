@@ -1,0 +1,109 @@
+package talks
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/withdrawals"
+)
+
+// In these queries, a talk's key is its stream's UUID and its ID, and e.value is its JSON.
+const programEntries = ` FROM talk_program p CROSS JOIN video v ON v.id = p.video_id CROSS JOIN json_each(p.talks) e`
+
+// Withdrawals keeps Do not record in force after a restore, and removed talks and names away.
+func (s *Store) Withdrawals() []withdrawals.Kind {
+	return []withdrawals.Kind{
+		withdrawals.Content[Talk]{
+			Info:  withdrawals.Info{Name: "talk", Table: "talk_program", Commands: []string{"talks.program.save"}},
+			List:  withdrawals.Query(`SELECT v.uuid || '/' || (e.value ->> 'id'), v.uuid, e.value` + programEntries + ` ORDER BY v.id, e.key`),
+			Apply: s.replaceTalk,
+		},
+		withdrawals.Content[Talk]{
+			Info:     withdrawals.Info{Name: "unrecorded talk", Table: "talk_program", Commands: []string{"talks.program.save"}},
+			Additive: true,
+			List: withdrawals.Query(`SELECT v.uuid || '/' || (e.value ->> 'id'), v.uuid, json_remove(e.value, '$.abstract')` + programEntries + `
+				WHERE e.value ->> 'doNotRecord' ORDER BY v.id, e.key`),
+			Apply: s.forbidRecording,
+		},
+		withdrawals.Content[Talk]{
+			Info:     withdrawals.Info{Name: "unrecorded talk on the air", Table: "talk_program", Commands: []string{"talks.talk.start"}},
+			Additive: true,
+			List: withdrawals.Query(`SELECT v.uuid || '/' || m.talk, v.uuid, json_remove(e.value, '$.abstract')` + programEntries + `
+				CROSS JOIN talk_mark m ON m.video_id = v.id AND m.number = (SELECT max(number) FROM talk_mark WHERE video_id = v.id)
+				WHERE m.unrecorded AND m.talk = e.value ->> 'id' ORDER BY v.id`),
+			Apply: s.resumeUnrecordedTalk,
+		},
+	}
+}
+
+// programOf returns the stream and the program that a listed talk belongs to.
+func (s *Store) programOf(ctx context.Context, key string) (*catalog.Video, Program, error) {
+	stream := &catalog.Video{}
+	stream.UUID, _, _ = strings.Cut(key, "/")
+	p, err := state.Find(ctx, s.reader, catalog.ErrNotFound, func(q state.Querier) (p Program, err error) {
+		stream.ID, err = state.One(ctx, q, "stream", catalog.ErrNotFound, state.ScanColumn[int64],
+			`SELECT id FROM video WHERE uuid = ? AND is_live`, stream.UUID)
+		if err != nil {
+			return p, err
+		}
+		return readProgram(ctx, q, stream.ID)
+	})
+	return stream, p, err
+}
+
+func (s *Store) saveSorted(ctx context.Context, stream int64, p Program) error {
+	slices.SortStableFunc(p.Talks, func(a, b Talk) int { return a.Start.Compare(b.Start) })
+	return s.Save(ctx, stream, p.Revision, p.Talks)
+}
+
+// replaceTalk never allows recording. It leaves the current talk in the program, for the crew to finish.
+func (s *Store) replaceTalk(ctx context.Context, key string, old, newer *Talk) error {
+	stream, p, err := s.programOf(ctx, key)
+	i := p.index(old.ID)
+	switch {
+	case err != nil || i < 0:
+		return err
+	case newer != nil:
+		newer.DoNotRecord = newer.DoNotRecord || old.DoNotRecord
+		p.Talks[i] = *newer
+	case p.Now != nil && p.Now.ID == old.ID:
+		p.Talks[i].Speakers, p.Talks[i].Abstract = "", ""
+	default:
+		p.Talks = slices.Delete(p.Talks, i, i+1)
+	}
+	return s.saveSorted(ctx, stream.ID, p)
+}
+
+// forbidRecording also adds a talk that is missing, which would be recorded as a part of another.
+func (s *Store) forbidRecording(ctx context.Context, key string, _, newer *Talk) error {
+	stream, p, err := s.programOf(ctx, key)
+	if err != nil || newer == nil {
+		return err
+	}
+	if i := p.index(newer.ID); i >= 0 {
+		p.Talks[i].DoNotRecord = true
+	} else {
+		p.Talks = append(p.Talks, *newer)
+	}
+	return s.saveSorted(ctx, stream.ID, p)
+}
+
+// resumeUnrecordedTalk starts the talk again, because its encoder may still be sending. It leaves a
+// room alone that is already on the air again: the list then comes too late to say what is running.
+func (s *Store) resumeUnrecordedTalk(ctx context.Context, key string, _, newer *Talk) error {
+	stream, _, err := s.programOf(ctx, key)
+	if err != nil || newer == nil {
+		return err
+	}
+	isOnAir, err := state.Get(ctx, s.reader, func(q state.Querier) (bool, error) {
+		return state.Value[bool](ctx, q, "open session", `SELECT EXISTS (SELECT 1 FROM session WHERE video_id = ? AND end_at = 0)`, stream.ID)
+	})
+	if err != nil || isOnAir {
+		return err
+	}
+	newer.DoNotRecord = true
+	return s.Start(ctx, stream, *newer, Position{})
+}
