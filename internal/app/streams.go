@@ -207,7 +207,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 				n.retention.Wake()
 			},
 		},
-		Log: n.log, Metrics: n.metrics,
+		StateIndex: n.queue.Index, Log: n.log, Metrics: n.metrics,
 	}
 	if !n.agent.Standalone() {
 		n.relay, o.Delays = n.newRelay(), n.delays

@@ -48,6 +48,10 @@ type Options struct {
 	// must not block. May be nil.
 	OnAir func(Status)
 
+	// StateIndex returns a number that grows with each change to the Register. Without it and Cluster,
+	// a source stays connected after its key was revoked.
+	StateIndex func() uint64
+
 	// Cluster is nil on a standalone node.
 	Cluster Cluster
 	// Provisional accepts encoders without quorum. Ownership of their streams is settled later.

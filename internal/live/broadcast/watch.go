@@ -25,21 +25,27 @@ func (l *Lives) cluster() Cluster {
 	return l.Cluster
 }
 
-// Run watches the claims and the open broadcasts until ctx ends. It must also run on a single node
-// if other nodes may join later. It must be called once, after Recover.
+// Run watches the sources' keys, the claims and the open broadcasts until ctx ends. It must be called
+// once, after Recover.
 func (l *Lives) Run(ctx context.Context) error {
-	if l.Cluster == nil {
+	stateIndex := l.StateIndex
+	if l.Cluster != nil {
+		stateIndex = l.Cluster.Index
+	}
+	if stateIndex == nil {
 		<-ctx.Done()
 		return nil
 	}
 	w := watcher{Lives: l}
 	for delay := time.Duration(0); retry.Sleep(ctx, delay) == nil; {
 		delay = time.Until(time.Now().Truncate(checkInterval).Add(checkInterval)) // wake with the other loops
-		w.commitJournalAsync(time.Now())
+		if l.Cluster != nil {
+			w.commitJournalAsync(time.Now())
+		}
 		if c := l.cluster(); c != nil {
 			delay = w.poll(ctx, c, time.Now())
 		} else {
-			w.index = l.Cluster.Index()
+			w.index = stateIndex()
 			for _, a := range w.openActors() {
 				w.recheckKey(ctx, a)
 			}
