@@ -76,7 +76,7 @@ func TestGrantsAfterEvents(t *testing.T) {
 		},
 		{
 			name:    "another administrator is blocked",
-			event:   func(s *grantSite) { s.must("POST", s.addUser("other", catalog.Admin).path+"/block", `{}`, nil) },
+			event:   func(s *grantSite) { s.must("POST", s.addUser("second", catalog.Admin).path+"/block", `{}`, nil) },
 			verdict: others(grants.AdminLeft),
 		},
 		{name: "theft", event: (*grantSite).reportTheft, verdict: others(grants.Theft)},
@@ -200,14 +200,24 @@ func (s *grantSite) revoke(used usedGrant) {
 	}
 }
 
-// A revocation on one node must disconnect the sources of another.
-//
 //shoal:test e2e
-func TestRevocationReachesOtherNodes(t *testing.T) {
+func TestRevocationDisconnects(t *testing.T) {
 	t.Parallel()
-	first := startRolloutNode(t, http.DefaultClient, "first", nil)
-	second := startRolloutNode(t, http.DefaultClient, "second", nil)
-	second.join(first)
+	t.Run("standalone", func(t *testing.T) {
+		cfg := apptest.Config(t)
+		n := &rolloutNode{t: t, cfg: cfg, node: apptest.Start(t, cfg).Node}
+		checkDisconnects(t, n, n)
+	})
+	t.Run("on another node", func(t *testing.T) {
+		first := startRolloutNode(t, http.DefaultClient, "first", nil)
+		second := startRolloutNode(t, http.DefaultClient, "second", nil)
+		second.join(first)
+		checkDisconnects(t, first, second)
+	})
+}
+
+// checkDisconnects connects sources to the second node, and revokes their keys on the first.
+func checkDisconnects(t *testing.T, first, second *rolloutNode) {
 	owner := first.loggedInAs("root", apptest.RootPassword)
 	room := owner.createRoomWithLinks(1)
 	var studio struct{ StreamKey string }
