@@ -41,13 +41,20 @@ func (sharedKeyCatalog) Secret(context.Context, string, func() string) (string, 
 	return testKey(), nil
 }
 
+func register(reg *state.Registry) {
+	catalog.Register(reg)
+	avatars.Register(reg)
+	playlists.Register(reg)
+	catalog.RegisterFormerOwners(reg)
+}
+
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	at, err := activitypub.NewAddresses(base)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &fixture{T: t, state: fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); avatars.Register(reg); playlists.Register(reg) })}
+	s := &fixture{T: t, state: fsmtest.New(t, register)}
 	s.clock = func() time.Time { return s.state.Now().Add(time.Minute) }
 	s.catalog = catalog.New(s.state, s.state)
 	s.avatarStore = avatars.New(s.state, s.state)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -75,7 +76,7 @@ func (p *Publisher) Tell(ctx context.Context, change catalog.News, cursor int64)
 		batch.addAnnounces()
 	}
 	if inboxKnowsSubject {
-		batch.addUpdate()
+		batch.addUpdate(change)
 	} else {
 		batch.addCreate()
 	}
@@ -98,15 +99,17 @@ func (p *Publisher) awaitPropagation(ctx context.Context, changedAt time.Time) e
 // deleteVideo builds the Deletes for a video that was deleted or is no longer public, and for its
 // posts.
 func (p *Publisher) deleteVideo(ctx context.Context, change *catalog.News) ([]Message, error) {
-	account, channel := p.At().Account(change.Account), p.At().Channel(change.Channel)
 	batch := messageBatch{publisher: p}
-	batch.add(p.build.Delete(account, p.At().Video(change.Video), p.followerCollections(change.Account, change.Channel)...), nil, activitypub.InstanceName, change.Channel, change.Account)
+	batch.addDeletes(change, p.At().Video(change.Video))
 	sessions, err := p.store.WithdrawnBroadcasts(ctx, change.Video)
 	if err != nil {
 		return nil, err
 	}
-	for _, s := range sessions {
-		batch.add(p.build.Delete(channel, p.At().Post(change.Video, s), activitypub.Followers(channel)), nil, change.Channel)
+	for _, name := range change.Channels() { // any of them may have written the post
+		channel := p.At().Channel(name)
+		for _, s := range sessions {
+			batch.add(p.build.Delete(channel, p.At().Post(change.Video, s), activitypub.Followers(channel)), nil, name)
+		}
 	}
 	return batch.messages, batch.err
 }
@@ -190,8 +193,9 @@ func (b *messageBatch) addCreate() {
 	b.add(a, err, b.video.Channel.Account.Name)
 }
 
-// addUpdate adds an Update with the video's current state.
-func (b *messageBatch) addUpdate() {
+// addUpdate adds an Update with the video's current state, also for the followers of the former
+// owners that change names.
+func (b *messageBatch) addUpdate(change catalog.News) {
 	if b.err != nil {
 		return
 	}
@@ -200,9 +204,25 @@ func (b *messageBatch) addUpdate() {
 		b.add(nil, err)
 		return
 	}
-	account, channel := b.video.Channel.Account.Name, b.video.Channel.Name
-	a, err := b.publisher.build.Update(b.publisher.At().Account(account), o, b.video.Updated)
-	b.add(a, err, activitypub.InstanceName, channel, account)
+	change.Account, change.Channel = b.video.Channel.Account.Name, b.video.Channel.Name
+	a, err := b.publisher.build.Update(b.publisher.At().Account(change.Account), o, b.video.Updated)
+	b.add(a, err, recipients(&change)...)
+}
+
+// addDeletes adds the Delete of a video or playlist. PeerTube accepts it only from the account that
+// it knows as the owner, and it may have missed a move, so every account that has owned the object
+// sends one.
+func (b *messageBatch) addDeletes(change *catalog.News, object string) {
+	p := b.publisher
+	for _, account := range change.Accounts() {
+		a := p.build.Delete(p.At().Account(account), object, p.followerCollections(change.Account, change.Channel)...)
+		b.add(a, nil, recipients(change)...)
+	}
+}
+
+// recipients returns the local actors whose followers may have a video or playlist.
+func recipients(change *catalog.News) []string {
+	return slices.Concat([]string{activitypub.InstanceName}, change.Channels(), change.Accounts())
 }
 
 // addLivePost adds the "is live" Note for the channel's followers. Its delivery is not tracked, so

@@ -25,7 +25,7 @@ func (p *Publisher) DropCopies(ctx context.Context, uuid string) ([]Message, err
 	withoutPlaylist.Recordings, withoutPlaylist.Updated = nil, v.Created.Add(-time.Second)
 	batch := messageBatch{publisher: p, ctx: ctx}
 	for _, batch.video = range []*catalog.Video{&withoutPlaylist, &v} {
-		batch.addUpdate()
+		batch.addUpdate(catalog.News{})
 	}
 	return batch.messages, batch.err
 }

@@ -19,7 +19,7 @@ func (p *Publisher) playlistMessages(ctx context.Context, change *catalog.News, 
 	batch := messageBatch{publisher: p}
 	if change.Gone {
 		if inboxKnowsSubject {
-			batch.add(p.build.Delete(account, p.At().Playlist(uuid), p.followerCollections(change.Account, change.Channel)...), nil, activitypub.InstanceName, change.Channel, change.Account)
+			batch.addDeletes(change, p.At().Playlist(uuid))
 		}
 		return batch.messages, batch.err
 	}
@@ -34,11 +34,13 @@ func (p *Publisher) playlistMessages(ctx context.Context, change *catalog.News, 
 	if err != nil {
 		return nil, catalog.IgnoreNotFound(err)
 	}
-	a, err := p.build.Create(account, o)
 	if inboxKnowsSubject {
-		a, err = p.build.Update(account, o, list.Updated)
+		a, err := p.build.Update(account, o, list.Updated)
+		batch.add(a, err, recipients(change)...)
+	} else {
+		a, err := p.build.Create(account, o)
+		batch.add(a, err, activitypub.InstanceName, change.Channel, change.Account)
 	}
-	batch.add(a, err, activitypub.InstanceName, change.Channel, change.Account)
 	return batch.messages, batch.err
 }
 

@@ -92,6 +92,7 @@ func commands(version string) *state.Registry {
 	apitokens.Register(reg)
 	catalog.RegisterDeletions(reg)
 	withdrawals.Register(reg)
+	catalog.RegisterFormerOwners(reg)
 	markEssential(reg)
 	return reg
 }

@@ -101,6 +101,8 @@ type News struct {
 	// was withdrawn and later made public again. A follower that missed both changes still has the
 	// old version.
 	First int64
+
+	formerAccounts, formerChannels string // names separated by spaces; see Accounts and Channels
 }
 
 // News returns up to limit change log entries whose Seq is greater than afterSeq, in order.
@@ -109,13 +111,17 @@ func (c *Catalog) News(ctx context.Context, afterSeq int64, limit int) ([]News, 
 		if ok, err := hasChangeLog(ctx, q); err != nil || !ok {
 			return nil, err
 		}
-		return list(ctx, q, "video activities", scanChange, `SELECT seq, video, CASE gone WHEN 0 THEN since ELSE first END, gone, account, channel, first
-			FROM news WHERE seq > ? ORDER BY seq LIMIT ?`, afterSeq, limit)
+		former, err := formerOwnersColumns(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		return list(ctx, q, "video activities", scanChange, `SELECT seq, video, CASE gone WHEN 0 THEN since ELSE first END, gone, account, channel, first,
+			`+former+` FROM news WHERE seq > ? ORDER BY seq LIMIT ?`, afterSeq, limit)
 	})
 }
 
 func scanChange(s scanner) (n News, err error) {
-	err = s.Scan(&n.Seq, &n.Video, &n.Since, &n.Gone, &n.Account, &n.Channel, &n.First)
+	err = s.Scan(&n.Seq, &n.Video, &n.Since, &n.Gone, &n.Account, &n.Channel, &n.First, &n.formerAccounts, &n.formerChannels)
 	return n, err
 }
 

@@ -46,7 +46,7 @@ func changelogScript(t *testing.T, s *fsmtest.State) {
 	}
 	first := map[string]int64{main: 1, other: 2, replay: 9}
 	of := func(seq int64, uuid string, since int64, gone bool) News {
-		return News{seq, uuid, since, gone, "bob", "bob_channel", first[uuid]}
+		return entry(seq, uuid, since, gone, "bob", "bob_channel", first[uuid])
 	}
 	last := int64(0)
 	for _, step := range []struct {
@@ -80,17 +80,17 @@ func changelogScript(t *testing.T, s *fsmtest.State) {
 		{"rename while unlisted", change(other, VideoChange{Name: ptr("Second")}), nil},
 		{"make it private", change(other, VideoChange{Privacy: ptr(Private)}), nil},
 		{"make it public again", change(other, VideoChange{Privacy: ptr(Public)}), []News{of(11, other, 11, false)}},
-		{"another channel", change(other, VideoChange{ChannelID: &gigs.ID}), []News{{12, other, 11, false, "bob", "gigs", 2}}},
+		{"another channel", change(other, VideoChange{ChannelID: &gigs.ID}), []News{entry(12, other, 11, false, "bob", "gigs", 2)}},
 		// A follower that has known the video since entry 2, and missed its first removal, must get
 		// this entry too.
 		{"the channel is gone", func() error { return second(c.DeleteChannel(ctx, "gigs")) }, []News{
-			{13, other, 2, true, "bob", "gigs", 2}, {14, "actor/gigs", 0, true, "", "gigs", 0},
+			entry(13, other, 2, true, "bob", "gigs", 2), entry(14, "actor/gigs", 0, true, "", "gigs", 0),
 		}},
-		{"another account", change(replay, VideoChange{ChannelID: &root.ID}), []News{{15, replay, 9, false, "root", "root_channel", 9}}},
+		{"another account", change(replay, VideoChange{ChannelID: &root.ID}), []News{entry(15, replay, 9, false, "root", "root_channel", 9)}},
 		{"the account is gone", func() error { return second(c.DeleteUser(ctx, bobs.UserID)) }, []News{
-			of(16, main, 1, true), {17, "actor/bob_channel", 0, true, "", "bob_channel", 0}, {18, "actor/bob", 0, true, "bob", "", 0},
+			of(16, main, 1, true), entry(17, "actor/bob_channel", 0, true, "", "bob_channel", 0), entry(18, "actor/bob", 0, true, "bob", "", 0),
 		}},
-		{"the replay is gone", func() error { return second(c.DeleteVideo(ctx, replay)) }, []News{{19, replay, 9, true, "root", "root_channel", 9}}},
+		{"the replay is gone", func() error { return second(c.DeleteVideo(ctx, replay)) }, []News{entry(19, replay, 9, true, "root", "root_channel", 9)}},
 	} {
 		s.Advance(time.Minute)
 		if err := step.do(); err != nil {
@@ -140,9 +140,13 @@ func TestChangelogBeforeMigration(t *testing.T) {
 	}
 	var want []News
 	for i, uuid := range []string{changelogIDs[2], changelogIDs[3], changelogIDs[0]} {
-		want = append(want, News{int64(i + 1), uuid, int64(i + 1), false, "root", "root_channel", int64(i + 1)})
+		want = append(want, entry(int64(i+1), uuid, int64(i+1), false, "root", "root_channel", int64(i+1)))
 	}
 	if got := changesAfter(t, c, 0); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v; want %+v", got, want)
 	}
+}
+
+func entry(seq int64, video string, since int64, gone bool, account, channel string, first int64) News {
+	return News{Seq: seq, Video: video, Since: since, Gone: gone, Account: account, Channel: channel, First: first}
 }
