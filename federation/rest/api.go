@@ -39,6 +39,7 @@ type API struct {
 	certified    certifiedNames
 	liveCaptions captionLanguages // nil without UseLiveCaptions
 	grants       *grants.Registry // has no kinds without UseGrants
+	awaitCut     cutFinder        // nil without UseCuts
 
 	passwordHashSlots *api.Slots // limits concurrent hashing of video passwords
 	signupLimiter     addressLimiter

@@ -12,7 +12,6 @@ import (
 	"shoal/federation/rest/shape"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
-	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 
@@ -106,22 +105,6 @@ func replayPrivacy(b *shape.LiveChange, streamPrivacy catalog.Privacy) (catalog.
 // replayStatus describes how the privacy of a stream's next replay relates to the stream's privacy.
 func replayStatus(v *catalog.Video) shape.ReplayStatus {
 	return shape.ReplayStatus{ReplayFollowsStream: !v.Live.ReplayExplicit, ReplayMorePublic: v.ReplayMorePublic()}
-}
-
-// endInterruptedIfMorePublic ends an interrupted broadcast before a permanent stream becomes more
-// public. A broadcast is interrupted when its encoder has disconnected, and the owner then
-// considers it over. If it stayed open, its media and its replay would get the new privacy.
-func (c *call) endInterruptedIfMorePublic(newPrivacy *catalog.Privacy) error {
-	v := &c.Video
-	if newPrivacy == nil || v.Live == nil || !v.Live.Permanent || !newPrivacy.MorePublicThan(v.Privacy) {
-		return nil
-	}
-	err := c.api.Lives.EndInterrupted(c.Context(), v.LiveID())
-	if errors.Is(err, broadcast.ErrUnconfirmed) {
-		return api.CodeErrorf(http.StatusServiceUnavailable, "broadcast_unconfirmed",
-			"The privacy was not changed, because the node that receives this stream has not confirmed whether it is still live. Try again in a moment.")
-	}
-	return err
 }
 
 // valueOr returns *p, or fallback if p is nil.

@@ -96,7 +96,7 @@ func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 	if err := c.addThumbnailChange(&change, &b.VideoText, c.Video.UUID); err != nil {
 		return None{}, err
 	}
-	if err := c.endInterruptedIfMorePublic(change.Privacy); err != nil {
+	if err := c.protectEarlierPart(change.Privacy, valueOr(b.OpenEarlierPart, false)); err != nil {
 		return None{}, err
 	}
 	if change.ChannelID != nil {

@@ -69,6 +69,6 @@ func (n *Node) endBroadcast(ctx context.Context, id media.LiveID, session string
 	status, _ := n.Lives.Get(id)
 	isRunning := status.State.IsOpen() && status.Session == session
 	if isRunning && !n.Lives.HasSource(id) && !n.Lives.HasFallback(id) {
-		_ = n.Lives.End(ctx, id) // the job's next attempt tries again
+		_ = n.Lives.EndAutomatically(ctx, id) // the job's next attempt tries again
 	}
 }

@@ -195,7 +195,9 @@ func (r *privacyRun) create(v *modelVideo) *modelVideo {
 
 func (r *privacyRun) setPrivacy(v *modelVideo, p privacyLevel) {
 	r.t.Logf("set %s to %v", v.title, p)
-	r.anyNode().mustCall(http.MethodPut, "/api/v1/videos/"+v.uuid, privacyFields(p), nil)
+	fields := privacyFields(p)
+	fields["openEarlierPart"] = true // TestPrivacyOfEarlierPart covers the default
+	r.anyNode().mustCall(http.MethodPut, "/api/v1/videos/"+v.uuid, fields, nil)
 	v.setPrivacy(p)
 	r.checkWithReplay(v)
 }

@@ -77,6 +77,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 		return nil, err
 	}
 	api.UseLiveCaptions(n.captions.Languages)
+	api.UseCuts(n.controller.AwaitCut)
 	api.UseTalks(n.newGuestTalks())
 	api.UseGrants(n.grants)
 	api.UseListeners(rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: n.cfg.TLS.LocalCA})

@@ -93,6 +93,7 @@ func commands(version string) *state.Registry {
 	catalog.RegisterDeletions(reg)
 	withdrawals.Register(reg)
 	catalog.RegisterFormerOwners(reg)
+	catalog.RegisterAudienceMarks(reg)
 	markEssential(reg)
 	return reg
 }

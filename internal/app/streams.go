@@ -60,6 +60,7 @@ type streams struct {
 	library         *library.Library
 	languages       languages.Register
 	register        *register.Register // persists streams and broadcasts
+	talkHolds       *talks.Holds
 	talkStarter     *talks.Starter
 	legacyTalks     *legacytalks.Service
 	recorder        replay.Recorder
@@ -98,12 +99,16 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	if err != nil {
 		return nil, err
 	}
+	n.talkHolds, err = talks.OpenHolds(n.cfg.Data, n.library, n.log)
+	if err != nil {
+		return nil, err
+	}
 	n.buildBroadcasts(languageStore)
 	if err := n.attachCalendar(ctx); err != nil {
 		return nil, err
 	}
 	n.attachCaptions()
-	n.talkStarter = n.newTalkStarter()
+	n.talkStarter = talks.NewStarter(talks.StarterOptions{Store: n.register.Talks, Lives: n.lives, Holds: n.talkHolds})
 	n.source = relay.Source{
 		Lives: n.hub, Gate: lookup.Gate{Library: n.library},
 		Capacity: relay.Capacity{Reserve: n.capacity.AdmitViewer, Sent: &n.capacity.Sent, ReserveCPU: n.capacity.ReserveCPU},
@@ -185,7 +190,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		Config: n.cfg.Broadcast, Hub: n.hub, Claims: n.claims, Recorder: n.recorder, HasMemory: n.capacity.AdmitStream,
 		Register: n.languages, HasFallback: station.HasFallback(n.stations), BreakTimeout: n.languages.BreakTimeout,
 		PausedBroadcast: breaks.PausedBroadcast(n.settings),
-		NewCutter:       n.newCutter, InUnrecordedTalk: n.library.InUnrecordedTalk, TalkStart: n.library.TalkStart,
+		NewCutter:       n.newCutter, InUnrecordedTalk: n.library.InUnrecordedTalk, TalkHolds: n.talkHolds, NextSegment: n.claims.NextSegment,
 		OnAir: func(s broadcast.Status) {
 			if n.relay != nil {
 				defer n.relay.StartDelay(s.ID)

@@ -6,7 +6,6 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/event/program"
-	"shoal/internal/event/talks"
 	"shoal/internal/network/forward"
 	"shoal/internal/storage/legacytalks"
 )
@@ -15,21 +14,13 @@ import (
 func (n *streams) attachTalks() *program.Routes {
 	routes := program.NewRoutes(program.Options{
 		Store: n.register.Talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
+		Held: n.talkHolds.Talk, Receives: n.lives.IsLocal,
 	})
 	n.mount(routes)
+	n.serve(task("unrecorded talks", n.talkStarter.Run))
 	n.serve(task("postponed talks", n.legacyTalks.ReleaseHeld))
 	n.serve(task("talks during an upgrade", n.legacyTalks.RecordDuringUpgrade))
 	return routes
-}
-
-func (n *streams) newTalkStarter() *talks.Starter {
-	return talks.NewStarter(talks.StarterOptions{
-		Store:       n.register.Talks,
-		Lives:       n.lives,
-		Hub:         n.hub,
-		Library:     n.library,
-		NextSegment: n.claims.NextSegment,
-	})
 }
 
 func (n *streams) newLegacyTalks() *legacytalks.Service {

@@ -33,6 +33,7 @@ var harmlessToUndo = map[string]string{
 	"catalog.secret.delete-retired":   "the key was already retired, and expires again",
 	"catalog.session.withhold":        "a restore makes the replay of every open broadcast private, and a finished one has its audience",
 	"talks.session.hold":              "likewise",
+	"catalog.audience.mark":           "likewise",
 	"copies.recording.forget":         "it only announces a deletion that has its own command",
 	"members.absent.remove":           "a restore founds a new cluster",
 	"members.authority.replace":       "likewise",

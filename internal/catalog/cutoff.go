@@ -46,6 +46,7 @@ type Cutoff struct {
 
 	firstBuffered, firstRecorded uint64 // see FirstSegment
 	firstKept                    uint64 // see FirstKept
+	audienceStart                uint64 // see AudienceStart
 	talkStart                    uint64 // see TalkStart
 	plansUnrecorded              bool   // the program has a talk that must not be recorded
 }
@@ -53,6 +54,9 @@ type Cutoff struct {
 // FirstKept returns the first segment after the last talk that must not be recorded. Earlier media
 // may be played live, but nothing of it may be kept, not even a thumbnail.
 func (c Cutoff) FirstKept() uint64 { return c.firstKept }
+
+// AudienceStart returns the segment at which CloseEarlierPart last cut the latest broadcast, or 0.
+func (c Cutoff) AudienceStart() uint64 { return c.audienceStart }
 
 // TalkStart returns the segment at which the crew last started or finished a talk, or 0.
 func (c Cutoff) TalkStart() uint64 { return c.talkStart }
@@ -63,8 +67,8 @@ func (c Cutoff) TalkStart() uint64 { return c.talkStart }
 func (c Cutoff) ForbidsThumbnail() bool { return c.plansUnrecorded || c.firstKept > 0 }
 
 // FirstSegment returns the lowest media sequence numbers that a stream may serve from memory and
-// from its recordings. Earlier segments were split off into a replay (see RollOver) that the
-// stream's viewers are no longer allowed to watch.
+// from its recordings. Earlier segments were meant for another audience (see CloseEarlierPart), or
+// were split off into a replay (see RollOver) that the stream's viewers may no longer watch.
 func (c Cutoff) FirstSegment() (buffered, recorded uint64) { return c.firstBuffered, c.firstRecorded }
 
 // LastWithheld returns the latest epoch whose media may not be served.
@@ -102,6 +106,12 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 		if err != nil {
 			return Cutoff{}, err
 		}
+		cut.audienceStart, err = audienceStart(ctx, q, v.ID)
+		if err != nil {
+			return Cutoff{}, err
+		}
+		cut.firstBuffered = cut.audienceStart
+		cut.firstRecorded = max(cut.firstRecorded, cut.audienceStart)
 		for _, r := range replays {
 			if r.withdrawn() {
 				cut.firstBuffered = max(cut.firstBuffered, r.nextSegment)

@@ -241,3 +241,10 @@ func (*updateUser) Declare() effect.Declaration {
 	return effect.Online(effect.Account, effect.Sometimes)
 }
 func (*addViews) Declare() effect.Declaration { return effect.Online(effect.Log, effect.Never) }
+
+func (c *markAudience) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Stream, Withdraws: effect.Always, Offline: &effect.Offline{
+		Target:    effect.Target{UUID: &c.Video},
+		Unguarded: true,
+	}}
+}

@@ -15,6 +15,7 @@ const (
 	// EndUnknown is the reason of an open session, and of most sessions that 0.4.0 or older ended.
 	EndUnknown         EndReason = ""
 	EndByOrganizer     EndReason = "organizer"
+	EndAutomatic       EndReason = "automatic"       // a calendar or another setting ended it
 	EndEncoderStopped  EndReason = "encoder-stopped" // the encoder disconnected cleanly
 	EndSourceLost      EndReason = "source-lost"     // the source disappeared and did not return
 	EndDurationLimit   EndReason = "duration-limit"

@@ -16,6 +16,19 @@ type audience struct {
 // creates a replay calls it, with the session as it was before that command. Other code only records
 // the facts that it reads. Released commands depend on it, so a new rule needs a new table.
 func replayAudience(ctx context.Context, q state.Querier, stream *Video, s *Session) (audience, error) {
+	viewers, err := chosenAudience(ctx, q, stream, s)
+	if err != nil {
+		return viewers, err
+	}
+	earlier, err := earlierAudiences(ctx, q, s.UUID)
+	for _, limit := range earlier {
+		viewers = viewers.within(limit)
+	}
+	return viewers, err
+}
+
+// chosenAudience is replayAudience without the limits of CloseEarlierPart.
+func chosenAudience(ctx context.Context, q state.Querier, stream *Video, s *Session) (audience, error) {
 	private := audience{privacy: Private}
 	withheld, err := isWithheld(ctx, q, s.UUID)
 	if err != nil || withheld {

@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -75,6 +76,37 @@ func TestReplayPrivacy(t *testing.T) {
 	p.Click("#replay-warning button")
 	p.Wait(waitTimeout, sameAsStream+` && !`+warning)
 	awaitPlayback(t, p, 2)
+
+	// The studio asks before the running stream becomes more public.
+	setPrivacy := func(privacy string) {
+		t.Helper()
+		p.Click("#tab-settings")
+		p.Do(fill("#basics-form", map[string]string{"privacy": privacy}))
+		submit(p, "#basics-form")
+	}
+	wantReplays := func(n int) {
+		t.Helper()
+		p.Wait(waitTimeout, formResult("#basics-form", "Saved."))
+		p.Wait(waitTimeout, fmt.Sprintf(`fetch('/api/v1/users/me/videos?isLive=false').then((r) => r.json())
+			.then((list) => list.total === %d && list.data.every((v) => v.privacy.id === %d))`, n, private))
+	}
+	setPrivacy("4")
+	p.Wait(waitTimeout, visible("#earlier-dialog"))
+	saveScreenshot(t, p, "earlier-part")
+	for _, finding := range browser.Eval[[]string](p, audit) {
+		t.Error(finding)
+	}
+	p.Click("#earlier-dialog .close")
+	p.Wait(waitTimeout, `!document.querySelector('#basics-form [aria-disabled=true]')`)
+	wantPrivateReplay()
+	setPrivacy("4")
+	p.Click("#earlier-closed")
+	wantReplays(1)
+	setPrivacy("2")
+	p.Click("#earlier-open")
+	wantReplays(1)
+	setPrivacy("3") // a restriction needs no question
+	wantReplays(1)
 	stop()
 	p.Wait(waitTimeout, state+` === 'replay'`)
 	if got := get(t, n.URL+"/api/v1/videos/"+uuid).StatusCode; got != http.StatusUnauthorized {

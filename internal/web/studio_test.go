@@ -146,7 +146,7 @@ func TestStudio(t *testing.T) {
 		if s.count(upload) != 0 {
 			t.Error("a frame of a password-protected stream was uploaded")
 		}
-		s.root.put("/videos/"+uuid, object{"privacy": public})
+		s.root.put("/videos/"+uuid, object{"privacy": public, "openEarlierPart": true})
 		var poster string
 		eventually(t, func() string {
 			if poster = s.root.get("/shoal/lives/" + uuid).text("poster"); strings.HasSuffix(poster, "-0.jpg") {

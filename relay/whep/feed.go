@@ -30,6 +30,7 @@ type frame struct {
 	pts      time.Duration // presentation time on the feed's timeline
 	keyframe bool
 	epoch    media.Epoch // set for video frames only
+	segment  uint64      // likewise
 	payloads [][]byte
 }
 
@@ -125,7 +126,7 @@ func (f *feed) writeVideo(t *media.Track, c *media.Chunk) {
 	for s := range c.Samples() {
 		f.publish(&frame{
 			kind: media.Video, pts: f.offset + media.TicksToDuration(s.PTS, c.Timescale), keyframe: c.Independent,
-			epoch: c.Epoch, payloads: packetize(params, s.Payload, c.Independent),
+			epoch: c.Epoch, segment: c.Segment, payloads: packetize(params, s.Payload, c.Independent),
 		})
 	}
 }

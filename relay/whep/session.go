@@ -113,8 +113,10 @@ func (sess *session) run() {
 		}
 		return
 	}
-	// The buffered video may belong to an earlier, private broadcast.
-	if len(gop) > 0 && sess.server.opts.Source.Gate.AdmitEpoch(sess.request.Stream, gop[0].epoch, false) {
+	// The buffered video may have been meant for a smaller audience.
+	gate, stream := sess.server.opts.Source.Gate, sess.request.Stream
+	first, _ := relay.FirstSegment(gate, stream)
+	if len(gop) > 0 && gop[0].segment >= first && gate.AdmitEpoch(stream, gop[0].epoch, false) {
 		sess.startedAt, sess.startPTS, sess.startEdge = time.Now(), gop[0].pts, gop[len(gop)-1].pts
 		for _, f := range gop {
 			sess.send(f)

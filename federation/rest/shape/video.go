@@ -168,6 +168,8 @@ type VideoChange struct {
 	VideoText
 	Name      *string `json:"name" rule:"line,min=3,max=120"`
 	ChannelID *int64  `json:"channelId" rule:"min=1"`
+	// OpenEarlierPart is Shoal's own field.
+	OpenEarlierPart *bool `json:"openEarlierPart" doc:"When a running stream becomes more public, also give the new audience what it has broadcast so far. By default that part cannot be rewound, and becomes a replay with the old privacy."`
 }
 
 // Description is a video's full description.

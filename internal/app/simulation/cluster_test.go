@@ -54,6 +54,8 @@ type cluster struct {
 	links    []link
 	// isolateAt is a kind of command. The next node to propose one is isolated just before.
 	isolateAt string
+	// refusesPresses keeps every node from storing the start of a talk.
+	refusesPresses atomic.Bool
 }
 
 // link is an open connection.

@@ -111,9 +111,11 @@ func (n *node) start() {
 	}, log)
 	claims := session.New(session.Options{Proposer: p, Reader: n.db, Self: n.id, Log: log, Peers: p, Certain: p.barrier, Folder: folder})
 	reg := register.New(p.catalog, p.replicas, register.Options{Talks: p.talks, LengthFrom: p.replicas.LengthFrom})
+	holds, err := talks.OpenHolds(n.data, p.library, log)
+	c.must(err)
 	p.lives = broadcast.New(broadcast.Options{
 		Config: broadcast.Config{Grace: grace, Takeover: 3 * time.Second}, Hub: hub, Register: reg, Claims: claims,
-		InUnrecordedTalk: p.library.InUnrecordedTalk, TalkStart: p.library.TalkStart,
+		InUnrecordedTalk: p.library.InUnrecordedTalk, TalkHolds: holds, NextSegment: claims.NextSegment,
 		Delays: delays{p}, OnAir: func(s broadcast.Status) { p.relay.StartDelay(s.ID) },
 		Recorder: observedRecorder{replay.Recorder{Store: store, Replicas: p.replicas, Catalog: p.catalog, Log: log}, c.ledger},
 		NewCutter: func(id media.LiveID, e media.Epoch, at media.Position, out broadcast.Output) broadcast.Cutter {
@@ -130,12 +132,13 @@ func (n *node) start() {
 		ReplayName: func(context.Context, string) string { return "" }, OnVideo: func(string) {},
 	}
 	p.store = store
-	p.starter = talks.NewStarter(talks.StarterOptions{Store: p.talks, Lives: p.lives, Hub: hub, Library: p.library, NextSegment: claims.NextSegment})
+	p.starter = talks.NewStarter(talks.StarterOptions{Store: talks.New(pressProposer{queue, c}, queue), Lives: p.lives, Holds: holds})
 	claims.SetLocal(p.lives)
 	ctx, cancel := context.WithCancel(context.Background())
 	p.cancel = cancel
 	c.change(func() { n.process = p })
 	c.must(p.lives.Recover(ctx))
+	p.running.Go(func() { p.starter.Run(ctx) })
 	p.running.Go(func() { _ = pending.Run(ctx, queueNode{process: p}, func(string) bool { return false }) })
 	for _, run := range []func(context.Context) error{
 		p.lives.Run, p.replicas.Run, limits.Run, store.Run, func(ctx context.Context) error { return claims.Run(ctx, log) },

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -9,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"shoal/cluster/state"
+	"shoal/internal/event/talks"
 	"shoal/internal/live"
 	"shoal/internal/media"
 )
@@ -66,6 +69,14 @@ func TestTakeoverInheritsUnrecordedTalk(t *testing.T) {
 		disks.watch(2 * time.Second)
 		r.connect(shadow)
 		disks.watch(10 * time.Second)
+		for _, n := range r.nodes[:2] { // no node has the flagged media anymore
+			n.kill()
+		}
+		for _, n := range r.nodes[:2] {
+			n.start()
+		}
+		r.connect(shadow)
+		disks.watch(10 * time.Second)
 		if s, _ := shadow.process.lives.Get(r.stream.LiveID()); s.Recording.Err == nil {
 			t.Errorf("the status does not say that recording is paused: %+v", s.Recording)
 		}
@@ -76,6 +87,69 @@ func TestTakeoverInheritsUnrecordedTalk(t *testing.T) {
 			t.Errorf("the next talk is not being recorded: %+v", s.Recording)
 		}
 	})
+}
+
+// TestUnstoredPressStopsRecording starts an unrecorded talk whose mark can be neither committed nor
+// queued.
+func TestUnstoredPressStopsRecording(t *testing.T) {
+	restart := func(r *room) {
+		r.venue.kill()
+		r.venue.start()
+		r.connect(r.venue)
+	}
+	for name, tt := range map[string]struct {
+		fault  func(*room)
+		stores bool // the mark, once that is possible
+	}{
+		"no fault": {fault: func(*room) {}, stores: true},
+		"restart":  {fault: restart, stores: true},
+		"restart with a full disk": {fault: func(r *room) {
+			r.must(os.Truncate(filepath.Join(r.venue.data, "unrecorded-talk."+r.stream.UUID), 0))
+			restart(r)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				r := newRoom(t)
+				disks := &diskWatcher{room: r, nodes: map[uint32]map[string]bool{}}
+				disks.press(r.venue, "one")
+				r.connect(r.venue)
+				disks.watch(10 * time.Second)
+				r.refusesPresses.Store(true)
+				r.presses = append(r.presses, press{talk: talkNamed("secret"), at: time.Now()})
+				err := r.venue.process.starter.Start(t.Context(), &r.stream, talkNamed("secret"))
+				if !errors.Is(err, talks.ErrHeld) {
+					t.Errorf("the press returned %v, want ErrHeld", err)
+				}
+				disks.watch(8 * time.Second)
+				tt.fault(r)
+				disks.watch(8 * time.Second)
+				r.refusesPresses.Store(false)
+				disks.watch(8 * time.Second)
+				program, err := r.nodes[0].process.talks.Get(t.Context(), r.stream.ID)
+				if err != nil || program.InUnrecordedTalk() != tt.stores {
+					t.Errorf("another node has the current talk %+v (%v)", program.Now, err)
+				}
+				disks.press(r.venue, "two")
+				disks.watch(15 * time.Second)
+				r.play("")
+				r.verifyTalks()
+			})
+		})
+	}
+}
+
+// pressProposer fails like a full queue while cluster.refusesPresses is set.
+type pressProposer struct {
+	state.Proposer
+	cluster *cluster
+}
+
+func (p pressProposer) Propose(ctx context.Context, cmd state.Command) (any, error) {
+	if p.cluster.refusesPresses.Load() {
+		return nil, errNoQuorum
+	}
+	return p.Proposer.Propose(ctx, cmd)
 }
 
 // diskWatcher searches all files of all nodes for a room's frames.

@@ -267,3 +267,13 @@ func (l *Library) TalkStart(id media.LiveID) uint64 {
 	}
 	return e.cutoff.TalkStart()
 }
+
+// AudienceStart returns a stream's catalog.Cutoff.AudienceStart, or the highest number if the catalog
+// cannot be read.
+func (l *Library) AudienceStart(id media.LiveID) uint64 {
+	e, err := l.lookup(string(id))
+	if err != nil {
+		return math.MaxUint64
+	}
+	return e.cutoff.AudienceStart()
+}

@@ -141,7 +141,7 @@ func (s *Service) endBroadcast(ctx context.Context, id media.LiveID) {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout) // the end continues in the background
 	defer cancel()
 	s.opts.Log.Info("ending a scheduled broadcast", "stream", id)
-	err := s.opts.Lives.End(ctx, id)
+	err := s.opts.Lives.EndAutomatically(ctx, id)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, broadcast.ErrNotRunning) {
 		s.opts.Log.Warn("failed to end a scheduled broadcast; retrying", "stream", id, "error", err)
 	}

@@ -98,7 +98,7 @@ func (a API) listChannels(c *api.Call, q *channelsQuery, _ *api.None) (audioChan
 	}
 	reply.Channels = append(reply.Channels, a.channel(language{Code: roomCode}, rules.LiveID(), query))
 	for _, l := range snap.byParent[id] {
-		stream := l.onAirID(lastWithheld)
+		stream := a.Register.Store.onAirID(l, lastWithheld)
 		if reply.Preview {
 			stream = l.offAirID()
 		}

@@ -10,6 +10,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"strconv"
 	"sync/atomic"
 
 	"github.com/google/uuid"
@@ -48,13 +49,6 @@ type language struct {
 	parentKey string
 }
 
-// onAirID returns the ID of the language's stream while its parent is on the air. It changes
-// whenever the parent withholds a broadcast, so that the audio of that broadcast, which may still be
-// in any node's memory, cannot be requested anymore.
-func (l language) onAirID(lastWithheld media.Epoch) media.LiveID {
-	return l.streamID(lastWithheld.String())
-}
-
 func (l language) offAirID() media.LiveID { return l.streamID("rehearsal") }
 
 func (l language) streamID(variant string) media.LiveID {
@@ -84,6 +78,17 @@ func NewStore(r state.Reader, settings *streamconfig.Store, lib *library.Library
 	s := &Store{reader: r, settings: settings, library: lib}
 	lib.Attached = s.accessRules
 	return s
+}
+
+// onAirID returns the ID of a language's stream while its parent is on the air. It changes whenever
+// the parent withholds a broadcast or the earlier part of one, so that the audio of that time, which
+// may still be in any node's memory, cannot be requested anymore.
+func (s *Store) onAirID(l language, lastWithheld media.Epoch) media.LiveID {
+	variant := lastWithheld.String()
+	if start := s.library.AudienceStart(l.parent); start > 0 {
+		variant += "/" + strconv.FormatUint(start, 10)
+	}
+	return l.streamID(variant)
 }
 
 // load returns the current snapshot. It is not nil, even with an error.
@@ -160,7 +165,7 @@ func (s *Store) accessRules(ctx context.Context, id media.LiveID) (catalog.Video
 		return catalog.Video{}, err
 	}
 	lastWithheldHere, err := s.library.LastWithheldHere(l.parent)
-	isOnAir := id == l.onAirID(lastWithheld) || id == l.onAirID(lastWithheldHere)
+	isOnAir := id == s.onAirID(l, lastWithheld) || id == s.onAirID(l, lastWithheldHere)
 	switch {
 	case err != nil:
 		return catalog.Video{}, err

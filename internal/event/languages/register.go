@@ -68,7 +68,7 @@ func (r Register) current(ctx context.Context, l language) (broadcast.Live, erro
 	}
 	live := liveOf(l.offAirID(), l.parent, parent.Name+" ("+l.Code+")")
 	if parent.RehearsalOf == "" && r.isOpen(l.parent) {
-		live.ID = l.onAirID(lastWithheld)
+		live.ID = r.Store.onAirID(l, lastWithheld)
 	}
 	live.Owner, live.Limits.BitRate = parent.Owner, parent.Limits.BitRate
 	return live, nil
@@ -89,7 +89,7 @@ func (r Register) BreakTimeout(ctx context.Context, id media.LiveID) (time.Durat
 		return r.Rehearsals.BreakTimeout(ctx, id)
 	}
 	_, lastWithheld, err := r.Store.library.Stream(l.parent)
-	if err != nil || id != l.onAirID(lastWithheld) || !r.isOpen(l.parent) {
+	if err != nil || id != r.Store.onAirID(l, lastWithheld) || !r.isOpen(l.parent) {
 		return 0, catalog.IgnoreNotFound(err)
 	}
 	return math.MaxInt64 / 2, nil

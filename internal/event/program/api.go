@@ -5,6 +5,7 @@ package program
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/event/talks"
+	"shoal/internal/media"
 	"shoal/internal/sys/keyed"
 )
 
@@ -25,6 +27,10 @@ type Options struct {
 	Store *talks.Store
 	// Start starts a talk in a stream, or finishes the current one if the talk is zero.
 	Start func(context.Context, *catalog.Video, talks.Talk) error
+	// Held returns the unrecorded talk that was started on this node but is not stored yet, or nil.
+	Held func(stream int64) *talks.Talk
+	// Receives reports whether this node is a stream's ingest node.
+	Receives func(media.LiveID) bool
 	// Forward passes a request to the stream's ingest node, and reports whether that is another node.
 	Forward func(*api.Call) (bool, error)
 	// Index returns the version of the replicated state.
@@ -118,8 +124,16 @@ func (r *Routes) importOperation(id, path string, access api.Access) api.Operati
 	}
 }
 
-func (r *Routes) load(c *api.Call) (*snapshot, error) {
-	return r.cache.get(c.Context(), r.o.Store, c.Video.ID, r.o.Index())
+// load returns a stream's program. A held talk is the current one, although it has no mark.
+func (r *Routes) load(ctx context.Context, stream int64) (*snapshot, error) {
+	held := r.o.Held(stream) // first, because a hold ends when its mark is stored
+	p, err := r.cache.get(ctx, r.o.Store, stream, r.o.Index())
+	if err != nil || held == nil {
+		return p, err
+	}
+	p = new(*p)
+	p.SetCurrent(held)
+	return p, nil
 }
 
 func (r *Routes) current(c *api.Call, _, _ *api.None) (Current, error) {
@@ -128,7 +142,7 @@ func (r *Routes) current(c *api.Call, _, _ *api.None) (Current, error) {
 
 // Current returns a stream's current and next talk. It does not check access.
 func (r *Routes) Current(ctx context.Context, stream int64) (Current, error) {
-	p, err := r.cache.get(ctx, r.o.Store, stream, r.o.Index())
+	p, err := r.load(ctx, stream)
 	if err != nil {
 		return Current{}, err
 	}
@@ -146,7 +160,7 @@ func withoutAbstract(t *talks.Talk) *talks.Talk {
 }
 
 func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
-	p, err := r.load(c)
+	p, err := r.load(c.Context(), c.Video.ID)
 	if err != nil {
 		return talkList{}, err
 	}
@@ -189,10 +203,34 @@ func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, 
 	}
 	if body.Revision != 0 || len(body.Talks) > 0 {
 		if err := r.o.Store.Save(c.Context(), c.Video.ID, body.Revision, body.Talks); err != nil {
-			return talkList{}, err
+			return talkList{}, cmp.Or(r.stopRecordingIfMarked(c, body.Talks), err)
 		}
 	}
 	return r.list(c, nil, nil)
+}
+
+// stopRecordingIfMarked follows an edit that could not be saved. If that marks the running talk as
+// DoNotRecord, recording stops all the same.
+func (r *Routes) stopRecordingIfMarked(c *api.Call, edited []talks.Talk) error {
+	p, err := r.load(context.WithoutCancel(c.Context()), c.Video.ID)
+	if err != nil || p.Now == nil || p.Now.DoNotRecord || !r.o.Receives(c.Video.LiveID()) {
+		return err
+	}
+	for _, talk := range edited {
+		if talk.ID == p.Now.ID && talk.DoNotRecord {
+			return r.startTalk(c, talk)
+		}
+	}
+	return nil
+}
+
+func (r *Routes) startTalk(c *api.Call, talk talks.Talk) error {
+	err := r.o.Start(c.Context(), &c.Video, talk)
+	if errors.Is(err, talks.ErrHeld) {
+		return api.CodeErrorf(http.StatusServiceUnavailable, "talk_not_saved",
+			"Recording has stopped, but the change could not be saved yet. Shoal keeps trying. If a server restarts, check that this talk is still the current one.")
+	}
+	return err
 }
 
 // normalize validates and sorts a program, and gives new talks an ID.
@@ -230,7 +268,7 @@ func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, er
 	if err := admit(c, r.changes); err != nil {
 		return talkList{}, err
 	}
-	p, err := r.load(c)
+	p, err := r.load(c.Context(), c.Video.ID)
 	if err != nil {
 		return talkList{}, err
 	}
@@ -240,7 +278,7 @@ func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, er
 	} else if body.Talk != "" {
 		return talkList{}, api.Invalid("talk", "is not in the program")
 	}
-	if err := r.o.Start(c.Context(), &c.Video, talk); err != nil {
+	if err := r.startTalk(c, talk); err != nil {
 		return talkList{}, err
 	}
 	return r.list(c, nil, nil)

@@ -8,7 +8,7 @@ import (
 // RegisterEndings adds the rules by which the end of a broadcast finishes its talk. Register and
 // catalog.RegisterOutcomes must be called first.
 func RegisterEndings(reg *state.Registry) {
-	reg.AddSchema(state.Schema{Package: "talk_endings", Steps: []string{endings}})
+	reg.AddSchema(state.Schema{Package: "talk_endings", Steps: []string{endings, unrecordedEndings}})
 }
 
 // endings finishes a talk in the transaction that ends or begins a session, so that the next
@@ -43,6 +43,28 @@ CREATE TRIGGER talk_finished_by_absence BEFORE INSERT ON session BEGIN
 	INSERT INTO talk_mark (video_id, number, segment, talk, title, unrecorded)
 	SELECT a.video_id, a.number + 1, 0, '', '', 0 FROM talk_on_air a CROSS JOIN session_outcome o ON o.session = a.session
 	WHERE a.video_id = NEW.video_id AND (
+		o.reason <> '` + string(catalog.EndNodeUnreachable) + `' AND NEW.start_at > max(a.start_at, a.end_at) + o.overrun + 30 * 60000
+		OR o.reason IN ('` + string(catalog.EndNodeUnreachable) + `', '` + string(catalog.EndSourceLost) + `')
+			AND a.began_session AND NEW.start_at > a.start_at + 8 * 3600000);
+END;`
+
+// unrecordedEndings is schema version 2. Of all ends of a broadcast, only a person's End stream
+// finishes an unrecorded talk, because nothing else shows that the speaker has stopped.
+const unrecordedEndings = `
+DROP TRIGGER talk_finished_by_end;
+CREATE TRIGGER talk_finished_by_end AFTER UPDATE OF reason ON session_outcome WHEN NEW.reason <> OLD.reason BEGIN
+	INSERT INTO talk_mark (video_id, number, segment, talk, title, unrecorded)
+	SELECT video_id, number + 1, 0, '', '', 0 FROM talk_on_air
+	WHERE video_id = (SELECT video_id FROM session WHERE uuid = NEW.session) AND session = NEW.session
+		AND (NEW.reason = '` + string(catalog.EndByOrganizer) + `'
+			OR NEW.reason IN ('` + string(catalog.EndEncoderStopped) + `', '` + string(catalog.EndAutomatic) + `') AND NOT unrecorded);
+END;
+
+DROP TRIGGER talk_finished_by_absence;
+CREATE TRIGGER talk_finished_by_absence BEFORE INSERT ON session BEGIN
+	INSERT INTO talk_mark (video_id, number, segment, talk, title, unrecorded)
+	SELECT a.video_id, a.number + 1, 0, '', '', 0 FROM talk_on_air a CROSS JOIN session_outcome o ON o.session = a.session
+	WHERE a.video_id = NEW.video_id AND NOT a.unrecorded AND (
 		o.reason <> '` + string(catalog.EndNodeUnreachable) + `' AND NEW.start_at > max(a.start_at, a.end_at) + o.overrun + 30 * 60000
 		OR o.reason IN ('` + string(catalog.EndNodeUnreachable) + `', '` + string(catalog.EndSourceLost) + `')
 			AND a.began_session AND NEW.start_at > a.start_at + 8 * 3600000);

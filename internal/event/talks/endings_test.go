@@ -98,15 +98,16 @@ func TestTalkAfterEnd(t *testing.T) {
 	}{
 		{name: "End stream", reason: catalog.EndByOrganizer},
 		{name: "End stream, next day", reason: catalog.EndByOrganizer, offAir: day},
+		{name: "scheduled end", reason: catalog.EndAutomatic, unrecorded: true},
 		{name: "encoder restarted", reason: catalog.EndEncoderStopped, offAir: time.Minute, unrecorded: true},
-		{name: "encoder stopped, next day", reason: catalog.EndEncoderStopped, offAir: day},
+		{name: "encoder stopped, next day", reason: catalog.EndEncoderStopped, offAir: day, unrecorded: true},
 		{name: "short outage", reason: catalog.EndSourceLost, length: time.Hour, offAir: 29 * time.Minute, recorded: true, unrecorded: true},
-		{name: "long outage", reason: catalog.EndSourceLost, offAir: 31 * time.Minute},
-		{name: "switched off overnight", reason: catalog.EndSourceLost, length: 14 * time.Hour, offAir: time.Minute},
+		{name: "long outage", reason: catalog.EndSourceLost, offAir: 31 * time.Minute, unrecorded: true},
+		{name: "switched off overnight", reason: catalog.EndSourceLost, length: 14 * time.Hour, offAir: time.Minute, unrecorded: true},
 		{name: "duration limit", reason: catalog.EndDurationLimit, length: day, recorded: true, unrecorded: true},
 		{name: "board without its line", reason: catalog.EndNodeUnreachable, offAir: time.Hour, unrecorded: true},
-		{name: "board gone, next day", reason: catalog.EndNodeUnreachable, offAir: day},
-		{name: "ended by an older release, next day", reason: catalog.EndUnknown, offAir: day},
+		{name: "board gone, next day", reason: catalog.EndNodeUnreachable, offAir: day, unrecorded: true},
+		{name: "ended by an older release, next day", reason: catalog.EndUnknown, offAir: day, unrecorded: true},
 	} {
 		for talk, continues := range map[string]bool{"recorded": tt.recorded, "unrecorded": tt.unrecorded} {
 			t.Run(tt.name+"/"+talk, func(t *testing.T) {
@@ -177,7 +178,7 @@ func TestReasonArrivesLate(t *testing.T) {
 		r.end(session, catalog.EndByOrganizer)
 		r.check(next, "unrecorded")
 	})
-	t.Run("the half hour counts from the real end", func(t *testing.T) {
+	t.Run("the encoder had stopped", func(t *testing.T) {
 		r, session := abandoned(t, "unrecorded")
 		r.wait(45 * time.Minute)
 		r.end(session, catalog.EndEncoderStopped)

@@ -72,7 +72,19 @@ type audience struct {
 // audienceOf returns a replay's audience. The time between talks is private only because it is of no
 // interest, so it has the audience of the room's other replays until someone changes its privacy.
 func audienceOf(ctx context.Context, q state.Querier, replay string) (audience, error) {
-	const isInterval = `coalesce(m.talk, '') = '' AND v.access = 0`
+	isInterval := `coalesce(m.talk, '') = '' AND v.access = 0`
+	session, err := state.One(ctx, q, "session of a replay", errNoCut, state.ScanColumn[string],
+		`SELECT uuid FROM session WHERE replay = ? AND replay <> ''`, replay)
+	if err != nil {
+		return audience{}, err
+	}
+	isClosed, err := catalog.IsEarlierPart(ctx, q, session)
+	if err != nil {
+		return audience{}, err
+	}
+	if isClosed { // the room had a smaller audience than it has at the session's end
+		isInterval = `false`
+	}
 	return state.One(ctx, q, "audience of a replay", errNoCut, func(r state.Row) (a audience, err error) {
 		err = r.Scan(&a.privacy, &a.account, &a.passwords, &a.unrecorded)
 		return a, err

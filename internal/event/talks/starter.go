@@ -2,26 +2,32 @@ package talks
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/library"
-	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 )
 
-// startTimeout limits a press. It leaves time to give up on a dead line and queue the mark.
-const startTimeout = 10 * time.Second
+const (
+	// startTimeout limits a press. It leaves time to give up on a dead line and queue the mark.
+	startTimeout = 10 * time.Second
+	// retryTimeout limits a later attempt to store a press, because new presses wait for it.
+	retryTimeout  = 3 * time.Second
+	retryInterval = 3 * time.Second
+)
+
+// ErrHeld means that this node has stopped recording for a talk, but could not store that yet.
+var ErrHeld = errors.New("recording has stopped, but the start of the talk is not stored")
 
 // StarterOptions holds a Starter's dependencies. All fields are required.
 type StarterOptions struct {
-	Store   *Store
-	Lives   *broadcast.Lives
-	Hub     *live.Hub
-	Library *library.Library
-	// NextSegment returns the media sequence number at which a stream without a source would continue.
-	NextSegment func(context.Context, media.LiveID) (uint64, error)
+	Store *Store
+	Lives *broadcast.Lives
+	Holds *Holds
 }
 
 // Starter starts talks on a stream's ingest node. It is safe for concurrent use.
@@ -36,46 +42,104 @@ func NewStarter(o StarterOptions) *Starter {
 }
 
 // Start starts a talk at the stream's current segment, or finishes the current talk if talk is zero.
-// Recording stops at once for an unrecorded talk, although its mark can take seconds.
+//
+// Recording stops at once for an unrecorded talk. If its mark cannot be stored, the error is ErrHeld,
+// and recording stays stopped until the next press while Run tries again.
 func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk Talk) error {
+	id, holds := stream.LiveID(), s.opts.Holds
 	if talk.DoNotRecord {
-		resume := s.opts.Library.SuspendRecording(stream.LiveID())
+		resume := holds.library.SuspendRecording(id) // finding the position can take seconds
 		defer resume()
 	}
 	ctx = context.WithoutCancel(ctx) // the press counts even if the browser gives up
-	at, err := s.position(ctx, stream.LiveID())
-	if err != nil {
-		return err
+	at, positionErr := s.position(ctx, id)
+	previous := holds.get(id)
+	held := previous
+	if talk.DoNotRecord {
+		held = holds.add(id, &talk, at.Next+1) // the latest that an earlier press can have marked
 	}
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
+	if previous != nil && previous.Talk != nil {
+		// Moving on would publish what was recorded of a talk that was marked while it ran.
+		if _, err := s.forbidIfRunning(ctx, stream.ID, previous.Talk.ID); err != nil {
+			return fmt.Errorf("%w: %w", ErrHeld, err)
+		}
+	}
+	err := positionErr
+	if err == nil {
+		err = s.store(ctx, stream, talk, at)
+	}
+	if err != nil && talk.DoNotRecord {
+		return fmt.Errorf("%w: %w", ErrHeld, err)
+	}
+	holds.release(id, held)
+	return err
+}
+
+// store adds a talk's mark, unless the talk is already running.
+func (s *Starter) store(ctx context.Context, stream *catalog.Video, talk Talk, at Position) error {
+	if talk.DoNotRecord {
+		if isRunning, err := s.forbidIfRunning(ctx, stream.ID, talk.ID); isRunning || err != nil {
+			return err
+		}
+	}
 	return s.opts.Store.Start(ctx, stream, talk, at)
 }
 
-// position reports how far a stream has come.
+// forbidIfRunning marks a talk as DoNotRecord in the program if it is being recorded, and reports
+// whether it is. That also makes the recorded part private.
+func (s *Starter) forbidIfRunning(ctx context.Context, stream int64, talk string) (bool, error) {
+	p, err := s.opts.Store.Get(ctx, stream)
+	if err != nil || p.Now == nil || p.Now.ID != talk || p.Now.DoNotRecord {
+		return false, err
+	}
+	p.Talks[p.index(talk)].DoNotRecord = true
+	return true, s.opts.Store.Save(ctx, stream, p.Revision, p.Talks)
+}
+
+// Run stores the marks of held talks, and ends each hold that is no longer needed, until ctx ends.
+func (s *Starter) Run(ctx context.Context) {
+	holds := s.opts.Holds
+	hasHolds := func() bool { return len(holds.list()) > 0 }
+	for range retry.WhileBusy(ctx, retryInterval, hasHolds, holds.added) {
+		for id, held := range holds.list() {
+			s.settle(ctx, id, held)
+		}
+	}
+}
+
+// settle ends a hold if its talk gets a mark now, or if the crew has moved on at another node.
+func (s *Starter) settle(ctx context.Context, id media.LiveID, held *hold) {
+	s.turn <- struct{}{}
+	defer func() { <-s.turn }()
+	holds := s.opts.Holds
+	stream, _, err := holds.library.Stream(id)
+	if errors.Is(err, catalog.ErrNotFound) || holds.library.TalkStart(id) > held.After {
+		holds.release(id, held)
+		return
+	}
+	if err != nil || held.Talk == nil || holds.get(id) != held {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
+	defer cancel()
+	at, err := s.position(ctx, id)
+	if err == nil {
+		err = s.store(ctx, &stream, *held.Talk, at)
+	}
+	if err == nil {
+		holds.release(id, held)
+	}
+}
+
 func (s *Starter) position(ctx context.Context, id media.LiveID) (Position, error) {
-	status, ok := s.opts.Lives.Get(id)
-	if !ok || !status.State.IsOpen() {
-		return Position{}, nil
+	at, err := s.opts.Lives.Position(ctx, id)
+	if at.Session == "" {
+		return Position{}, err
 	}
-	at := Position{Session: status.Session, CutsOffline: s.opts.Lives.Queue.AcceptsSessions()}
-	var window *live.Window
-	stream, ok := s.opts.Hub.Stream(id)
-	if ok {
-		window = stream.Window(media.Main)
-	}
-	if window == nil { // as after a restart
-		next, err := s.opts.NextSegment(ctx, id)
-		at.Current, at.Next = next, next
-		return at, err
-	}
-	last := window.Last()
-	at.Current, at.Next = last.Number, last.Number+1
-	idle := status.State != broadcast.Running || s.opts.Lives.IsPaused(id)
-	if last.Complete && idle {
-		at.Current = at.Next
-	}
-	return at, nil
+	cutsOffline := s.opts.Lives.Queue.AcceptsSessions()
+	return Position{Session: at.Session, Current: at.Current, Next: at.Next, CutsOffline: cutsOffline}, err
 }

@@ -37,6 +37,14 @@ type Program struct {
 // InUnrecordedTalk reports whether the current talk must not be recorded.
 func (p *Program) InUnrecordedTalk() bool { return p.Now != nil && p.Now.DoNotRecord }
 
+// SetCurrent makes a talk the current one, as its mark would.
+func (p *Program) SetCurrent(talk *Talk) {
+	p.Now, p.Next = talk, nil
+	if next := p.index(talk.ID) + 1; next < len(p.Talks) {
+		p.Next = &p.Talks[next]
+	}
+}
+
 func (p *Program) index(id string) int {
 	return slices.IndexFunc(p.Talks, func(t Talk) bool { return t.ID == id })
 }

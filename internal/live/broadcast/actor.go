@@ -62,7 +62,7 @@ type actor struct {
 	playedShow     bool          // the last source was a fallback that played a show
 	pausedAt       time.Time     // when the broadcast was last seen paused
 	hadNoMedia     bool          // the stream had carried no media when the last encoder connected
-	decidedEpoch   media.Epoch   // of the last ended session that had not inherited an unrecorded talk
+	decidedEpoch   media.Epoch   // of the last ended session, whose unrecorded flags this node has set
 
 	wasShed atomic.Bool // the last source was disconnected for lack of memory
 
@@ -96,7 +96,6 @@ func (a *actor) status() Status {
 		s.Scheduled, s.Filler = s.Fallback && a.session.planned, a.session.request.isFiller()
 	}
 	stream, recording := a.stream, a.recording
-	inUnknownTalk := a.session != nil && a.session.talk.inherited.Load()
 	a.mu.Unlock()
 	s.Info = live.Info{Live: a.id}
 	if stream != nil {
@@ -104,7 +103,7 @@ func (a *actor) status() Status {
 	}
 	if recording != nil {
 		s.Recording = RecordingStatus{true, recording.Progress()}
-		if inUnknownTalk {
+		if holds := a.lives.TalkHolds; holds != nil && holds.InUnknownTalk(a.id) {
 			s.Recording.Err = errUnknownTalk
 		}
 	}
@@ -336,9 +335,7 @@ func (a *actor) sessionEnded(s *Session, departure DisconnectReason) {
 	}
 	now := time.Now()
 	a.session = nil
-	if !s.talk.inherited.Load() {
-		a.decidedEpoch = s.epoch
-	}
+	a.decidedEpoch = s.epoch
 	a.delivered.extend(s.delivered)
 	a.vitals.Disconnected(now, departure != Lost)
 	a.sourceLost = departure == Lost

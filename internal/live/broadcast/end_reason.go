@@ -10,4 +10,8 @@ const (
 	ReasonLost          EndReason = "lost"      // the encoder did not reconnect
 	ReasonDurationLimit EndReason = "longest"   // the duration limit was reached
 	ReasonEndedByUser   EndReason = "organizer" // a user ended it
+	ReasonAutomatic     EndReason = "automatic" // see Lives.EndAutomatically
 )
+
+// isRequested reports whether the end came from outside the broadcast.
+func (r EndReason) isRequested() bool { return r == ReasonEndedByUser || r == ReasonAutomatic }

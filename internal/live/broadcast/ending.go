@@ -87,7 +87,7 @@ func (a *actor) end(ctx context.Context, reason EndReason) error {
 		return err
 	}
 	a.adoptRollover(ctx)
-	if s != nil && reason == ReasonEndedByUser {
+	if s != nil && reason.isRequested() {
 		s.drain(ctx)
 	} else if s != nil {
 		s.evict(ctx, time.Second)

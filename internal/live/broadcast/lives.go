@@ -41,9 +41,12 @@ type Options struct {
 	// InUnrecordedTalk reports whether a stream is in a talk that must not be recorded. It is called
 	// for every frame. May be nil.
 	InUnrecordedTalk func(media.LiveID) bool
-	// TalkStart returns the segment at which the crew last started or finished a talk. May be nil,
-	// and needs InUnrecordedTalk.
-	TalkStart func(media.LiveID) uint64
+	// TalkHolds keeps the unrecorded talks that are not committed. May be nil, and needs
+	// InUnrecordedTalk.
+	TalkHolds TalkHolds
+	// NextSegment returns the media sequence number at which a stream without a source would
+	// continue. Only Position needs it.
+	NextSegment func(context.Context, media.LiveID) (uint64, error)
 	// OnAir is called when a broadcast or rehearsal begins or resumes, before its first chunk. It
 	// must not block. May be nil.
 	OnAir func(Status)
@@ -299,6 +302,16 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 // continues in the background. End returns ErrNotRunning if there is no broadcast, and a
 // RemoteNodeError if another node is responsible for it.
 func (l *Lives) End(ctx context.Context, id media.LiveID) error {
+	return l.end(ctx, id, ReasonEndedByUser)
+}
+
+// EndAutomatically is End for when nobody has pressed End stream. A talk that must not be recorded
+// then continues in the next broadcast.
+func (l *Lives) EndAutomatically(ctx context.Context, id media.LiveID) error {
+	return l.end(ctx, id, ReasonAutomatic)
+}
+
+func (l *Lives) end(ctx context.Context, id media.LiveID, reason EndReason) error {
 	if err := l.takeOverEarly(ctx, id); err != nil {
 		return err
 	}
@@ -322,7 +335,7 @@ func (l *Lives) End(ctx context.Context, id media.LiveID) error {
 	done := make(chan error, 1)
 	go func() {
 		defer l.background.Done()
-		done <- a.end(l.workCtx, ReasonEndedByUser)
+		done <- a.end(l.workCtx, reason)
 	}()
 	select {
 	case err := <-done:

@@ -93,7 +93,7 @@ func (a *actor) checkMayEnd(ctx context.Context, reason EndReason) error {
 	if isQuorumError(err) {
 		epoch, err = a.claimAfterRestart(ctx, c, owner, err)
 	}
-	if uncommitted && reason == ReasonEndedByUser && errors.Is(err, state.ErrNoQuorum) {
+	if uncommitted && reason.isRequested() && errors.Is(err, state.ErrNoQuorum) {
 		return nil // the broadcast began here before a restart, and no other node knows of it
 	}
 	refused := errors.Is(err, errOwnerAlive) || errors.Is(err, ErrSuperseded)

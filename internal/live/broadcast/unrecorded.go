@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"shoal/internal/media"
@@ -15,25 +14,28 @@ import (
 // words may still be in the encoder.
 const lastWordsMargin = time.Second
 
-var errUnknownTalk = errors.New("another server was receiving a talk that must not be recorded: start the current talk under Talks")
+var errUnknownTalk = errors.New("a talk that must not be recorded may still be running: start the current talk under Talks")
+
+// TalkHolds suspends recording for the unrecorded talks whose start is not committed.
+type TalkHolds interface {
+	// Inherit reports that another node has flagged a stream's segments as unrecorded, from first on.
+	Inherit(id media.LiveID, first uint64)
+	// InUnknownTalk reports whether recording is suspended for a talk that this node cannot name.
+	InUnknownTalk(media.LiveID) bool
+}
 
 // talkFlag decides which of a session's frames must not be recorded. The encoder's goroutine owns it.
 type talkFlag struct {
 	room   media.LiveID // the stream that has the program
 	inTalk bool         // as of the last frame
 	until  time.Time    // end of the margin after the last unrecorded talk
-
-	// inherited is set while the session continues an unrecorded talk that another node started but
-	// did not commit. Any goroutine may read it.
-	inherited     atomic.Bool
-	inheritedFrom uint64 // the first segment of that talk that is in memory
 }
 
 // initTalkFlag must be called before the session's first frame.
 func (s *Session) initTalkFlag(ctx context.Context, settings *Live) {
 	s.talk.room = cmp.Or(settings.LanguageOf, settings.ID)
 	w := s.stream.Window(media.Main)
-	if !s.resumed || w == nil || settings.leavesNoRecord() || s.actor.lives.TalkStart == nil {
+	if !s.resumed || w == nil || settings.leavesNoRecord() || s.actor.lives.TalkHolds == nil {
 		return
 	}
 	s.actor.mu.Lock()
@@ -42,18 +44,14 @@ func (s *Session) initTalkFlag(ctx context.Context, settings *Live) {
 	if isOwnDecision || !w.Last().Unrecorded || s.actor.isDropout(ctx, w.Last()) {
 		return
 	}
+	var first uint64
 	for _, segment := range slices.Backward(w.Retained()) {
 		if !segment.Unrecorded {
 			break
 		}
-		s.talk.inheritedFrom = segment.Number
+		first = segment.Number
 	}
-	s.talk.inherited.Store(!s.talk.isKnownTo(s.actor.lives))
-}
-
-// isKnownTo reports whether this node has the start of the inherited talk, or a later change of talk.
-func (f *talkFlag) isKnownTo(l *Lives) bool {
-	return l.InUnrecordedTalk(f.room) || l.TalkStart(f.room) >= f.inheritedFrom
+	s.actor.lives.TalkHolds.Inherit(s.talk.room, first)
 }
 
 // isUnrecorded reports whether a frame that arrives now must not be recorded.
@@ -65,9 +63,6 @@ func (s *Session) isUnrecorded(now time.Time) bool {
 	if flag.inTalk {
 		flag.until = now.Add(lastWordsMargin)
 	}
-	if flag.inherited.Load() && flag.isKnownTo(lives) {
-		flag.inherited.Store(false)
-	}
-	flag.inTalk = flag.inherited.Load() || lives.InUnrecordedTalk(flag.room)
+	flag.inTalk = lives.InUnrecordedTalk(flag.room)
 	return flag.inTalk || now.Before(flag.until)
 }

@@ -13,6 +13,7 @@ var endReasons = map[broadcast.EndReason]catalog.EndReason{
 	broadcast.ReasonLost:          catalog.EndSourceLost,
 	broadcast.ReasonDurationLimit: catalog.EndDurationLimit,
 	broadcast.ReasonEndedByUser:   catalog.EndByOrganizer,
+	broadcast.ReasonAutomatic:     catalog.EndAutomatic,
 }
 
 // endReason returns the reason that the catalog stores for the end of a broadcast.

@@ -24,6 +24,7 @@ const maxShowLength = 48 * time.Hour
 // RolloverCatalog is what Rollovers needs in addition to Catalog.
 type RolloverCatalog interface {
 	CanRollOver(ctx context.Context) (bool, error)
+	AudienceCut(ctx context.Context, session string) (uint64, error)
 	RollOver(ctx context.Context, r catalog.Rollover) (*catalog.Video, error)
 	Session(ctx context.Context, uuid string) (catalog.Session, error)
 }
@@ -78,6 +79,24 @@ func (r *Rollovers) Policy(ctx context.Context, id media.LiveID) (policy broadca
 		}
 	}
 	return policy, nil
+}
+
+// PendingCut implements broadcast.Rollovers. A recording is cut at each talk, and where its stream
+// became more public.
+func (r *Rollovers) PendingCut(ctx context.Context, session string) (*broadcast.Cut, error) {
+	var cut *broadcast.Cut
+	if talks := r.Register.Talks; talks != nil {
+		atTalk, err := talks.PendingCut(ctx, session)
+		if err != nil {
+			return nil, err
+		}
+		cut = (*broadcast.Cut)(atTalk)
+	}
+	segment, err := r.Catalog.AudienceCut(ctx, session)
+	if segment > 0 && (cut == nil || segment < cut.Segment) {
+		cut = &broadcast.Cut{Segment: segment}
+	}
+	return cut, err
 }
 
 // SeparatesFallback implements broadcast.SourceCuts.

@@ -7,9 +7,10 @@
 //   - "end-interrupted UUID" ends it unless its encoder is connected.
 //   - "expel UUID" disconnects the stream's encoder.
 //   - "health UUID" returns the stream's health as JSON.
+//   - "position UUID" returns the stream's broadcast.Position as JSON.
 //   - "empty" waits until the node has no broadcasts and no unreplicated recordings.
 //
-// Except for health, the reply is "done", "none" if the stream was not live, or an error message.
+// Except for health and position, the reply is "done", "none" if the stream was not live, or an error message.
 package remote
 
 import (
@@ -50,6 +51,8 @@ var (
 // Lives is the part of *broadcast.Lives that a Controller extends to the whole cluster.
 type Lives interface {
 	End(context.Context, media.LiveID) error
+	EndAutomatically(context.Context, media.LiveID) error
+	Position(context.Context, media.LiveID) (broadcast.Position, error)
 	Expel(context.Context, media.LiveID) error // disconnects the stream's encoder
 	Get(media.LiveID) (broadcast.Status, bool)
 	Running() []broadcast.Status
@@ -134,7 +137,9 @@ func (ctl *Controller) requestEndInterrupted(ctx context.Context, id media.LiveI
 		}
 		// The ingest node is unreachable or runs an older release. Use this node's view.
 	}
-	return ctl.endUnlessRunning(ctx, id, ctl.End)
+	return ctl.endUnlessRunning(ctx, id, func(ctx context.Context, id media.LiveID) error {
+		return ctl.forwardIfRemote(ctx, "end", id, ctl.Lives.EndAutomatically(ctx, id))
+	})
 }
 
 func (ctl *Controller) endUnlessRunning(ctx context.Context, id media.LiveID, end func(context.Context, media.LiveID) error) error {
@@ -236,6 +241,12 @@ func (ctl *Controller) Serve(_ string, stream net.Conn) {
 		_ = c.Send(ctl.localHealth(media.LiveID(target))) // the other node reports a missing reply
 		return
 	}
+	if op == positionRequest {
+		if at, err := ctl.Lives.Position(ctx, media.LiveID(target)); err == nil {
+			_ = c.Send(at)
+		}
+		return
+	}
 	if op == "empty" { // draining can take hours, so it runs until the requester disconnects
 		_ = stream.SetReadDeadline(time.Time{})
 		closed := make(chan struct{})
@@ -269,7 +280,7 @@ func (ctl *Controller) execute(ctx context.Context, op, target string) error {
 	case op == "end":
 		return ctl.Lives.End(ctx, id)
 	case op == "end-interrupted":
-		return ctl.endUnlessRunning(ctx, id, ctl.Lives.End)
+		return ctl.endUnlessRunning(ctx, id, ctl.Lives.EndAutomatically)
 	case op == "expel":
 		return ctl.Lives.Expel(ctx, id)
 	}

@@ -25,11 +25,21 @@ type scriptedLives struct {
 	err     error
 	calls   []string
 	pending atomic.Int32
+
+	position func() broadcast.Position
 }
 
 func (l *scriptedLives) End(_ context.Context, id media.LiveID) error {
 	l.calls = append(l.calls, "end "+string(id))
 	return l.err
+}
+
+func (l *scriptedLives) EndAutomatically(ctx context.Context, id media.LiveID) error {
+	return l.End(ctx, id)
+}
+
+func (l *scriptedLives) Position(context.Context, media.LiveID) (broadcast.Position, error) {
+	return l.position(), l.err
 }
 
 func (l *scriptedLives) Expel(_ context.Context, id media.LiveID) error {
@@ -172,6 +182,39 @@ func TestEndInterruptedNeedsConfirmation(t *testing.T) {
 			if confirmed := err == nil; confirmed != tc.confirmed {
 				t.Errorf("%s: got error %v", tc.name, err)
 			}
+		})
+	}
+}
+
+func TestAwaitCut(t *testing.T) {
+	running := func(next, keyframe uint64) broadcast.Position {
+		return broadcast.Position{Session: "s", Current: next - 1, Next: next, Keyframe: keyframe}
+	}
+	for name, tc := range map[string]struct {
+		positions []broadcast.Position // the last one repeats
+		err       error
+		want      uint64
+	}{
+		"next keyframe":    {positions: []broadcast.Position{running(9, 5), running(10, 5), running(11, 9), running(14, 12)}, want: 12},
+		"no keyframe":      {positions: []broadcast.Position{running(9, 5), running(10, 5), running(11, 5)}, want: 10},
+		"no media":         {positions: []broadcast.Position{{Session: "s", Current: 10, Next: 10}}, want: 10},
+		"node fails":       {positions: []broadcast.Position{running(10, 5)}, err: errors.New("no claim")},
+		"node has lost it": {positions: []broadcast.Position{{}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				calls := 0
+				owner := &scriptedLives{err: tc.err, position: func() broadcast.Position {
+					calls++
+					return tc.positions[min(calls, len(tc.positions))-1]
+				}}
+				client := clientOf(New(owner, Options{Self: "b"}))
+				client.Lives.(*scriptedLives).status.State = broadcast.Running
+				got, _, err := client.AwaitCut(t.Context(), stream)
+				if got != tc.want || errors.Is(err, broadcast.ErrUnconfirmed) != (tc.want == 0) {
+					t.Errorf("AwaitCut = %d, %v; want %d", got, err, tc.want)
+				}
+			})
 		})
 	}
 }

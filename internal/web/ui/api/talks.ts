@@ -10,6 +10,9 @@ export type Cut = Reply<"getCut">;
 
 export const maxTalks = 120;
 
+/** In ms. The node needs this long to find out that it cannot store a change, and to say so. */
+const patience = 30_000;
+
 const base = (stream: string) => path`/api/v1/shoal/lives/${stream}/talks`;
 
 export function getProgram(stream: string, videoFileToken?: string): Promise<Program> {
@@ -21,12 +24,12 @@ export function getCurrentTalk(stream: string, videoFileToken?: string): Promise
 }
 
 export function saveProgram(stream: string, revision: number, talks: Talk[]): Promise<Program> {
-  return call("PUT", base(stream), { json: { revision, talks } });
+  return call("PUT", base(stream), { json: { revision, talks }, patience });
 }
 
 /** An empty ID finishes the current talk. */
 export function startTalk(stream: string, talk: string): Promise<Program> {
-  return call("PUT", `${base(stream)}/now`, { json: { talk } });
+  return call("PUT", `${base(stream)}/now`, { json: { talk }, patience });
 }
 
 export function readProgramFile(file: Blob, dates: Query<"readProgram">): Promise<ImportedProgram> {

@@ -111,10 +111,12 @@ export interface VideoChange {
   downloadEnabled?: boolean;
   commentsPolicy?: number;
   channelId?: number;
+  openEarlierPart?: boolean;
 }
 
 export function changeVideo(ref: string, change: VideoChange): Promise<void> {
-  return call("PUT", path`/api/v1/videos/${ref}`, { json: change });
+  // Making a running stream more public waits for its next keyframe.
+  return call("PUT", path`/api/v1/videos/${ref}`, { json: change, ...(change.privacy && { patience: 30_000 }) });
 }
 
 export function deleteVideo(ref: string): Promise<void> {

@@ -6,26 +6,31 @@ import { PrivacyChoice } from "../choices.ts";
 import { find } from "../dom.ts";
 import { field, onSubmit } from "../form.ts";
 import { addDefaultLink } from "../sharing/default-link.ts";
+import { askAboutEarlierPart, isMorePublic } from "./earlier-part.ts";
+import { isOpen } from "./status.ts";
 
 export class Basics {
   private readonly form = find<HTMLFormElement>("#basics-form");
   private readonly name = field(this.form, "name");
   private readonly who = new PrivacyChoice(this.form, privacy.private, false);
   private live: Live | undefined;
+  private running = false;
 
   /** @param refresh reloads the studio's data and links */
   constructor(refresh: () => Promise<unknown>) {
     onSubmit(this.form, {
       send: async () => {
-        if (this.live) await this.save(this.live);
+        if (this.live && !(await this.save(this.live))) return undefined;
         await refresh();
+        return "form.saved";
       },
-      done: "form.saved",
     });
   }
 
   /** A field keeps what was typed until its value changes on the server. */
-  show({ live, declared }: Studio): void {
+  show(studio: Studio): void {
+    const { live, declared } = studio;
+    this.running = isOpen(studio);
     this.form.hidden = declared;
     if (live.name !== this.live?.name) this.name.value = live.name;
     if (live.privacy && live.privacy !== this.live?.privacy) {
@@ -35,18 +40,24 @@ export class Basics {
     this.live = live;
   }
 
-  private async save(live: Live): Promise<void> {
+  /** Resolves to false if the owner cancels. */
+  private async save(live: Live): Promise<boolean> {
     const name = this.name.value.trim();
     const who = this.who.value;
     const videoPasswords = this.who.typed();
     // Resending an unchanged privacy could undo a restriction that someone else has just made.
     const changesAccess = who !== live.privacy || videoPasswords !== undefined;
+    const widens = this.running && live.privacy && isMorePublic(who, live.privacy);
+    const earlierPart = widens ? await askAboutEarlierPart() : "closed";
+    if (!earlierPart) return false;
     await changeVideo(live.uuid, {
       name,
       ...(changesAccess && { privacy: who }),
       ...(videoPasswords && { videoPasswords }),
+      ...(earlierPart === "open" && { openEarlierPart: true }),
     });
     this.who.saved();
     if (changesAccess && who === privacy.public) await addDefaultLink(live.uuid, name, who).catch(console.warn);
+    return true;
   }
 }

@@ -1,0 +1,54 @@
+package app_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestHeldTalkAfterRestart restarts a node that has noted an unrecorded talk, but could not store its
+// start. The node does not try again, so the next press finds the hold.
+func TestHeldTalkAfterRestart(t *testing.T) {
+	for name, tt := range map[string]struct{ file, path, shows, replays string }{
+		"next talk": {
+			file: `{"talk": {"id": "secret", "doNotRecord": true}, "after": 100}`,
+			path: "/api/v1/shoal/lives/UUID/talks/now", shows: `"now":{"id":"secret"`,
+			replays: "private[doors] Talk one[doors one] Talk three[three]",
+		},
+		"running talk": {
+			file: `{"talk": {"id": "one", "doNotRecord": true}, "after": 100}`,
+			path: "/api/v1/shoal/lives/UUID/talks/now", shows: `"doNotRecord":true},"next":{"id":"two"`,
+			replays: "private[doors] private[doors one] Talk three[three]",
+		},
+		"full disk": {
+			path: "/api/v1/shoal/studio/UUID", shows: "must not be recorded may still be running",
+			replays: "private[doors] Talk one[doors one] Talk three[three]",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runRadio(t, func(t *testing.T, node *radio) {
+				r := newTalkRoom(node)
+				r.say("doors", 3)
+				r.press("one")
+				r.say("doors", 4)
+				r.say("one", 10)
+				r.must(os.WriteFile(filepath.Join(r.cfg.Data, "unrecorded-talk."+r.uuid), []byte(tt.file), 0o600))
+				r.powerCut(time.Second)
+				r.source = r.connect(r.key, true)
+				r.say("secret", 10)
+				if got := r.call("GET", strings.Replace(tt.path, "UUID", r.uuid, 1), "", nil); !strings.Contains(got, tt.shows) {
+					t.Errorf("the crew gets %s, want %s", got, tt.shows)
+				}
+				r.press("three")
+				r.say("three", 15)
+				r.end()
+				r.expect(tt.replays)
+				if left, _ := filepath.Glob(filepath.Join(r.cfg.Data, "unrecorded-talk.*")); left != nil {
+					t.Errorf("%v is left", left)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,172 @@
+package talks
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"shoal/internal/catalog/library"
+	"shoal/internal/media"
+	"shoal/internal/sys/atomicfile"
+)
+
+// holdFilePrefix, followed by a stream's ID, names the file of a hold.
+const holdFilePrefix = "unrecorded-talk."
+
+// A hold stands for an unrecorded talk that has no mark yet. It is immutable.
+type hold struct {
+	// Talk is nil if another node started the talk, or if the disk had no room for the details.
+	Talk *Talk `json:"talk"`
+	// After is the last segment whose mark does not end the hold.
+	After uint64 `json:"after"`
+
+	resume func()
+}
+
+// Holds keeps this node from recording the unrecorded talks that have no mark, until the crew moves on.
+//
+// Each hold is a file, so that it outlasts a restart. The file's name alone is enough, because an
+// empty file can be created even on a full disk. Holds is safe for concurrent use.
+type Holds struct {
+	dir     string
+	library *library.Library
+	log     *slog.Logger
+	added   chan struct{}
+
+	fileMu sync.Mutex // held while a file is changed
+	mu     sync.Mutex
+	all    map[media.LiveID]*hold
+}
+
+// OpenHolds loads the holds in the directory dir. It must be called before any broadcast resumes.
+func OpenHolds(dir string, lib *library.Library, log *slog.Logger) (*Holds, error) {
+	files, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, fmt.Errorf("look for unrecorded talks: %w", err)
+	}
+	h := &Holds{dir: dir, library: lib, log: log, added: make(chan struct{}, 1), all: map[media.LiveID]*hold{}}
+	for _, file := range files {
+		if id, ok := strings.CutPrefix(file.Name(), holdFilePrefix); ok {
+			h.load(media.LiveID(id))
+		}
+	}
+	return h, nil
+}
+
+func (h *Holds) path(id media.LiveID) string { return filepath.Join(h.dir, holdFilePrefix+string(id)) }
+
+func (h *Holds) load(id media.LiveID) {
+	var saved hold
+	text, err := os.ReadFile(h.path(id))
+	if err == nil {
+		err = json.Unmarshal(text, &saved)
+	}
+	if err != nil {
+		saved = hold{After: h.library.TalkStart(id)}
+	}
+	saved.resume = h.library.SuspendRecording(id)
+	h.all[id] = &saved
+}
+
+// Inherit implements broadcast.TalkHolds.
+func (h *Holds) Inherit(id media.LiveID, first uint64) {
+	isKnown := h.library.InUnrecordedTalk(id) || h.library.TalkStart(id) >= first
+	if !isKnown {
+		h.add(id, nil, first-1)
+	}
+}
+
+// InUnknownTalk implements broadcast.TalkHolds.
+func (h *Holds) InUnknownTalk(id media.LiveID) bool {
+	held := h.get(id)
+	return held != nil && held.Talk == nil
+}
+
+// Talk returns the talk for which the stream with the given video ID is held, or nil.
+func (h *Holds) Talk(stream int64) *Talk {
+	for id, held := range h.list() {
+		if v, ok := h.library.Video(string(id)); ok && v.ID == stream {
+			return held.Talk
+		}
+	}
+	return nil
+}
+
+func (h *Holds) get(id media.LiveID) *hold {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.all[id]
+}
+
+func (h *Holds) list() map[media.LiveID]*hold {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return maps.Clone(h.all)
+}
+
+// add replaces a stream's hold with one that no mark up to the given segment ends.
+func (h *Holds) add(id media.LiveID, talk *Talk, segment uint64) *hold {
+	resume := h.library.SuspendRecording(id)
+	held := &hold{Talk: talk, After: max(segment, h.library.TalkStart(id)), resume: resume}
+	h.mu.Lock()
+	replaced := h.all[id]
+	h.all[id] = held
+	h.mu.Unlock()
+	if replaced != nil {
+		replaced.resume()
+	}
+	h.save(id)
+	select {
+	case h.added <- struct{}{}:
+	default:
+	}
+	return held
+}
+
+// release ends a hold, unless it is nil or has been replaced.
+func (h *Holds) release(id media.LiveID, held *hold) {
+	h.mu.Lock()
+	isCurrent := held != nil && h.all[id] == held
+	if isCurrent {
+		delete(h.all, id)
+	}
+	h.mu.Unlock()
+	if isCurrent {
+		held.resume()
+		h.save(id)
+	}
+}
+
+// save brings a stream's file up to date.
+func (h *Holds) save(id media.LiveID) {
+	h.fileMu.Lock()
+	defer h.fileMu.Unlock()
+	err := writeHold(h.path(id), h.get(id))
+	err = errors.Join(err, atomicfile.Sync(h.dir))
+	if err != nil {
+		h.log.Warn("failed to save the state of an unrecorded talk", "live", id, "error", err)
+	}
+}
+
+// writeHold removes the file if held is nil. It writes in place, so that a failure leaves the file.
+func writeHold(path string, held *hold) error {
+	if held == nil {
+		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	}
+	text, err := json.Marshal(held)
+	if err != nil {
+		return err
+	}
+	err = os.WriteFile(path, text, 0o600)
+	return errors.Join(err, atomicfile.Sync(path))
+}
