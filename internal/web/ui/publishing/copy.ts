@@ -92,7 +92,7 @@ export function copyRow(
     send.hidden = !isAbsent && !(isActive && ["refused", "quota", "server_error"].includes(copy.reason));
     override.hidden = copy?.reason !== "board";
     replace.hidden = !isOutdated;
-    remove.hidden = !isActive || isMissed;
+    remove.hidden = !(isActive || mayBeOnlyCopy) || isMissed;
     dismiss.hidden = !isMissed;
     const isVideoGone = isMissed || isUnmatched;
     if (isVideoGone && title instanceof HTMLAnchorElement) title.removeAttribute("href");
