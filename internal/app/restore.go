@@ -78,7 +78,7 @@ func (n *services) attachBackups(ctx context.Context) error {
 	}
 	files := &backup.Routes{Write: write, Target: restoreTarget(n.cfg, n.opts.Version), Restart: n.requestRestart, IsNew: n.isNew}
 	n.backups = recovery.NewScheduler(store, recovery.Source{
-		Node: n.agent.ID(), Index: n.cluster.Index, IsNew: n.isNew, DiskErr: n.store.Err,
+		Node: n.agent.ID(), Index: n.cluster.Index, IsNew: n.isNew, DiskErr: n.store.Err, WorksOffline: n.queuesChanges,
 		Write: func(ctx context.Context, w io.Writer) error { return files.Write(ctx, w, false) },
 
 		Generation: n.cluster.Generation(),

@@ -163,7 +163,6 @@ func TestJoinKeepsOfflineWithdrawals(t *testing.T) {
 	})
 	kept, deleted := c.createStream(), c.createStream()
 	crew := logInAsRoot(t, &apptest.Node{URL: board.url("")})
-	crew.must("POST", "/backups", "", nil)
 	crew.await("replication", func() error { return crew.call("GET", "/../videos/"+deleted, "", nil) })
 	board.stop()
 	for range 5 {

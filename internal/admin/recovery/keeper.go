@@ -92,6 +92,13 @@ func (k *keeper) synchronize(ctx context.Context, backoff *retry.Backoff) time.D
 	return max(rest, backoff.Next())
 }
 
+// isNeeded includes the disk of a venue's board, which alone knows what was withdrawn offline since the
+// backup of any node.
+func (k *keeper) isNeeded() bool {
+	_, onDisk := k.location.(diskLocation)
+	return k.needed.Load() || onDisk && k.src.WorksOffline != nil && k.src.WorksOffline()
+}
+
 func (k *keeper) isOwn(list entry) bool { return list.node == k.src.Node }
 
 // isDiskAway reports whether the location is a missing or failed disk, which has its own alert.
@@ -103,7 +110,7 @@ func (k *keeper) isDiskAway() bool {
 // update stores the list if it has changed, and returns how long to rest.
 func (k *keeper) update(ctx context.Context) (rest time.Duration, err error) {
 	index := k.src.State.Reader.Index()
-	if !k.needed.Load() || index == k.scanned || k.isDiskAway() {
+	if !k.isNeeded() || index == k.scanned || k.isDiskAway() {
 		return 0, nil
 	}
 	start := time.Now()

@@ -44,7 +44,7 @@ func (s *Scheduler) syncDisk(ctx context.Context) {
 		}
 	}
 	k := s.keepers[0]
-	if !k.needed.Load() || !k.running.Load() {
+	if !k.isNeeded() || !k.running.Load() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)

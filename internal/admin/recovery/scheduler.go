@@ -32,6 +32,8 @@ type Source struct {
 	Write func(context.Context, io.Writer) error
 	// DiskErr returns an error while the recordings disk is missing or has failed.
 	DiskErr func() error
+	// WorksOffline, if set, reports whether the node accepts changes without quorum.
+	WorksOffline func() bool
 
 	Generation uint64              // the cluster's generation
 	State      restrictions.Target // includes the changes that wait for quorum
