@@ -419,57 +419,51 @@ type video struct{ media.Codec }
 func (video) Kind() media.Kind { return media.Video }
 func (video) Name() string     { return "H.264" }
 
-// spyCutter records the units that a cutter receives.
+// spyCutter records the payloads that a cutter receives.
 type spyCutter struct {
 	cutter
-	got *[]media.Unit
+	got *string
 }
 
 func (c *spyCutter) Unit(u media.Unit) error {
-	*c.got = append(*c.got, u)
+	*c.got += string(u.Payload)
 	return c.cutter.Unit(u)
 }
 
-func TestSettlingWaitsForKeyframeAndResetsClock(t *testing.T) {
+func TestSettlingStartsRunAtKeyframe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var cuts [][]media.Unit
+		var cuts []string
 		var epochs []media.Epoch
 		h := newClusterFixture(t, func(o *Options) {
 			o.NewCutter = func(_ media.LiveID, e media.Epoch, at media.Position, out Output) Cutter {
 				epochs = append(epochs, e)
-				cuts = append(cuts, nil)
+				cuts = append(cuts, "")
 				c := newCutter(id, e, at, out).(*cutter)
 				return &spyCutter{*c, &cuts[len(cuts)-1]}
 			}
 		})
 		h.reg.setRefusal(state.ErrUnavailable)
 		h.cluster.set(func() { h.cluster.lost = true })
-		s, err := h.lives.Publish(t.Context(), Request{Key: "secret"})
+		s, err := h.lives.Connect(t.Context(), Request{Key: "secret"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := s.Begin(media.Begin{Tracks: []media.Track{{ID: 1, Timescale: 90000, Codec: video{}}}}); err != nil {
+		encoder := &rehearsal{feed: s}
+		if err := errors.Join(s.Begin(videoRun), encoder.send("A")); err != nil {
 			t.Fatal(err)
 		}
-		feed := func(n int64, key bool) {
-			t.Helper()
-			if err := s.Unit(media.Unit{Track: 1, DTS: n * 90000, PTS: n*90000 + 3600, Key: key, Payload: []byte("x")}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		feed(100, true)
 		before, _ := h.lives.Get(id)
 		h.reg.setRefusal(nil)
 		h.cluster.set(func() { h.cluster.lost = false })
 		time.Sleep(3 * time.Second)
-		feed(101, false) // still in the provisional epoch
-		feed(102, true)
-		feed(103, false)
+		if err := encoder.send("bCd"); err != nil {
+			t.Fatal(err)
+		}
 		if want := []media.Epoch{{P: 1, Node: "a"}, {N: 1}}; !slices.Equal(epochs, want) {
 			t.Fatalf("epochs %v", epochs)
 		}
-		if len(cuts[0]) != 2 || len(cuts[1]) != 2 || cuts[1][0].DTS != 0 || cuts[1][0].PTS != 3600 || cuts[1][1].DTS != 90000 {
-			t.Errorf("cut %+v", cuts)
+		if want := []string{"Ab.", "Cd"}; !slices.Equal(cuts, want) {
+			t.Errorf("the epochs have the frames %q, want %q", cuts, want)
 		}
 		after, _ := h.lives.Get(id)
 		if !h.reg.has(before.Session) || after.Session != before.Session {

@@ -73,3 +73,13 @@ func (s *Session) countReceived(u *media.Unit) {
 
 // refusesMedia reports whether the server has ended the session and wants no more of its media.
 func (s *Session) refusesMedia() bool { return s.closedErr() != nil && !s.draining.Load() }
+
+// track returns the current run's track with the given ID, or nil.
+func (s *Session) track(id uint32) *media.Track {
+	for i := range s.run.Tracks {
+		if s.run.Tracks[i].ID == id {
+			return &s.run.Tracks[i]
+		}
+	}
+	return nil
+}

@@ -91,7 +91,10 @@ func (f *Feed) Split(canStart bool) (bool, error) {
 		return f.next != nil, err
 	}
 	since := current.skippingSince
-	f.stopsSkipping = !since.IsZero() && (canStart || now.Sub(since) > keyframeWait)
+	if since.IsZero() {
+		return current.isSwitchDue(canStart, now), nil
+	}
+	f.stopsSkipping = canStart || now.Sub(since) > keyframeWait
 	return f.stopsSkipping, nil
 }
 

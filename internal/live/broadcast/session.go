@@ -72,7 +72,6 @@ type Session struct {
 	flushing         bool          // Flush is running
 	paused           bool          // the encoder has moved to the rehearsal for a break
 	run              media.Begin   // the current run
-	shift            time.Duration // subtracted from timestamps if the cutter started in mid-run
 	talk             talkFlag
 	// skippingSince is set while the session drops its media, because a break began between two
 	// keyframes. Its Feed clears it.
@@ -125,16 +124,17 @@ func (s *Session) Begin(b media.Begin) error {
 	s.begun = true
 	s.actor.lives.Log.Info("media started", "live", s.Name(), "epoch", s.epoch.String(), "reason", b.Reason, "tracks", len(b.Tracks))
 	s.actor.vitals.Begin(b, time.Now())
-	s.run, s.shift = b, 0
+	s.run = b
 	if !s.skippingSince.IsZero() {
 		return nil
 	}
-	if pending := s.pendingSwitch.Load(); pending != nil {
+	pending := s.pendingSwitch.Load()
+	if pending != nil {
 		if err := s.switchEpoch(pending); err != nil {
 			return err
 		}
 	}
-	if s.resumed {
+	if s.resumed || pending != nil {
 		b.NotBefore = timelineEnd(s.stream)
 	}
 	if err := s.cutter.Begin(b); err != nil {
@@ -159,14 +159,6 @@ func (s *Session) Unit(u media.Unit) error {
 		return fmt.Errorf("more than %d bits in %v: %w", s.bitRateLimiter.limit, bitRateWindow, ErrBitRate)
 	}
 	if !s.skippingSince.IsZero() {
-		return nil
-	}
-	if pending := s.pendingSwitch.Load(); pending != nil && s.canSwitchAt(&u, pending, now) {
-		if err := s.switchAt(&u, pending); err != nil {
-			return err
-		}
-	}
-	if !s.shiftTimestamps(&u) {
 		return nil
 	}
 	u.Unrecorded = s.isUnrecorded(now) || s.inDropout.Load()
