@@ -41,10 +41,9 @@ const (
 	rawQueueDuration                 = 5 * time.Second
 	// outputQueueLength holds 11 s of frames, more than a source sends between two writes.
 	outputQueueLength = 512
-	// stallTimeout is how long ffmpeg may refuse input. Its first start on a board can take that
-	// long.
+	// stallTimeout is how long ffmpeg may refuse input, or take to finish. Its first start on a
+	// board can take that long.
 	stallTimeout = time.Minute
-	flushTimeout = 5 * time.Second
 )
 
 var (
@@ -262,7 +261,7 @@ func (s *Stream) Close() error {
 	}
 	s.closed = true
 	defer s.cancel()
-	defer time.AfterFunc(flushTimeout, s.cancel).Stop()
+	defer time.AfterFunc(stallTimeout, s.cancel).Stop()
 	close(s.input)
 	neverWritten := s.undeclaredCodec != nil
 	if neverWritten {
