@@ -26,6 +26,7 @@ type rendition struct {
 	firstListed     uint64           // number of the first listed segment; never decreases
 	listFrom        uint64           // segments below this number must not be listed; 0 if none
 	window          *Window
+	skipped         *Window // see Stream.Skipped
 
 	measureFrom uint64 // the first segment that the usage method includes in its bit rate
 

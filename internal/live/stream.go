@@ -170,8 +170,8 @@ func (s *Stream) Skip(at media.Position) {
 	defer s.mu.Unlock()
 	s.closeRun()
 	s.endBreak()
+	s.skipSegments()
 	for _, r := range s.renditions {
-		r.dropSegments()
 		r.awaitingSegment = false
 	}
 	s.position.Segment = max(s.position.Segment, at.Segment)
@@ -224,10 +224,7 @@ func (s *Stream) begin(init *media.Init) error {
 		s.position.Segment, s.groups = init.Segment, nil
 	}
 	if init.Segment > s.position.Segment {
-		// A playlist must not skip numbers, so drop the earlier segments.
-		for _, r := range s.renditions {
-			r.dropSegments()
-		}
+		s.skipSegments()
 		s.position.Segment = init.Segment
 	}
 	if s.position.PartTarget == 0 {

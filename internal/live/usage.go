@@ -68,6 +68,7 @@ func (s *Stream) Retain(from *atomic.Uint64) (release func()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.pins = slices.DeleteFunc(s.pins, func(other *atomic.Uint64) bool { return other == from })
+		s.releaseSkipped()
 	}
 }
 
@@ -83,9 +84,7 @@ func (s *Stream) Shrink() {
 		}
 		first := retained[len(retained)-1].Number
 		stream.main.measureFrom = first + 1
-		for _, from := range s.pins {
-			first = min(first, from.Load())
-		}
+		first = min(first, s.firstPinned())
 		if retained[0].Number < first {
 			for _, r := range stream.renditions {
 				r.dropBefore(first)

@@ -4,6 +4,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"shoal/internal/media"
+	"shoal/segmenter/cutter"
 )
 
 func TestLimitEpoch(t *testing.T) {
@@ -43,6 +46,33 @@ func TestLimitEpochExcludesProvisional(t *testing.T) {
 		}
 		if got := finish(t, r).Duration; (got - 4*time.Second).Abs() > time.Second {
 			t.Errorf("recorded %v, want only the first 4 s", got)
+		}
+	})
+}
+
+// A claim that is settled, or taken over, continues at a much higher segment number.
+func TestSkippedNumbersLoseNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newTestStream(t)
+		r := start(t, k, tempDir(t), Config{}, nil)
+		k.begin(demoClip(t))
+		play(k, 5*time.Second, both())
+		if err := k.c.Close(); err != nil {
+			t.Fatal(err)
+		}
+		at := k.stream.Position()
+		at.Segment += 512
+		k.epoch.N++
+		k.c = cutter.New(liveID, k.epoch, at, k.stream, cutter.Config{})
+		k.run("start")
+		k.feed(time.Second, false) // before the recorder's next poll
+		play(k, 3*time.Second, both())
+		k.end()
+		if s := finish(t, r); s.Lost != 0 || (s.Duration-9*time.Second).Abs() > 200*time.Millisecond {
+			t.Errorf("recorded %v and lost %v of 9 s", s.Duration, s.Lost)
+		}
+		if k.stream.Skipped(media.Main) != nil {
+			t.Error("the skipped segments are still in memory")
 		}
 	})
 }

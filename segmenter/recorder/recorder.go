@@ -139,18 +139,27 @@ func (r *Recorder) poll(now time.Time, final bool) (newMedia time.Duration) {
 	r.addWriters()
 	r.checkFiles(now, final)
 	for _, rw := range r.writers {
-		w := r.stream.Window(rw.id)
-		if w != nil && r.isPastLimit(w.Last().Init.Epoch) {
-			w = rw.window
+		// The window is read first, so that it is never newer than the skipped segments.
+		w, skipped := r.stream.Window(rw.id), r.stream.Skipped(rw.id)
+		if skipped != nil && skipped.Last().Number >= rw.nextSegment {
+			r.pollWindow(rw, skipped, now, final)
 		}
-		if r.openErr != nil {
-			rw.follow(w)
-			continue
-		}
-		newMedia = max(newMedia, rw.poll(w, now, final))
+		newMedia = max(newMedia, r.pollWindow(rw, w, now, final))
 	}
 	r.updateProgress()
 	return newMedia
+}
+
+// pollWindow records one window of a rendition, and returns the duration of its new media.
+func (r *Recorder) pollWindow(rw *renditionWriter, w *live.Window, now time.Time, final bool) time.Duration {
+	if w != nil && r.isPastLimit(w.Last().Init.Epoch) {
+		w = rw.window
+	}
+	if r.openErr != nil {
+		rw.follow(w)
+		return 0
+	}
+	return rw.poll(w, now, final)
 }
 
 // updateProgress updates the progress, and calls r.onFault when a fault starts or ends.

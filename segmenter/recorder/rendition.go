@@ -117,7 +117,10 @@ func (rw *renditionWriter) seekStart(w *live.Window) {
 func (rw *renditionWriter) skip(s *media.Segment) {
 	lost := max(0, s.Start-rw.recordedEnd)
 	if rw.timeline != s.Init {
-		lost = max(0, rw.seenEnd-rw.recordedEnd) + max(0, s.Start-s.Init.Start)
+		lost = max(0, rw.seenEnd-rw.recordedEnd)
+		if s.Number > s.Init.Segment {
+			lost += max(0, s.Start-s.Init.Start)
+		}
 	}
 	rw.nextSegment, rw.timeline, rw.recordedEnd, rw.seenEnd = s.Number, s.Init, s.Start, s.Start
 	if rw.partsWritten > 0 && rw.w != nil {
