@@ -134,11 +134,11 @@ func (n *Normalizer) appendAudio(s *sample) error {
 	dts, duration := a.end, a.duration(s)
 	a.clock.observe(n.lead(s), n.audioMillis(duration))
 	a.started, a.inSilence = true, false
-	a.end, a.lastTime = dts+duration, s.time
 	n.trackAudioLag(s)
 	if err := n.emit(s, AudioTrack, dts, dts, duration); err != nil {
-		return err
+		return err // Flush pads from the end of the frames that the sink has accepted
 	}
+	a.end, a.lastTime = dts+duration, s.time
 	return n.repeatIfVideoPaused(s)
 }
 

@@ -381,6 +381,35 @@ func TestSinkFails(t *testing.T) {
 	}
 }
 
+// TestRefusedAudioLeavesNoHole ends a session that has refused its last frames, as after a takeover.
+func TestRefusedAudioLeavesNoHole(t *testing.T) {
+	sink := &refusingSink{syncMeter: syncMeter{t: t}}
+	n := New(sink, Config{FillGaps: true})
+	packets := source{fps: 25, rate: 48000, length: 2 * time.Second}.packets(t)
+	for i, p := range packets {
+		sink.refuses = i > len(packets)-20
+		if err := n.Packet(p); err != nil && !sink.refuses {
+			t.Fatal(err)
+		}
+	}
+	sink.refuses = false
+	if err := n.Flush(); err != nil || sink.silence == 0 {
+		t.Errorf("Flush added %.0f ms of silence: %v", sink.silence, err)
+	}
+}
+
+type refusingSink struct {
+	syncMeter
+	refuses bool
+}
+
+func (s *refusingSink) Unit(u media.Unit) error {
+	if s.refuses {
+		return errors.New("superseded")
+	}
+	return s.syncMeter.Unit(u)
+}
+
 func TestVariableRate(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	ps := source{fps: 25, rate: 48000, length: 30 * time.Second}.packets(t)

@@ -62,14 +62,16 @@ func (n *Normalizer) silenceBefore(s *sample) (payload []byte, duration int64) {
 // appendFiller appends one silent frame.
 func (n *Normalizer) appendFiller(payload []byte, duration int64, arrival time.Time) error {
 	a := &n.audio
-	dts := a.end
+	s := sample{kind: media.Audio, key: true, filler: true, payload: payload, arrival: arrival}
+	if err := n.emit(&s, AudioTrack, a.end, a.end, duration); err != nil {
+		return err
+	}
 	a.end += duration
 	a.started, a.inSilence = true, true
 	a.lastTime = n.run.origin + a.end*1000/int64(n.run.audioRate)
 	n.stats.Silent++
 	n.cfg.Metrics.countSilence()
-	s := sample{kind: media.Audio, key: true, filler: true, payload: payload, arrival: arrival}
-	return n.emit(&s, AudioTrack, dts, dts, duration)
+	return nil
 }
 
 // handleLateAudio handles an audio frame whose time was already filled with silence or precedes the
