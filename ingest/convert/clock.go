@@ -31,6 +31,7 @@ var silentSamples = map[string][]byte{
 // ffmpeg receives the samples without timestamps.
 type sampleClock struct {
 	rate           int64
+	outputRate     int64
 	silence        []byte   // one sample of every channel
 	writtenSamples int64    // input samples so far
 	anchors        []anchor // oldest first; the first one applies to the current output
@@ -40,8 +41,12 @@ type sampleClock struct {
 // anchor records that the input sample at position has the timestamp pts.
 type anchor struct{ position, pts int64 }
 
-func newClock(in Input) sampleClock {
-	return sampleClock{rate: int64(in.SampleRate), silence: bytes.Repeat(silentSamples[in.Format], in.Channels)}
+func newClock(in Input, out Output) sampleClock {
+	return sampleClock{
+		rate:       int64(in.SampleRate),
+		outputRate: int64(out.SampleRate),
+		silence:    bytes.Repeat(silentSamples[in.Format], in.Channels),
+	}
 }
 
 // align returns a copy of samples, padded or cut at the start so that they play at pts. It returns
@@ -105,7 +110,7 @@ func (c *sampleClock) gap(pts int64) int64 {
 }
 
 // timestamp returns the time of the output sample at the given position. Both values are in samples
-// at OutputRate. Positions must not decrease.
+// at the output's rate. Positions must not decrease.
 func (c *sampleClock) timestamp(position int64) int64 {
 	if len(c.anchors) == 0 {
 		return position
@@ -120,7 +125,7 @@ func (c *sampleClock) sampleCount(d time.Duration) int64 {
 	return c.rate * int64(d) / int64(time.Second)
 }
 
-// toOutput converts a number of input samples to samples at OutputRate.
+// toOutput converts a number of input samples to samples at the output's rate.
 func (c *sampleClock) toOutput(n int64) int64 {
-	return n/c.rate*OutputRate + n%c.rate*OutputRate/c.rate
+	return n/c.rate*c.outputRate + n%c.rate*c.outputRate/c.rate
 }

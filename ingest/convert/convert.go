@@ -29,8 +29,8 @@ import (
 )
 
 const (
-	// OutputRate is the sample rate of the AAC output in Hz, and the timescale of its packets. The
-	// input rate is not kept, because at G.711's 8 kHz an AAC frame would last 128 ms.
+	// OutputRate is the default sample rate of the AAC output in Hz, and the timescale of its packets.
+	// The input rate is not kept, because at G.711's 8 kHz an AAC frame would last 128 ms.
 	OutputRate = 48000
 
 	frameSamples = mpeg4audio.SamplesPerAccessUnit
@@ -54,11 +54,30 @@ var (
 // Input describes the source's audio.
 type Input struct {
 	// Format is "mulaw", "alaw", "s16be", "s16le", "s24be" or "u8" for interleaved samples, "mp3"
-	// (which includes MP2), "ac3" or "eac3" for frames, or "ogg" for an Ogg stream, which may be
-	// chained.
+	// (which includes MP2), "ac3", "eac3" or "aac" (ADTS) for frames, or "ogg" for an Ogg stream,
+	// which may be chained.
 	Format string
 	// SampleRate in Hz and Channels are ignored for Ogg, which is always converted to stereo.
 	SampleRate, Channels int
+}
+
+// Output describes the AAC-LC that a Stream produces.
+type Output struct {
+	SampleRate int // in Hz, and the timescale of the packets
+	Channels   int // 1 or 2
+}
+
+// codec returns the output's codec parameters.
+func (out Output) codec() (*codec.AAC, error) {
+	config, err := mpeg4audio.AudioSpecificConfig{
+		Type:          mpeg4audio.ObjectTypeAACLC,
+		SampleRate:    out.SampleRate,
+		ChannelConfig: uint8(out.Channels),
+	}.Marshal()
+	if err != nil {
+		return nil, fmt.Errorf("describe the converted audio: %w", err)
+	}
+	return codec.ParseAAC(config)
 }
 
 // isRaw reports whether the input is uncompressed samples.
@@ -76,18 +95,19 @@ type Stream struct {
 	// header pages of the current logical stream in a chained Ogg stream.
 	Header []byte
 
-	ctx             context.Context
-	cancel          context.CancelFunc
-	sandbox         *sandbox.Sandbox
-	args            []string
-	restarts        ffmpeg.Restarter
-	emit            func(ingest.Packet)
-	undeclaredCodec media.Codec // nil once it has been declared
-	clock           sampleClock
-	position        int64     // index of the next output sample
-	lastInputPTS    int64     // timestamp of the last input, at OutputRate
-	queueFullSince  time.Time // when the input queue became full, or zero
-	closed          bool
+	ctx            context.Context
+	cancel         context.CancelFunc
+	sandbox        *sandbox.Sandbox
+	args           []string
+	restarts       ffmpeg.Restarter
+	emit           func(ingest.Packet)
+	codec          media.Codec
+	declared       bool // the codec has been emitted
+	clock          sampleClock
+	position       int64     // index of the next output sample
+	lastInputPTS   int64     // timestamp of the last input, at the output's rate
+	queueFullSince time.Time // when the input queue became full, or zero
+	closed         bool
 
 	// State of the current ffmpeg process.
 	input  chan []byte
@@ -102,7 +122,13 @@ type Stream struct {
 func (c *Converter) Start(ctx context.Context, in Input, emit func(ingest.Packet)) (*Stream, error) {
 	if in.Format == "ogg" {
 		in.SampleRate, in.Channels = OutputRate, 2
-	} else if !in.isRaw() && !slices.Contains([]string{"mp3", "ac3", "eac3"}, in.Format) {
+	}
+	return c.StartTo(ctx, in, Output{SampleRate: OutputRate, Channels: min(in.Channels, 2)}, emit)
+}
+
+// StartTo is like Start, for audio that must match other audio.
+func (c *Converter) StartTo(ctx context.Context, in Input, out Output, emit func(ingest.Packet)) (*Stream, error) {
+	if !in.isRaw() && !slices.Contains([]string{"mp3", "ac3", "eac3", "aac", "ogg"}, in.Format) {
 		return nil, fmt.Errorf("unsupported audio format %q", in.Format)
 	}
 	if in.SampleRate < 4000 || in.SampleRate > 192000 || in.Channels < 1 || in.Channels > 8 {
@@ -111,16 +137,18 @@ func (c *Converter) Start(ctx context.Context, in Input, emit func(ingest.Packet
 	if err := ffmpeg.Check(); err != nil {
 		return nil, fmt.Errorf("this audio must be converted to AAC, but %w", err)
 	}
-	channels := min(in.Channels, 2)
-	aac, err := codec.ParseAAC([]byte{0x11, 0x80 | byte(channels)<<3}) // AAC-LC at 48 kHz
+	aac, err := out.codec()
 	if err != nil {
 		return nil, err
 	}
-	s := &Stream{sandbox: c.sandbox, args: ffmpegArgs(in, channels), emit: emit, undeclaredCodec: aac, clock: newClock(in)}
+	s := &Stream{sandbox: c.sandbox, args: ffmpegArgs(in, out), emit: emit, codec: aac, clock: newClock(in, out)}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	s.startFFmpeg()
 	return s, nil
 }
+
+// Codec returns the parameters of the output.
+func (s *Stream) Codec() media.Codec { return s.codec }
 
 func (s *Stream) startFFmpeg() {
 	size := inputQueueLength
@@ -152,7 +180,7 @@ func (s *Stream) restart() error {
 	return nil
 }
 
-func ffmpegArgs(in Input, channels int) []string {
+func ffmpegArgs(in Input, out Output) []string {
 	args := []string{"-threads", "1", "-probesize", "32", "-analyzeduration", "0", "-f", in.Format}
 	filter := "anull"
 	if in.isRaw() {
@@ -160,13 +188,13 @@ func ffmpegArgs(in Input, channels int) []string {
 	} else if in.Format != "ogg" {
 		filter = "aresample=async=1:min_hard_comp=0.01" // silence in place of corrupt frames
 	}
-	kbps := 80 * channels
-	if in.SampleRate <= 16000 {
-		kbps = 32 * channels
+	kbps := 80 * out.Channels
+	if min(in.SampleRate, out.SampleRate) <= 16000 {
+		kbps = 32 * out.Channels
 	}
 	return append(args, strings.Fields(fmt.Sprintf(
 		"-i pipe:0 -map 0:a:0 -filter_threads 1 -af %s -ar %d -ac %d -c:a aac -aac_coder fast -b:a %dk -flush_packets 1 -f adts pipe:1",
-		filter, OutputRate, channels, kbps))...)
+		filter, out.SampleRate, out.Channels, kbps))...)
 }
 
 func (s *Stream) readFrames(r io.Reader) error {
@@ -263,7 +291,7 @@ func (s *Stream) Close() error {
 	defer s.cancel()
 	defer time.AfterFunc(stallTimeout, s.cancel).Stop()
 	close(s.input)
-	neverWritten := s.undeclaredCodec != nil
+	neverWritten := !s.declared
 	if neverWritten {
 		s.cancel() // do not wait for ffmpeg to start
 	}
@@ -281,11 +309,11 @@ func (s *Stream) emitReady() error {
 	if s.closed {
 		return io.ErrClosedPipe
 	}
-	if s.undeclaredCodec != nil {
+	if !s.declared {
 		// Declare the codec before ffmpeg's first output, so that the broadcast starts with an
 		// audio track.
-		s.send(ingest.Packet{Codec: s.undeclaredCodec}, 0)
-		s.undeclaredCodec = nil
+		s.send(ingest.Packet{Codec: s.codec}, 0)
+		s.declared = true
 	}
 	for {
 		select {
@@ -310,9 +338,9 @@ func (s *Stream) emitFrame(frame []byte) {
 }
 
 func (s *Stream) send(p ingest.Packet, position int64) {
-	p.Kind, p.Arrival, p.Timescale = media.Audio, time.Now(), OutputRate
+	p.Kind, p.Arrival, p.Timescale = media.Audio, time.Now(), uint32(s.clock.outputRate)
 	p.DTS = s.clock.timestamp(position)
-	p.PTS, p.Delay = p.DTS, media.TicksToDuration(max(s.lastInputPTS-p.DTS, 0), OutputRate)
+	p.PTS, p.Delay = p.DTS, media.TicksToDuration(max(s.lastInputPTS-p.DTS, 0), p.Timescale)
 	s.emit(p)
 }
 

@@ -158,7 +158,7 @@ func TestClockFollowsDrift(t *testing.T) {
 		"frames":  func(c *sampleClock, pts int64) { c.recordFrame(pts, count) },
 	} {
 		for _, ppm := range []int64{-1000, -500, 500, 1000} {
-			c := newClock(Input{"mulaw", 8000, 1})
+			c := newClock(Input{"mulaw", 8000, 1}, Output{OutputRate, 1})
 			var previousEnd int64
 			for i := range int64(180_000) { // an hour
 				pts := i * count * (1e6 + ppm) / 1e6
@@ -264,7 +264,7 @@ func TestDelay(t *testing.T) {
 func TestQueueHoldsSecondsOfShortPackets(t *testing.T) {
 	in := Input{"s16be", 48000, 2}
 	for _, samples := range []int{240, 960} {
-		s := &Stream{clock: newClock(in), input: make(chan []byte, rawQueueLength)} // ffmpeg has not started
+		s := &Stream{declared: true, clock: newClock(in, Output{OutputRate, 2}), input: make(chan []byte, rawQueueLength)} // ffmpeg has not started
 		for pts := 0; pts < 10*in.SampleRate; pts += samples {
 			if err := s.WriteSamples(int64(pts), make([]byte, 4*samples)); err != nil {
 				t.Fatal(err)
@@ -278,7 +278,7 @@ func TestQueueHoldsSecondsOfShortPackets(t *testing.T) {
 
 func TestQueueCountsInsertedSilence(t *testing.T) {
 	in := Input{"s16be", 8000, 1}
-	s := &Stream{clock: newClock(in), input: make(chan []byte, rawQueueLength)}
+	s := &Stream{declared: true, clock: newClock(in, Output{OutputRate, 2}), input: make(chan []byte, rawQueueLength)}
 	for n := range int64(rawQueueLength) {
 		if err := s.WriteSamples(n*int64(in.SampleRate)/5, make([]byte, 2)); err != nil {
 			t.Fatal(err)

@@ -2,9 +2,10 @@
 // non-public video requires its owner's Consent.
 //
 // The fallback is an ordinary ingest session, and any encoder that connects replaces it at once. It
-// never starts a broadcast. It normally sends the stored frames unchanged. For an audio-only
-// broadcast or a radio station, it converts them to the broadcast's audio format if ffmpeg is
-// installed. A station's schedule is played by the same Player, as a list of programs.
+// never starts a broadcast. It normally sends the stored frames unchanged. If ffmpeg is installed,
+// it converts audio to the broadcast's format: any audio for an audio-only broadcast or a radio
+// station, and AAC for a video. A station's schedule is played by the same Player, as a list of
+// programs.
 package fallback
 
 import (
@@ -108,7 +109,9 @@ func (p *Player) playSession(ctx context.Context) error {
 	out := &sender{deficit: p.MediaDeficit, open: func(show bool) (ingest.Session, error) {
 		return p.Publish(ctx, broadcast.Request{Key: p.Key, Protocol: Protocol, Fallback: true, Show: show})
 	}}
-	out.format, out.audioOnly = formatOf(p.Init())
+	init := p.Init()
+	out.format, out.audioOnly = formatOf(init)
+	out.resampler = newResampler(p.Sandbox, init)
 	defer p.tune(ctx, &Program{})
 	defer out.close()
 	for ctx.Err() == nil {
@@ -146,7 +149,7 @@ func (p *Player) play(ctx context.Context, item *item, out *sender, interrupted 
 			return started, err
 		}
 		if f.StartsRun {
-			if err := out.begin(f.Init); err != nil {
+			if err := out.begin(ctx, f.Init); err != nil {
 				return started, err
 			}
 		}

@@ -32,6 +32,7 @@ type sender struct {
 	deficit   func() time.Duration // see Player.MediaDeficit; may be nil
 	audioOnly bool
 	format    audioFormat // target format of the conversion; used only if audioOnly
+	resampler resampler   // used only if not audioOnly
 	gain      float64     // in dB; applied here to MP3, and to other formats during conversion
 	show      string      // the Program.Show of the next media, or "" for music
 
@@ -52,13 +53,14 @@ type track struct {
 }
 
 // begin starts a run with the given init segment.
-func (s *sender) begin(initSegment []byte) error {
+func (s *sender) begin(ctx context.Context, initSegment []byte) error {
 	var init fmp4.Init
 	if err := init.Unmarshal(bytes.NewReader(initSegment)); err != nil {
 		return fmt.Errorf("parse init segment: %w", err)
 	}
 	s.tracks, s.offsetKnown = map[int]track{}, false
 	var announcement ingest.Announcement
+	var audio media.Codec // of a video broadcast
 	for _, t := range init.Tracks {
 		if s.audioOnly && t.Codec.IsVideo() {
 			continue
@@ -68,6 +70,9 @@ func (s *sender) begin(initSegment []byte) error {
 			return err
 		}
 		s.tracks[t.ID] = track{c, t.TimeScale}
+		if !s.audioOnly && !t.Codec.IsVideo() {
+			audio = c
+		}
 		announcement.Video = announcement.Video || t.Codec.IsVideo()
 		announcement.Audio = announcement.Audio || !t.Codec.IsVideo()
 	}
@@ -75,6 +80,9 @@ func (s *sender) begin(initSegment []byte) error {
 		return errNoTracks
 	}
 	if err := s.connect(announcement); err != nil {
+		return err
+	}
+	if err := s.resampler.begin(ctx, audio, s.session); err != nil {
 		return err
 	}
 	for _, t := range s.tracks {
@@ -107,8 +115,12 @@ func (s *sender) connect(announcement ingest.Announcement) error {
 
 // declare sends a track's codec parameters.
 func (s *sender) declare(t track) error {
+	c := t.codec
+	if s.resampler.converts(t) {
+		c = s.resampler.stream.Codec()
+	}
 	start := ticks(s.end, t.timescale)
-	return s.session.Packet(ingest.Packet{Kind: t.codec.Kind(), Codec: t.codec, Timescale: t.timescale, DTS: start, PTS: start, Arrival: time.Now()})
+	return s.session.Packet(ingest.Packet{Kind: c.Kind(), Codec: c, Timescale: t.timescale, DTS: start, PTS: start, Arrival: time.Now()})
 }
 
 // parseSegment splits a segment into its chunks. It returns an error if there are none.
@@ -158,16 +170,22 @@ func (s *sender) sendChunk(t track, dts int64, samples []*fmp4.Sample) error {
 		if isMP3 {
 			mpegaudio.Amplify(sample.Payload, s.gain)
 		}
-		err := s.session.Packet(ingest.Packet{
-			Kind: t.codec.Kind(), Timescale: t.timescale, DTS: dts, PTS: dts + int64(sample.PTSOffset), Data: sample.Payload, Arrival: now,
-		})
-		if err != nil {
+		if err := s.sendFrame(t, dts, sample, now); err != nil {
 			return err
 		}
 		dts += int64(sample.Duration)
 	}
 	s.end = max(s.end, media.TicksToDuration(dts, t.timescale))
 	return nil
+}
+
+func (s *sender) sendFrame(t track, dts int64, sample *fmp4.Sample, now time.Time) error {
+	if s.resampler.converts(t) {
+		return s.resampler.write(dts, sample.Payload)
+	}
+	return s.session.Packet(ingest.Packet{
+		Kind: t.codec.Kind(), Timescale: t.timescale, DTS: dts, PTS: dts + int64(sample.PTSOffset), Data: sample.Payload, Arrival: now,
+	})
 }
 
 // wait sleeps until the session's clock reaches the given time. If the sender is further behind
@@ -201,6 +219,7 @@ func (s *sender) sleep(ctx context.Context, delay time.Duration) error {
 
 // close ends the session. The broadcast then waits for a source as usual.
 func (s *sender) close() {
+	s.resampler.close()
 	if s.session != nil {
 		s.session.Close(broadcast.Expelled)
 	}
