@@ -50,3 +50,9 @@ func (d Downloads) Qualities(v *catalog.Video) (all []links.Quality) {
 
 // MediaMissing reports whether no reachable node or bucket has the media of a replay or upload.
 func (d Downloads) MediaMissing(v *catalog.Video) bool { return d.Movies.MediaMissing(v) }
+
+// awaitsSplit reports whether a replay changes format and has yet to be split. A podcast app would
+// keep its file, which plays wrongly from the change on.
+func (d Downloads) awaitsSplit(v *catalog.Video) bool {
+	return len(v.Recordings) == 1 && d.Movies.Sizes(v.Recordings[0].Session).Mixed
+}

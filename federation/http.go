@@ -56,7 +56,7 @@ func (s *Service) ConfigureAPI(apiOptions *rest.Options) {
 func (s *Service) Mount(mux Mux, api *rest.API, pages http.Handler) http.Handler {
 	var mediaMissing func(*catalog.Video) bool
 	if d, ok := api.Downloads.(Downloads); ok {
-		mediaMissing = d.MediaMissing
+		mediaMissing = func(v *catalog.Video) bool { return d.MediaMissing(v) || d.awaitsSplit(v) }
 	}
 	mux.Handle(feeds.Pattern, feeds.New(feeds.Options{
 		Facts: s.o.Catalog, Subscriptions: s.subscriptions, Faces: s.o.Faces.All,
