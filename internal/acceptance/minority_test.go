@@ -35,11 +35,17 @@ func (a *netCluster) publishLocally(i int, live string) *camera {
 // which leaves the broadcast open.
 func (a *netCluster) startCamera(i int, live string, abort bool) *camera {
 	a.t.Helper()
+	return a.startCameraWith(i, live, clip(a.t, "25"), abort)
+}
+
+// startCameraWith is like startCamera, and loops the given clip.
+func (a *netCluster) startCameraWith(i int, live string, source *encoder.Clip, abort bool) *camera {
+	a.t.Helper()
 	ctx, cancel := context.WithCancel(a.t.Context())
 	c := &camera{done: make(chan struct{})}
 	accepted := make(chan struct{})
 	p := &encoder.Publisher{
-		URL: "rtmp://" + a.nodes[i].RTMP + "/live/" + a.keys[live], Source: clip(a.t, "25").Loop(), Abort: abort,
+		URL: "rtmp://" + a.nodes[i].RTMP + "/live/" + a.keys[live], Source: source.Loop(), Abort: abort,
 		Client: rtmp.Options{Timeout: 8 * time.Second, WriteTimeout: 3 * time.Second}, Accepted: func() { close(accepted) },
 	}
 	go func() {
