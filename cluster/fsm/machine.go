@@ -46,6 +46,8 @@ type Machine struct {
 	w       *writer
 	recent  recentHashes
 	preview *preview // must end before the writer is used; see lockWriter
+	// previewCost is how long it last took to apply a whole preview.
+	previewCost time.Duration
 
 	migrating atomic.Bool // the current batch changes the schema
 

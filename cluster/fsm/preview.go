@@ -30,16 +30,22 @@ type Extension interface {
 //
 // The command must be a pointer, and must not be modified. It is applied again only after the state
 // has changed or another command was previewed. Calls run one at a time and wait for writes, so f
-// must not use the machine.
+// must not use the machine. If f returns an error, the remainder that this call has applied is undone,
+// so that the earlier command need not be applied again.
 func (m *Machine) Preview(c state.Command, now time.Time, f func(q state.Querier, value any, failure error) error) error {
 	m.writeMu.Lock()
 	defer m.writeMu.Unlock()
+	m.awaitPauseInWrites()
 	if err := m.checkUsable(); err != nil {
 		return stoppedError(err)
 	}
-	if !m.reusePreview(c, now) {
+	earlier, ok := m.reusePreview(c, now)
+	if !ok {
 		m.endPreview()
-		if err := m.beginPreview(c, now); err != nil {
+		began := time.Now()
+		err := m.beginPreview(c, now)
+		m.previewCost = time.Since(began)
+		if err != nil {
 			m.endPreview()
 			return fmt.Errorf("preview %s: %w", c.Kind(), err)
 		}
@@ -47,35 +53,80 @@ func (m *Machine) Preview(c state.Command, now time.Time, f func(q state.Querier
 	p := m.preview
 	// A Tx ignores contexts, so a canceled request cannot interrupt the shared transaction.
 	err := f(state.NewTx(p.tx, p.applied, now, p.versions), p.result.Value, p.result.Err)
-	if err != nil && isStorageError(err) { // SQLite may have rolled the transaction back
+	switch {
+	case err != nil && isStorageError(err): // SQLite may have rolled the transaction back
 		m.endPreview()
+	case earlier != nil:
+		m.finishRemainder(earlier, err == nil)
 	}
 	return err
 }
 
+// writePause is the time without a write after which a node has probably caught up with the log.
+const writePause = 50 * time.Millisecond
+
+// awaitPauseInWrites lets a series of writes finish before a slow preview is applied again, because
+// each write discards the preview. It waits no longer than the preview takes, and unlocks m.writeMu
+// meanwhile.
+func (m *Machine) awaitPauseInWrites() {
+	deadline := time.Now().Add(m.previewCost)
+	for m.preview == nil && time.Until(deadline) > 2*writePause {
+		applied := m.Applied()
+		m.writeMu.Unlock()
+		time.Sleep(writePause)
+		m.writeMu.Lock()
+		if m.Applied() == applied {
+			return
+		}
+	}
+}
+
 // reusePreview reports whether the open preview shows c, if necessary after applying c's remainder.
-func (m *Machine) reusePreview(c state.Command, now time.Time) bool {
+// In that case it also returns the preview as it was, which must be passed to finishRemainder.
+func (m *Machine) reusePreview(c state.Command, now time.Time) (earlier *preview, ok bool) {
 	p := m.preview
 	if p == nil {
-		return false
+		return nil, false
 	}
 	if p.command == c {
-		return true
+		return nil, true
 	}
 	extension, ok := c.(Extension)
 	if !ok || p.result.Err != nil {
-		return false
+		return nil, false
 	}
 	rest, ok := extension.After(p.command)
 	if !ok {
-		return false
+		return nil, false
 	}
-	p.command = c
 	if rest == nil {
-		return true
+		p.command = c
+		return nil, true
 	}
-	err := p.applyCommand(rest, now)
-	return err == nil && p.result.Err == nil
+	if _, err := p.tx.Exec(`SAVEPOINT remainder`); err != nil {
+		return nil, false
+	}
+	earlier = new(*p)
+	p.command = c
+	if err := p.applyCommand(rest, now); err != nil || p.result.Err != nil {
+		return nil, false
+	}
+	return earlier, true
+}
+
+// finishRemainder keeps or undoes what the preview has applied since it was earlier.
+func (m *Machine) finishRemainder(earlier *preview, keep bool) {
+	var err error
+	if !keep {
+		_, err = earlier.tx.Exec(`ROLLBACK TO remainder`)
+		m.preview, m.w.rowSum = earlier, earlier.rowSum
+	}
+	if err == nil {
+		_, err = earlier.tx.Exec(`RELEASE remainder`)
+	}
+	if err != nil {
+		m.endPreview()
+	}
 }
 
 func (m *Machine) beginPreview(c state.Command, now time.Time) (err error) {
