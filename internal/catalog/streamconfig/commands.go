@@ -12,6 +12,7 @@ func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "streamconfig", Steps: []string{table}})
 	reg.AddSince(state.CommandSetStreamSettings, set{}, assign{})
 	reg.AddSince(state.CommandSet050, replace{})
+	reg.AddSince(state.CommandSet060, withdraw{})
 }
 
 const table = `

@@ -12,6 +12,13 @@ func (c *set) Declare() effect.Declaration { return declare(&c.Stream, c.Name, c
 
 func (c *replace) Declare() effect.Declaration { return declare(&c.Stream, c.Name, c.Value) }
 
+func (c *withdraw) Declare() effect.Declaration {
+	d := c.replace.Declare()
+	d.Withdraws = effect.Always
+	d.Offline.Find = nil
+	return d
+}
+
 // BreakSetting is the name of the one setting that keeps a stream off the air for as long as it
 // exists. Any other setting withdraws what it has started when it is removed.
 const BreakSetting = "break"
@@ -22,14 +29,14 @@ func declare(stream *string, name, value string) effect.Declaration {
 		takesOffAir = value != ""
 	}
 	find := func(q state.Querier) (effect.Finding, error) {
-		if !takesOffAir {
-			return effect.NothingWithdrawn, nil
-		}
 		current, err := readValue(q, *stream, name)
-		if current == value {
+		switch {
+		case current == value:
 			return effect.AlreadyWithdrawn, err
+		case takesOffAir:
+			return effect.Withdrawn, err
 		}
-		return effect.Withdrawn, err
+		return effect.NothingWithdrawn, err
 	}
 	label, _, _ := strings.Cut(name, "/")
 	return effect.Declaration{Subject: effect.StreamSetting, Withdraws: effect.Sometimes, Offline: &effect.Offline{

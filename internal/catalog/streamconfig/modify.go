@@ -2,9 +2,7 @@ package streamconfig
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"time"
 
 	"shoal/cluster/state"
@@ -27,20 +25,19 @@ var ErrUnchanged = errors.New("setting is unchanged")
 // Modify passes the results of Lookup to modify, and stores what that returns. A nil value deletes the
 // setting. If the setting changes meanwhile, Modify starts over, so it cannot undo a revocation.
 func Modify[T any](ctx context.Context, s *Store, stream media.LiveID, name string, modify func(old *T, admin bool) (*T, bool, error)) error {
-	return s.modify(ctx, stream, name, func(e *Entry) (err error) {
-		var value *T
+	return s.modify(ctx, stream, name, func(e Entry) (any, bool, error) {
+		var old *T
 		if e.JSON != "" {
-			value = new(T)
-			if err := e.Decode(value); err != nil {
-				return err
+			old = new(T)
+			if err := e.Decode(old); err != nil {
+				return nil, false, err
 			}
 		}
-		value, e.Admin, err = modify(value, e.Admin)
-		if err != nil || value == nil {
-			e.JSON = ""
-			return err
+		value, admin, err := modify(old, e.Admin)
+		if value == nil {
+			return nil, admin, err
 		}
-		return e.encode(value)
+		return value, admin, err
 	})
 }
 
@@ -60,29 +57,24 @@ func Update[T any](ctx context.Context, s *Store, stream media.LiveID, name stri
 // Replace is like Set without an administrator's privileges. It returns ErrConflict unless the setting
 // still has oldJSON, which is "" if it must not exist. It needs command set 9.
 func (s *Store) Replace(ctx context.Context, stream media.LiveID, name, oldJSON string, value any) error {
-	next := Entry{Stream: stream, Name: name}
-	if err := next.encode(value); err != nil {
-		return err
-	}
-	return s.replace(ctx, oldJSON, next)
+	return s.replace(ctx, Entry{Stream: stream, Name: name, JSON: oldJSON}, value, false)
 }
 
-func (s *Store) modify(ctx context.Context, stream media.LiveID, name string, edit func(*Entry) error) error {
+func (s *Store) modify(ctx context.Context, stream media.LiveID, name string, edit func(Entry) (value any, admin bool, err error)) error {
 	for attempt := 1; ; attempt++ {
 		old, err := s.current(ctx, stream, name)
 		if err != nil {
 			return err
 		}
-		next := old
-		err = edit(&next)
+		value, admin, err := edit(old)
 		if errors.Is(err, ErrUnchanged) {
 			return nil
 		} else if err != nil {
 			return err
 		}
-		err = s.replace(ctx, old.JSON, next)
+		err = s.replace(ctx, old, value, admin)
 		if errors.Is(err, state.ErrNotYet) {
-			err = s.replaceDuringUpgrade(ctx, old.JSON, next)
+			err = s.replaceDuringUpgrade(ctx, old, value, admin)
 		}
 		if !errors.Is(err, ErrConflict) || attempt == maxAttempts {
 			return err
@@ -102,35 +94,16 @@ func (s *Store) current(ctx context.Context, stream media.LiveID, name string) (
 	return entries[0], nil
 }
 
-func (s *Store) replace(ctx context.Context, oldJSON string, next Entry) error {
-	_, err := s.proposer.Propose(ctx, replace{
-		Stream: string(next.Stream),
-		Name:   next.Name,
-		Old:    oldJSON,
-		Value:  next.JSON,
-		Admin:  next.Admin,
-	})
-	return err
-}
-
 // replaceDuringUpgrade compares on this node, because nodes before 0.5.0 have no command for that.
-func (s *Store) replaceDuringUpgrade(ctx context.Context, oldJSON string, next Entry) error {
-	current, err := s.current(ctx, next.Stream, next.Name)
-	if err != nil {
+func (s *Store) replaceDuringUpgrade(ctx context.Context, old Entry, value any, admin bool) error {
+	current, err := s.current(ctx, old.Stream, old.Name)
+	switch {
+	case err != nil:
 		return err
-	}
-	if current.JSON != oldJSON {
+	case current.JSON != old.JSON:
 		return ErrConflict
+	case value == nil:
+		return s.Delete(ctx, old.Stream, old.Name)
 	}
-	_, err = s.proposer.Propose(ctx, set{Stream: string(next.Stream), Name: next.Name, Value: next.JSON, Admin: next.Admin})
-	return err
-}
-
-func (e *Entry) encode(value any) error {
-	data, err := json.Marshal(value)
-	if err != nil {
-		return fmt.Errorf("encode %s setting: %w", e.Name, err)
-	}
-	e.JSON = string(data)
-	return nil
+	return s.Set(ctx, old.Stream, old.Name, value, admin)
 }

@@ -16,7 +16,8 @@ import (
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
 
 func TestCorpus(t *testing.T) {
-	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "streamconfig-1", Run: script}, fsmtest.Script{Name: "streamconfig-2", Run: replaceScript})
+	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "streamconfig-1", Run: script}, fsmtest.Script{Name: "streamconfig-2", Run: replaceScript},
+		fsmtest.Script{Name: "streamconfig-3", Run: withdrawScript})
 }
 
 func TestStore(t *testing.T) { script(t, fsmtest.New(t, register)) }

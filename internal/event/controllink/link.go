@@ -12,6 +12,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/secretlink"
 )
 
@@ -57,6 +58,11 @@ var Grants = &grants.Kind{
 
 // Secret implements secretlink.Link.
 func (l link) Secret() string { return l.Key }
+
+// Withdrawals implements streamconfig.Withdrawer.
+func (l link) Withdrawals(stored streamconfig.Entry) ([]streamconfig.Withdrawal, error) {
+	return secretlink.Withdrawals(stored, l)
+}
 
 func (r *Routes) saveLink(_ context.Context, request api.SettingRequest, in linkRequest, old *storedLink) (next storedLink, err error) {
 	if !r.opts.Upgraded() {

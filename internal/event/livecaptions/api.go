@@ -13,6 +13,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/secretlink"
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
@@ -69,6 +70,11 @@ var Grants = &grants.Kind{
 
 // Secret implements secretlink.Link.
 func (l captionLink) Secret() string { return l.Key }
+
+// Withdrawals implements streamconfig.Withdrawer.
+func (l captionLink) Withdrawals(stored streamconfig.Entry) ([]streamconfig.Withdrawal, error) {
+	return secretlink.Withdrawals(stored, l)
+}
 
 // Routes returns the routes of the caption link. The upgraded function reports whether every node
 // supports it.

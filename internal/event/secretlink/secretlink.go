@@ -53,7 +53,7 @@ func List(name string) func(context.Context, grants.View) ([]grants.Grant, error
 // Replace is the grants.Kind.Revoke for the results of List. It gives the link a new key.
 func Replace(ctx context.Context, r grants.Revocation) error {
 	g := r.Grant
-	_, err := streamconfig.Update(ctx, r.Settings, g.Stream, g.Item, func(link *map[string]any, _ bool) bool {
+	_, err := streamconfig.Update(ctx, r.Settings, g.Stream, g.Item, func(link *anyLink, _ bool) bool {
 		if (*link)["key"] != g.Version {
 			return false
 		}

@@ -1,0 +1,165 @@
+package streamconfig
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"strings"
+
+	"shoal/cluster/state"
+)
+
+// A Withdrawer is the value of a setting in which a change can take something away, such as a target
+// that is turned off or a link that is replaced. Such a change is never refused for lack of space, and
+// its withdrawals apply even if the change was made offline and loses a conflict.
+type Withdrawer interface {
+	// Withdrawals returns what this value takes away from the stored one.
+	Withdrawals(old Entry) ([]Withdrawal, error)
+}
+
+// Withdrawal describes how to take one thing away from any version of a setting. The zero value
+// changes nothing. It is part of a Raft command, so neither its encoding nor its effect may change.
+type Withdrawal struct {
+	// Path names the fields that lead to an object or to a list of objects. It is empty for the whole setting.
+	Path []string `json:"path,omitempty"`
+	// Where selects the objects that have these values.
+	Where Fields `json:"where,omitempty"`
+	// Set is assigned to those objects, unless Remove is set.
+	Set    Fields `json:"set,omitempty"`
+	Remove bool   `json:"remove,omitempty"`
+}
+
+// Fields holds values by their names in JSON.
+type Fields map[string]any
+
+// withdrawalsOf returns what a new value, or nil for a removal, takes away from a setting.
+func withdrawalsOf(old Entry, value any) ([]Withdrawal, error) {
+	w, isWithdrawer := value.(Withdrawer)
+	switch {
+	case old.JSON == "" || old.Name == BreakSetting:
+		return nil, nil
+	case value == nil:
+		return []Withdrawal{{Remove: true}}, nil
+	case isWithdrawer:
+		return w.Withdrawals(old)
+	}
+	return nil, nil
+}
+
+// apply returns a decoded JSON value after the withdrawal, or nil if it is removed.
+func (w Withdrawal) apply(value any) any {
+	switch v := value.(type) {
+	case []any:
+		kept := []any{}
+		for _, item := range v {
+			if item = w.apply(item); item != nil {
+				kept = append(kept, item)
+			}
+		}
+		return kept
+	case map[string]any:
+		return w.applyToObject(v)
+	}
+	if w.Remove && len(w.Path)+len(w.Where) == 0 {
+		return nil
+	}
+	return value
+}
+
+func (w Withdrawal) applyToObject(object map[string]any) any {
+	if len(w.Path) > 0 {
+		name := w.Path[0]
+		w.Path = w.Path[1:]
+		if field := w.apply(object[name]); field != nil {
+			object[name] = field
+		} else {
+			delete(object, name)
+		}
+		return object
+	}
+	for name, want := range w.Where {
+		if !equalJSON(object[name], want) {
+			return object
+		}
+	}
+	if w.Remove {
+		return nil
+	}
+	maps.Copy(object, w.Set)
+	return object
+}
+
+func equalJSON(a, b any) bool {
+	x, errX := json.Marshal(a)
+	y, errY := json.Marshal(b)
+	return errX == nil && errY == nil && bytes.Equal(x, y)
+}
+
+// decode returns JSON as a tree whose numbers keep their digits, or nil if it is invalid.
+func decode(text string) (tree any) {
+	d := json.NewDecoder(strings.NewReader(text))
+	d.UseNumber()
+	if d.Decode(&tree) != nil {
+		return nil
+	}
+	return tree
+}
+
+// withdraw is a replace that takes something away.
+type withdraw struct {
+	replace
+	Withdrawals []Withdrawal `json:"withdrawals"`
+}
+
+func (withdraw) Kind() string { return "streamconfig.set/3" }
+
+// Restrict implements effect.Restrictor.
+func (c withdraw) Restrict(tx *state.Tx) error {
+	stored, err := readValue(tx, c.Stream, c.Name)
+	if err != nil || stored == "" {
+		return err
+	}
+	tree := decode(stored)
+	for _, w := range c.Withdrawals {
+		tree = w.apply(tree)
+	}
+	if tree == nil {
+		_, err := set{Stream: c.Stream, Name: c.Name}.Apply(tx)
+		return err
+	}
+	if reflect.DeepEqual(tree, decode(stored)) {
+		return nil
+	}
+	text, err := json.Marshal(tree)
+	if err != nil {
+		return err
+	}
+	_, err = tx.Exec(`UPDATE stream_config SET value = ?3 WHERE video_id = `+liveID+` AND name = ?2`, c.Stream, c.Name, string(text))
+	return err
+}
+
+// replace stores value, or removes the setting if it is nil, provided that the setting is still old.
+func (s *Store) replace(ctx context.Context, old Entry, value any, admin bool) error {
+	command := replace{Stream: string(old.Stream), Name: old.Name, Old: old.JSON, Admin: admin}
+	if value != nil {
+		data, err := json.Marshal(value)
+		if err != nil {
+			return fmt.Errorf("encode %s setting: %w", old.Name, err)
+		}
+		command.Value = string(data)
+	}
+	withdrawals, err := withdrawalsOf(old, value)
+	switch {
+	case err != nil:
+	case old.Name == BreakSetting && value != nil: // it starts whatever has happened to the last one
+		_, err = s.proposer.Propose(ctx, set{Stream: command.Stream, Name: command.Name, Value: command.Value, Admin: admin})
+	case len(withdrawals) > 0:
+		_, err = state.Newest(ctx, s.proposer, withdraw{replace: command, Withdrawals: withdrawals}, command)
+	default:
+		_, err = s.proposer.Propose(ctx, command)
+	}
+	return err
+}
