@@ -110,7 +110,7 @@ func (r JoinRoutes) Operations() []api.Operation {
 // getJoin reports whether this node has joined a cluster. It needs no authentication, because
 // joining ends the node's login sessions.
 func (r JoinRoutes) getJoin(*api.Call, *api.None, *api.None) (joinStatus, error) {
-	return joinStatus{r.Joined()}, nil
+	return joinStatus{r.Joined() && !r.Rejected()}, nil
 }
 
 func (r JoinRoutes) postJoin(c *api.Call, _ *api.None, body *joinRequest) (api.None, error) {

@@ -57,7 +57,9 @@ func (a *Agent) Join(ctx context.Context, j control.JoinRequest, hasData bool) e
 	if err != nil {
 		return err
 	}
-	if err := a.checkCanJoin(ctx); err != nil {
+	if a.rejoins(token) {
+		hasData = false
+	} else if err := a.checkCanJoin(ctx); err != nil {
 		return err
 	}
 	if hasData && !j.Discard {
@@ -72,6 +74,13 @@ func (a *Agent) Join(ctx context.Context, j control.JoinRequest, hasData bool) e
 	return a.stageJoin(token, hasData, func(key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
 		return requestJoin(ctx, token, j.Addresses, discovered, key, self)
 	})
+}
+
+// rejoins reports whether a token leads back to this node's own cluster, which rejects the node. The
+// node then keeps its recordings and the changes that it has made offline.
+func (a *Agent) rejoins(token ca.Token) bool {
+	isOwn, _ := a.Issued(token.String()) // it fails only for a malformed token
+	return isOwn && a.Rejected()
 }
 
 // checkCanJoin fails if the node is standalone or is already in a cluster with other nodes.
@@ -259,6 +268,8 @@ func completeJoin(dataDir string) (promote bool, err error) {
 	names := []string{"cluster", "posters"}
 	if _, err := os.Stat(filepath.Join(dataDir, joiningDir, discardFile)); !errors.Is(err, fs.ErrNotExist) {
 		names = append(names, "recordings", "recordings-spool")
+	} else if err := keepOfflineChanges(filepath.Join(dataDir, "cluster"), prepared); err != nil {
+		return false, fmt.Errorf("keep changes made without quorum: %w", err)
 	}
 	for _, name := range names {
 		err := os.Rename(filepath.Join(dataDir, name), filepath.Join(discarded, name))
@@ -273,6 +284,21 @@ func completeJoin(dataDir string) (promote bool, err error) {
 		return false, fmt.Errorf("complete join: %w", err)
 	}
 	return promote, os.RemoveAll(filepath.Join(dataDir, joiningDir))
+}
+
+// keepOfflineChanges moves a board's uncommitted changes to its new state. They hold the titles and the
+// withdrawals of the recordings that it keeps.
+func keepOfflineChanges(oldDir, newDir string) error {
+	entries, err := os.ReadDir(oldDir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, e := range entries {
+		if err == nil && strings.HasPrefix(e.Name(), "offline.") {
+			err = os.Rename(filepath.Join(oldDir, e.Name()), filepath.Join(newDir, e.Name()))
+		}
+	}
+	return err
 }
 
 // moveRecordingsAside moves the recordings in dir into a subdirectory, where the new cluster does not

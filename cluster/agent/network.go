@@ -79,7 +79,7 @@ func (a *Agent) logLeftBehind(generation uint64) {
 	if a.newerGeneration.Swap(generation) == generation {
 		return
 	}
-	a.log.Error("a standby was promoted while this node was offline; empty its data directory except for the recordings, and join it again", "generation", generation)
+	a.log.Error("the cluster was restored or a standby was promoted while this node was offline; join it again", "generation", generation)
 }
 
 // renew requests a new certificate from another node. If no other node is reachable, this node

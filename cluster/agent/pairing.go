@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/tls"
@@ -55,11 +56,10 @@ type pairingOffer struct {
 // when the member dials. The onJoined callback runs after a successful join. It must restart the
 // node because, as with Join, the node becomes a member only at the next Open.
 func (a *Agent) AwaitPairing(ctx context.Context, check func(context.Context) error, onJoined func()) (control.Pairing, error) {
-	if err := a.checkCanJoin(ctx); err != nil {
-		return control.Pairing{}, err
-	}
-	if err := check(ctx); err != nil {
-		return control.Pairing{}, err
+	if !a.Rejected() { // otherwise it depends on the cluster that answers; see rejoins
+		if err := cmp.Or(a.checkCanJoin(ctx), check(ctx)); err != nil {
+			return control.Pairing{}, err
+		}
 	}
 	cert, err := ca.Anonymous()
 	if err != nil {
@@ -101,9 +101,13 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 		return // members try their code on every node that they discover
 	}
 	ctx := context.Background() // the connection has deadlines
-	if err = errors.Join(a.checkCanJoin(ctx), offer.checkJoin(ctx)); err == nil {
-		pristine, _ := catalog.New(a.node, a.node).IsPristine(ctx) // if in doubt, set the recordings aside
-		err = a.stageJoin(pairing.Token, !pristine, func(key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
+	keepsRecordings := a.rejoins(pairing.Token)
+	if !keepsRecordings {
+		err = errors.Join(a.checkCanJoin(ctx), offer.checkJoin(ctx))
+		keepsRecordings, _ = catalog.New(a.node, a.node).IsPristine(ctx) // if in doubt, set them aside
+	}
+	if err == nil {
+		err = a.stageJoin(pairing.Token, !keepsRecordings, func(key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
 			// Also advertise the address at which the member reached this node. Behind a cloud
 			// provider's NAT, none of the node's own addresses is reachable.
 			reachedAt := pairing.Address

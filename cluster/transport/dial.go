@@ -74,12 +74,24 @@ func (p *peer) establishLink(ctx context.Context, conn carrier.Conn, k linkKind)
 	l := newLink(p.t, p, k, conn, true)
 	if err == nil {
 		err = l.exchangeHellos(ctx)
+	} else if p.t.isUnknownMember(conn) {
+		// A restored server has the old one's address and a new ID. Only it can tell whether this node is
+		// still a member.
+		if answer := l.exchangeHellos(ctx); isRejection(answer) {
+			err = answer
+		}
 	}
 	if err != nil {
 		_ = conn.CloseWithError(p.t.closeReason(err))
 		return nil, err
 	}
 	return l, nil
+}
+
+// isUnknownMember reports whether a connection leads to a node of this cluster that is no peer.
+func (t *Transport) isUnknownMember(conn carrier.Conn) bool {
+	node, err := t.verifyPeer(conn.ConnectionState().TLS)
+	return err == nil && node != t.opts.ID && t.peer(node) == nil
 }
 
 // bestError returns the most informative failure, preferring a rejection to a timeout.

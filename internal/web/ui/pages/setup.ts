@@ -27,6 +27,11 @@ form.hidden = node?.setUp === true;
 if (node && node.name !== "Shoal") instanceName.value = node.name;
 const purpose = form.hidden ? undefined : startChooser(me, form);
 if (purpose) offerStoredBackup().catch(console.error);
+// A node that its cluster rejects is set up, but must join again.
+if (form.hidden && location.hash === "#join") {
+  const { default: joinForm } = await import("../setup/join.ts");
+  find("#setup-again").replaceWith(await joinForm());
+}
 
 /** Turns on those of the protocols that are off, unless that would interrupt a stream. */
 async function openProtocols(names: string[]): Promise<void> {
