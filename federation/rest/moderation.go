@@ -15,6 +15,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/offline"
 )
 
 // Moderator holds the dependencies of the moderation endpoints.
@@ -84,7 +85,12 @@ func (c *call) audit() error {
 		entry.Account = c.Video.Channel.Account.Name
 	}
 	// The action has happened, so log it even if the client has disconnected.
-	if err := c.api.Moderator.Moderation.Note(context.WithoutCancel(c.Context()), entry); err != nil {
+	err := c.api.Moderator.Moderation.Note(context.WithoutCancel(c.Context()), entry)
+	if errors.Is(err, offline.ErrFull) { // a withdrawal still succeeds, and must not look as if it had failed
+		c.api.log.Warn("no room for an audit log entry", "user", entry.Who, "action", entry.Deed, "target", entry.About)
+		return nil
+	}
+	if err != nil {
 		return &api.Error{
 			Status: http.StatusServiceUnavailable, Code: codeModerationLogFailed, Cause: err,
 			Detail: "The action succeeded but could not be recorded in the audit log.",

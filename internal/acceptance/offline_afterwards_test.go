@@ -69,7 +69,7 @@ func TestAfterwardsWithoutServer(t *testing.T) {
 	d.hall.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+room+"/end", nil, nil)
 	replay := d.hall.awaitTalks(room, "Tides")[0].UUID
 	d.hall.waitFor("the audience to be queued", func() bool {
-		queue, _ := os.ReadFile(filepath.Join(d.board.Data, "cluster", "offline.json"))
+		queue, _ := os.ReadFile(filepath.Join(d.board.Data, "cluster", "offline.journal"))
 		return bytes.Contains(queue, []byte("attendance.save"))
 	})
 

@@ -20,7 +20,7 @@ func (n *features) attachAlerts(deadAir *deadair.Monitor) {
 		Agent: n.agent, Lives: n.lives, DeadAir: deadAir, Library: n.library, Store: n.store, Capacity: n.capacity,
 		NetworkFailures: n.networkFailures, Catalog: n.catalog, DataDir: n.cfg.Data, ACME: n.acme, Internet: n.internet, Backup: n.backups.Err,
 		PublicServer: n.monitor.PublicServer, Retention: n.retention, Mistakes: &n.mistakes, Trims: n.trims,
-		Publishing: n.publications(), BucketFailing: n.replicas.BucketFailing, Calendar: n.calendar,
+		Publishing: n.publications(), BucketFailing: n.replicas.BucketFailing, Calendar: n.calendar, Queue: n.queue,
 	}
 	o := alerts.Options{
 		Self: n.agent.ID(), NodeName: n.agent.Name, Open: n.agent.Open, Detect: detector.Detect, Log: n.log,

@@ -94,6 +94,7 @@ func commands(version string) *state.Registry {
 	withdrawals.Register(reg)
 	catalog.RegisterFormerOwners(reg)
 	catalog.RegisterAudienceMarks(reg)
+	offline.RegisterStaging(reg)
 	markEssential(reg)
 	return reg
 }

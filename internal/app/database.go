@@ -95,6 +95,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 		Open:     n.agent.Open,
 	}
 	n.offline, n.queue = offline.OpenWithQueue(queue, filepath.Join(n.cfg.Data, "cluster", "offline.json"), n.log)
+	n.onClose(n.offline.Close)
 	n.agent.Handle(offline.CopyService, n.queue.ServeCopy)
 	n.cluster, n.catalog = db, n.offline.Catalog
 	n.avatars, n.plugins, n.webhooks = avatars.New(db, db), plugins.New(db, db), webhooks.New(db, db)

@@ -59,7 +59,7 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 	}
 	n.agent.Handle(uploads.Service, n.uploads.Handle)
 	n.replicas.Lifecycle.Recovery = &lifecycle.Recovery{
-		Ready: n.mayRecover, ReplayName: n.register.ReplayName, OnVideo: n.replaySaved,
+		Ready: n.mayRecover, ReplayName: n.register.ReplayName, OnVideo: n.replaySaved, Provisional: n.queue.ChangesVideos,
 		Uncommitted: func(session string) bool { return n.lives.IsUncommitted(session) || n.uploads.HasFile(session) },
 	}
 	// Every cluster node runs the update service, even if it is not an appliance. It must be able

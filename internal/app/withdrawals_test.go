@@ -39,6 +39,7 @@ var harmlessToUndo = map[string]string{
 	"members.authority.replace":       "likewise",
 	"members.node.remove":             "likewise",
 	"offline.queue.commit":            "it only holds other commands",
+	"offline.queue.stage":             "it only holds other commands",
 	"subscriptions.subscription.drop": "only the subscriber sees a subscription",
 }
 

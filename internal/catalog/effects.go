@@ -63,16 +63,18 @@ func (c *beginSession) Declare() effect.Declaration {
 
 func (c *endSession) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Session, Withdraws: effect.Never, Offline: &effect.Offline{
-		Target:    effect.Target{Session: c.UUID},
-		Automatic: true,
+		Target:     effect.Target{Session: c.UUID},
+		ReplayName: c.ReplayName,
+		Automatic:  true,
 	}}
 }
 
 func (c *rollOver) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Session, Withdraws: effect.Never, Offline: &effect.Offline{
-		Target:    effect.Target{Session: c.End.UUID},
-		Label:     "broadcast",
-		Automatic: true,
+		Target:     effect.Target{Session: c.End.UUID},
+		ReplayName: c.End.ReplayName,
+		Label:      "broadcast",
+		Automatic:  true,
 	}}
 }
 

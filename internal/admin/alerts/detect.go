@@ -48,6 +48,7 @@ type Detector struct {
 	// NetworkFailures explains which network settings failed to start. It is "" if none did.
 	NetworkFailures string
 	Catalog         *catalog.Catalog
+	Queue           *offline.Queue
 	DataDir         string
 	ACME            *acme.Manager     // nil unless certificates come from ACME
 	Internet        *internet.Service // may be nil
@@ -183,10 +184,16 @@ func (d *Detector) machineProblems() (all []Problem) {
 	return all
 }
 
-// clusterProblems reports unreachable nodes and a lost quorum.
+// clusterProblems reports unreachable nodes, a lost quorum and an offline queue that fills up.
 func (d *Detector) clusterProblems(ctx context.Context) (all []Problem) {
 	if !d.Agent.Several() { // a single node has no peers or quorum to lose
 		return nil
+	}
+	if filling, full := d.Queue.Fullness(); filling {
+		all = append(all, Problem{Kind: QueueFilling, Warning: !full, Subject: d.Agent.ID(), Name: d.Agent.Name()})
+	}
+	if d.Agent.Rejected() { // the line works, and waiting will not help
+		return append(all, Problem{Kind: NodeRejected, Subject: d.Agent.ID(), Name: d.Agent.Name()})
 	}
 	members, _ := d.Agent.Members(ctx) // machineProblems reports a failed database
 	for _, m := range members {

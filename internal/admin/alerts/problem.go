@@ -50,6 +50,8 @@ const (
 	UplinkPoor    Kind = "uplink_poor"    // the line to the public server does not carry a stream
 	UplinkDown    Kind = "uplink_down"    // the public server is unreachable
 	ChangeDropped Kind = "change_dropped" // a change that was made meanwhile has been refused
+	QueueFilling  Kind = "queue_filling"  // a board is running out of room for such changes
+	NodeRejected  Kind = "node_rejected"  // the cluster was restored or promoted without this node, or has removed it
 
 	SourceMissing    Kind = "source_missing"    // a scheduled stream is due, but has no source
 	ClockUnconfirmed Kind = "clock_unconfirmed" // it cannot start, because the time may be wrong
@@ -62,7 +64,7 @@ const (
 
 // kindSet is the version of the set of kinds that this release sends by email. Increase it in a
 // release that adds some, so that they are also sent while an older node is the cluster's sender.
-const kindSet = 2
+const kindSet = 3
 
 // audience says who sees a kind of problem in the studio.
 type audience int
@@ -130,6 +132,9 @@ var policies = map[Kind]policy{
 	LoginExpired:   {sendsEmail: true, kindSet: 2, studio: admins, page: "/my/publishing"},
 	SplitFailed:    {sendsEmail: true, kindSet: 2, studio: owners, delay: 5 * time.Minute},
 	WrongKey:       {studio: allUsers}, // anyone can cause it, so it is not emailed
+
+	QueueFilling: {sendsEmail: true, kindSet: 3, studio: allUsers},
+	NodeRejected: {sendsEmail: true, kindSet: 3, studio: admins, delay: time.Minute, localViewOnly: true},
 }
 
 // Problem is something that needs attention.

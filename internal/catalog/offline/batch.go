@@ -35,6 +35,12 @@ CREATE TABLE offline_dropped (
 	reg.AddSince(eventCommandSet, &batch{})
 }
 
+// RegisterStaging adds what commits a queue of any size, and keeps the recordings that a merge refuses.
+func RegisterStaging(reg *state.Registry) {
+	reg.AddSchema(state.Schema{Package: stagedTable, Steps: []string{stagedTables + titleTables}})
+	reg.AddSince(state.CommandSet060, &stageEntries{}, &stagedBatch{})
+}
+
 // batch commits a node's queue in one transaction, so that no other node sees a state in between.
 // It skips the commands that an earlier attempt has applied, and returns an outcome for each of the
 // others.
@@ -62,6 +68,27 @@ func (b *batch) Unpack(reg *state.Registry) error {
 		}
 	}
 	return nil
+}
+
+// adopt prepares a batch that this node has read from a file or from another board.
+func (b *batch) adopt(reg *state.Registry) error {
+	if err := b.Unpack(reg); err != nil {
+		return err
+	}
+	for i := range b.Commands {
+		if err := b.Commands[i].prepare(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lastSeq returns the sequence number of the last entry, or 0.
+func (b *batch) lastSeq() int64 {
+	if len(b.Commands) == 0 {
+		return 0
+	}
+	return b.Commands[len(b.Commands)-1].Seq
 }
 
 // forCommit returns a copy of b that is no preview, and whose dates follow the given clock.

@@ -2,6 +2,7 @@ package offline
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -20,18 +21,32 @@ import (
 // CopyService names the service that ServeCopy handles.
 const CopyService = "offline-queue"
 
-var copyService = rpc.Service{Name: CopyService, Timeout: 2 * time.Second, MaxSize: 2 * maxBytes}
+var copyService = rpc.Service{Name: CopyService, Timeout: 2 * time.Second, MaxSize: 4 << 20}
 
-// copyRequest replaces the receiver's copy of the sender's queue. The reply is an empty object.
+// maxCopyBytes is how much of a queue one request carries to a board that accepts it in parts.
+const maxCopyBytes = 512 << 10
+
+// copyRequest updates the receiver's copy of the sender's queue.
 type copyRequest struct {
-	Batch batch     `json:"batch"`
-	Now   time.Time `json:"now"` // on the clock to which the batch's dates are corrected
+	tail
+	Now time.Time `json:"now"` // on the clock to which the batch's dates are corrected
+}
+
+// copyReply is empty if the receiver runs Shoal 0.5.0, which needs the whole queue in each request.
+type copyReply struct {
+	Last int64 `json:"last,omitempty"` // the sequence number at which the receiver's copy ends
 }
 
 // sentCopies tracks what the other boards have of this node's queue.
 type sentCopies struct {
-	sending  chan struct{} // held while copies are sent, so that they arrive in order
-	versions sync.Map      // by node, the version that it has stored
+	sending chan struct{} // held while copies are sent, so that they arrive in order
+	stored  sync.Map      // by node, a storedCopy
+}
+
+type storedCopy struct {
+	version string // set once the copy is complete
+	queue   string
+	last    int64
 }
 
 // lastVideoChange returns the sequence number of the last change to a stream or replay, or 0.
@@ -64,46 +79,90 @@ func (q *Queue) sendCopies(ctx context.Context) {
 	if b.lastVideoChange() == 0 {
 		return
 	}
-	version := b.copyVersion()
 	var calls sync.WaitGroup
 	for _, node := range q.Peers() {
-		stored, _ := q.sent.versions.Load(node)
-		if stored == version || !q.InVenue(node) {
+		if !q.InVenue(node) {
 			continue
 		}
 		calls.Go(func() {
-			now := clock.Read(q.Node.Now)
-			request := copyRequest{Batch: b.forCommit(now), Now: now.Wall}
-			err := copyService.Call(ctx, q.Open, node, request, new(struct{}))
-			if err != nil {
+			if err := q.sendCopy(ctx, node, b); err != nil {
 				q.store.log.Debug("failed to send changes made without quorum", "node", node, "error", err)
-				return
 			}
-			q.sent.versions.Store(node, version)
 		})
 	}
 	calls.Wait()
 }
 
+// sendCopy sends a board the entries of b that it lacks.
+func (q *Queue) sendCopy(ctx context.Context, node string, b batch) error {
+	value, _ := q.sent.stored.Load(node)
+	stored, _ := value.(storedCopy)
+	acceptsParts := q.canStage()
+	for stored.version != b.copyVersion() {
+		t := tail{Batch: b}
+		if acceptsParts {
+			t = b.tailAfter(stored.queue, stored.last)
+			t.Batch.Commands = firstEntries(t.Batch.Commands, maxCopyBytes)
+		}
+		now := clock.Read(q.Node.Now)
+		t.Batch = t.Batch.forCommit(now)
+		var reply copyReply
+		if err := copyService.Call(ctx, q.Open, node, copyRequest{tail: t, Now: now.Wall}, &reply); err != nil {
+			return err
+		}
+		next := storedCopy{queue: b.Queue, last: reply.Last}
+		if !acceptsParts || reply.Last >= b.lastSeq() {
+			next.version = b.copyVersion()
+		}
+		if next == stored {
+			return errors.New("the copy has not grown")
+		}
+		stored = next
+		q.sent.stored.Store(node, stored)
+	}
+	return nil
+}
+
 // ServeCopy stores a copy of another board's queue.
 func (q *Queue) ServeCopy(node string, c net.Conn) {
 	rpc.Serve(copyService, c, func(r copyRequest) any {
-		b := r.Batch
-		err := b.Unpack(q.Registry)
-		if err != nil || b.Node != node {
+		if r.Batch.adopt(q.Registry) != nil || r.Batch.Node != node {
 			return nil
 		}
 		sentAt := clock.Read(func() time.Time { return r.Now })
-		for i := range b.Commands {
-			b.Commands[i].addedAt = sentAt
+		for i := range r.Batch.Commands {
+			r.Batch.Commands[i].addedAt = sentAt
 		}
-		q.store.update(func(c *changes) {
-			c.Copies = slices.DeleteFunc(c.Copies, func(old batch) bool { return old.Node == node })
+		var reply copyReply
+		q.store.update(ordinary, func(c *changes) {
+			old := c.copyOf(node)
+			if old.Queue != r.Batch.Queue {
+				old = batch{}
+			}
+			reply.Last = old.lastSeq()
+			if !r.continues(old) {
+				return
+			}
+			b := r.applyTo(old)
+			reply.Last = b.lastSeq()
+			c.Copies = slices.DeleteFunc(c.Copies, func(other batch) bool { return other.Node == node })
 			c.Copies = append(c.Copies, b)
 		})
 		q.gate.resetAll()
-		return struct{}{}
+		return reply
 	})
+}
+
+// continues reports whether t and an earlier version of its queue leave no gap.
+func (t tail) continues(old batch) bool {
+	next := max(t.First, old.lastSeq()+1)
+	switch {
+	case t.First == 0:
+		return true
+	case len(t.Batch.Commands) == 0:
+		return len(old.Commands) > 0
+	}
+	return t.Batch.Commands[0].Seq <= next
 }
 
 // commitCopies commits the other boards' queues, unless they have done so themselves.
@@ -116,7 +175,7 @@ func (q *Queue) commitCopies(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		q.store.update(func(c *changes) {
+		q.store.update(ordinary, func(c *changes) {
 			c.Copies = slices.DeleteFunc(c.Copies, func(current batch) bool { return current.copyVersion() == b.copyVersion() })
 		})
 	}

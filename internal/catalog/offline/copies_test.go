@@ -92,3 +92,14 @@ func TestCopyFollowsCorrectedClock(t *testing.T) {
 		t.Errorf("the start has moved by %v, want 72 h", moved)
 	}
 }
+
+// The second board has lost its copy, so it cannot use the next entry alone.
+func TestCopyIsSentAgainAfterGap(t *testing.T) {
+	v := newEvent(t, true)
+	v.addHall()
+	v.set(v.local(), "a", 1)
+	hall := v.addHall()
+	v.set(v.local(), "b", 1)
+	hall.reconnect()
+	v.wantSettings("committed", v.remote(), "a=1 b=1")
+}

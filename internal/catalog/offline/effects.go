@@ -5,3 +5,7 @@ import "shoal/internal/sys/effect"
 func (*batchV1) Declare() effect.Declaration { return effect.Online(effect.Queue, effect.Sometimes) }
 
 func (*batch) Declare() effect.Declaration { return effect.Online(effect.Queue, effect.Sometimes) }
+
+func (*stageEntries) Declare() effect.Declaration {
+	return effect.Online(effect.Queue, effect.Sometimes)
+}

@@ -2,11 +2,13 @@ package offline
 
 import (
 	"encoding/json"
+	"sort"
 	"time"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/sys/clock"
+	"shoal/internal/sys/effect"
 )
 
 // entry is a command that waits for quorum.
@@ -15,6 +17,8 @@ type entry struct {
 	Basis *basis `json:"basis,omitempty"` // nil before eventCommandSet
 
 	addedAt clock.Reading // of the cluster's time; zero after a restart
+	size    int           // of the encoding; set by prepare
+	bulky   bool          // set by prepare
 }
 
 // queued is the part of an entry that every release understands.
@@ -52,9 +56,9 @@ type basis struct {
 
 	// Stream is the audience of the stream in which the command begins a session.
 	Stream *catalog.Audience `json:"stream,omitempty"`
-	// MayBeReplay is set if the cluster knows the stream as a running one-time stream, which it turns
-	// into a replay when it gives up on this node.
-	MayBeReplay bool `json:"mayBeReplay,omitempty"`
+	// KeepMedia keeps the media of a session whose stream the cluster has deleted. Shoal 0.5.0 set it
+	// only for a one-time stream.
+	KeepMedia bool `json:"mayBeReplay,omitempty"`
 	// Epoch is the epoch of the stream's claim.
 	Epoch int64 `json:"epoch,omitempty"`
 	// InTime is set if the command has a deadline after the end of a broadcast, and has met it.
@@ -70,6 +74,23 @@ type basis struct {
 func (c *queued) unpack(reg *state.Registry) (err error) {
 	c.command, _, err = reg.Decode(c.Command)
 	return err
+}
+
+// prepare completes an unpacked entry that this node will hold.
+func (e *entry) prepare() error {
+	r, _ := ruleOf(e.command)
+	if e.Basis != nil && r.subject == effect.Session {
+		e.Basis.KeepMedia = true
+	}
+	text, err := json.Marshal(e)
+	e.size, e.bulky = len(text), r.Bulky
+	return err
+}
+
+// entriesFrom returns the entries whose sequence numbers are seq or higher.
+func entriesFrom(entries []entry, seq int64) []entry {
+	i := sort.Search(len(entries), func(i int) bool { return entries[i].Seq >= seq })
+	return entries[i:]
 }
 
 // sessions is like catalog.SessionStep.Sessions, for any entry.

@@ -30,6 +30,7 @@ func registerEvent(reg *state.Registry) {
 	catalog.RegisterReopen(reg)
 	catalog.RegisterWithheld(reg)
 	catalog.RegisterOutcomes(reg)
+	RegisterStaging(reg)
 	reg.AddSchema(state.Schema{Package: "claims", Steps: []string{`CREATE TABLE claim (live TEXT PRIMARY KEY, epoch INTEGER, node TEXT) STRICT, WITHOUT ROWID`}})
 	reg.Add(catalogtest.SQLCommand{})
 }
@@ -199,15 +200,15 @@ func TestDayWithoutServer(t *testing.T) {
 			v.delete(v.majority, replay.UUID)
 		}, "deleted, deleted, public 10, open"},
 		"deletes the stream": {func(v *venue, s string) {
-			v.giveUp(s, 0)
+			v.giveUp(s, time.Minute)
 			v.delete(v.majority, v.stream.UUID)
-		}, "deleted, deleted, deleted, deleted"},
+		}, "unlisted 10, deleted, unknown, unknown"},
 		"turns replays off": {func(v *venue, s string) {
 			v.giveUp(s, time.Minute)
 			_, err := v.majority.UpdateLive(v.t.Context(), v.stream.UUID, catalog.LiveChange{SaveReplay: new(false)})
 			v.must(err)
 		}, "unlisted 10, deleted, private 10, awaited"},
-		"has an encoder of its own": {func(v *venue, _ string) { v.claim("server") }, "open, unknown, unknown, unknown"},
+		"has an encoder of its own": {func(v *venue, _ string) { v.claim("server") }, "open, deleted, unknown, unknown"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := newEvent(t, true)
@@ -219,6 +220,11 @@ func TestDayWithoutServer(t *testing.T) {
 			if err == nil {
 				if _, err := v.majority.Caption(t.Context(), first.UUID, "en"); err != nil {
 					t.Errorf("the first replay's captions: %v", err)
+				}
+			}
+			if strings.HasSuffix(c.want, "deleted, unknown, unknown") {
+				if status, err := v.majority.RecordingStatus(t.Context(), sessions[1]); !status.Untracked {
+					t.Errorf("the later recordings would be erased with the deleted one: %v", err)
 				}
 			}
 			if strings.HasPrefix(c.want, "open") { // the board's recordings will be merged into this one
@@ -395,8 +401,8 @@ func TestFirstPartOfOneTimeStream(t *testing.T) {
 		server func(*venue)
 		want   string
 	}{
-		"restricted": {func(v *venue) { v.must(v.setPrivacy(v.majority, catalog.Private)) }, "private 10, unknown, unknown"},
-		"deleted":    {func(v *venue) { v.delete(v.majority, v.stream.UUID) }, "deleted, unknown, unknown"},
+		"restricted": {func(v *venue) { v.must(v.setPrivacy(v.majority, catalog.Private)) }, "private 10, unknown, deleted"},
+		"deleted":    {func(v *venue) { v.delete(v.majority, v.stream.UUID) }, "deleted, unknown, deleted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := newEvent(t, false)

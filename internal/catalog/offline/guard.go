@@ -60,12 +60,6 @@ func readTrim(q state.Querier, session string) (string, error) {
 	return digest(trim), err
 }
 
-// isRunningOneTime reports whether a one-time stream has an open session.
-func isRunningOneTime(q state.Querier, stream string) (bool, error) {
-	return state.Value[bool](context.Background(), q, "one-time stream", `SELECT EXISTS (SELECT 1 FROM video v
-		JOIN live l ON l.video_id = v.id JOIN session s ON s.video_id = v.id WHERE v.uuid = ? AND NOT l.permanent AND s.end_at = 0)`, stream)
-}
-
 // readClaim returns the node and the epoch of a stream's latest claim (see cluster/session).
 func readClaim(q state.Querier, stream string) (node string, epoch int64, err error) {
 	ok, err := state.HasTable(context.Background(), q, "claim")

@@ -104,6 +104,22 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 	return withdrawn, nil
 }
 
+// narrows reports whether the command, whose limits are recorded, has taken media from any viewer.
+func (e *entry) narrows(r rule, before snapshot) bool {
+	if r.subject == effect.Trim {
+		return true
+	}
+	for _, limit := range e.Basis.Limits {
+		for _, old := range before.audiences {
+			isSame := old.Video == limit.Video && old.Session == limit.Session
+			if isSame && (old.WiderThan(limit) || !limit.WiderThan(old)) || limit.Deleted {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // checkAudienceUnchanged refuses a command that has changed the audience of a committed stream. It
 // applies while the cluster has nodes that know no limits.
 func checkAudienceUnchanged(q state.Querier, c queued) error {

@@ -33,7 +33,7 @@ func (s *Store) Issue(ctx context.Context, t catalog.NewToken) error {
 	if err := s.Catalog.Issue(ctx, t); !errors.Is(err, state.ErrNoQuorum) {
 		return err
 	}
-	s.update(func(c *changes) {
+	s.update(ordinary, func(c *changes) {
 		var userLoginIndexes []int
 		for i, l := range c.Logins {
 			if l.Credential.User == cred.User {
@@ -77,7 +77,7 @@ func (s *Store) Revoke(ctx context.Context, accessHash string) error {
 	}
 	// An uncommitted login is marked instead of removed, because Commit may be proposing it at this
 	// moment.
-	s.update(func(c *changes) {
+	s.update(ending, func(c *changes) {
 		if i := c.loginIndex(accessHash); i >= 0 {
 			c.Logins[i].LoggedOut = true
 		} else {

@@ -43,6 +43,11 @@ func (m *merge) apply(e entry) (value any, err error) {
 		return nil, refusal
 	}
 	conflict := refusal != nil
+	if conflict {
+		if refusal, err = m.keepUnknown(e, refusal); err != nil {
+			return nil, err
+		}
+	}
 	for _, limit := range e.Basis.Limits {
 		changed, err := limit.Enforce(m.tx)
 		if err != nil {
@@ -87,20 +92,31 @@ func (m *merge) applyChange(e entry) (value any, err error) {
 	if !state.IsRefusal(err) {
 		return value, err
 	}
-	var restrictErr error
-	if r, ok := e.command.(effect.Restrictor); ok {
-		restrictErr = r.Restrict(m.tx)
-	} else if e.Guard != nil && e.Guard.Setting == CalendarSetting {
-		restrictErr = m.restrictCalendar(e)
-	} else if e.Basis.Trim != "" { // the part that the node has trimmed away is still there
-		_, restrictErr = catalog.Audience{
-			Video: e.Video, Session: e.Basis.Session, Privacy: catalog.Private, Download: true, SaveReplay: true, ReplayPrivacy: catalog.Private,
-		}.Enforce(m.tx)
-	}
+	restrictErr := m.restrict(e)
 	if state.IsRefusal(restrictErr) {
 		return nil, err // the video is gone
 	}
 	return nil, cmp.Or(restrictErr, err)
+}
+
+// restrict applies what a refused entry withdraws, apart from its limits.
+func (m *merge) restrict(e entry) error {
+	if r, ok := e.command.(effect.Restrictor); ok {
+		if err := r.Restrict(m.tx); err != nil {
+			return err
+		}
+	}
+	if e.Guard != nil && e.Guard.Setting == CalendarSetting {
+		return m.restrictCalendar(e)
+	}
+	if e.Basis.Trim == "" {
+		return nil
+	}
+	// The part that the node has trimmed away is still there.
+	_, err := catalog.Audience{
+		Video: e.Video, Session: e.Basis.Session, Privacy: catalog.Private, Download: true, SaveReplay: true, ReplayPrivacy: catalog.Private,
+	}.Enforce(m.tx)
+	return err
 }
 
 // runInTime is like run. A command that has met its deadline on the node meets it again, because it
@@ -201,19 +217,18 @@ func (m *merge) checkOwner(e entry, session string) error {
 	return err
 }
 
-// protectUnknown decides what becomes of a session that could not begin. Its media is deleted with
-// its stream. Otherwise the node recovers it as a private video or, after a rollover, merges it into
-// the previous session, which must therefore be private.
+// protectUnknown decides what becomes of a session that could not begin. The node recovers it as a
+// private video or, after a rollover, merges it into the previous session, which must therefore be private.
 func (m *merge) protectUnknown(e entry, previous, session string) error {
 	id, err := videoID(m.tx, e.Video)
 	switch {
 	case err != nil:
 		return err
-	case id == 0 && !e.Basis.New && !e.Basis.MayBeReplay:
+	case id == 0 && !e.Basis.New && !e.Basis.KeepMedia: // a board that runs Shoal 0.5.0
 		return catalog.DiscardSessionTx(m.tx, session)
 	case previous == "":
 		return nil
-	case id == 0: // perhaps only the replay of the first part was deleted
+	case id == 0:
 		return catalog.UntrackSessionTx(m.tx, previous)
 	}
 	err = catalog.WithdrawReplayTx(m.tx, previous)

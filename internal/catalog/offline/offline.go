@@ -2,19 +2,15 @@
 // because it is cut off from the other nodes. On a venue's board, a Queue also accepts what the
 // crew does during an event: streams, talks, broadcasts, replays, restrictions and deletions.
 //
-// A Store keeps those changes in a file, applies them on top of the catalog, and commits them when
+// A Store keeps those changes on the disk, applies them on top of the catalog, and commits them when
 // quorum returns. Each change records the state on which it was based. A change is ignored once the
 // node learns that the rest of the cluster has changed that state, except for what it withdraws.
 package offline
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,7 +18,6 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/sys/damage"
 	"shoal/internal/sys/retry"
 )
 
@@ -38,11 +33,10 @@ type Store struct {
 	Calendar Calendar
 
 	queue *Queue // may be nil
-	path  string
+	files files
 	log   *slog.Logger
 
 	changeMu sync.Mutex // held while pending is replaced
-	saveMu   sync.Mutex // held while the file is written
 	pending  atomic.Pointer[changes]
 	updates  retry.Wakers
 }
@@ -55,7 +49,7 @@ type Broadcasts interface {
 	Uncommitted(session string) (open, ok bool)
 }
 
-// changes holds the changes made without quorum, as stored in the file. It is immutable once it is
+// changes holds the changes made without quorum, as stored in the snapshot. It is immutable once it is
 // in Store.pending.
 type changes struct {
 	Logins   []login   `json:"logins"` // the oldest first
@@ -67,21 +61,19 @@ type changes struct {
 	preview     state.Command // Batch, as one value for which the node can cache a preview
 }
 
-// Open loads the changes that are waiting in the file at path. With an empty path they are kept in
-// memory. An unreadable file is only logged, because the organizer can repeat these changes.
+// Open loads the changes that are waiting in the file at path, and in a journal next to it. With an
+// empty path they are kept in memory.
 func Open(c *catalog.Catalog, path string, log *slog.Logger) *Store {
-	s := &Store{Catalog: c, path: path, log: log}
-	var saved changes
-	text, err := os.ReadFile(path)
-	if err == nil {
-		err = json.Unmarshal(text, &saved)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("ignoring unreadable changes made without quorum", "file", path, "error", err)
-		saved = changes{}
-	}
-	s.pending.Store(&saved)
+	s := &Store{Catalog: c, log: log}
+	s.pending.Store(s.files.load(path, log))
 	return s
+}
+
+// Close leaves all changes in the file that earlier releases read too, in case an update is rolled back.
+func (s *Store) Close() {
+	if err := s.files.compact(s.pending.Load); err != nil {
+		s.log.Warn("failed to compact changes made without quorum", "error", err)
+	}
 }
 
 // Index is like Catalog.Index, and also grows with each local change.
@@ -97,11 +89,23 @@ func (c *changes) empty() bool { return len(c.Logins)+len(c.Releases) == 0 && !c
 
 func (c *changes) hasCommands() bool { return len(c.Batch.Commands)+len(c.Copies) > 0 }
 
-// update applies a change and saves it. If the disk is full, the change lasts until the
-// next restart.
-func (s *Store) update(change func(*changes)) {
+// copyOf returns the copy of another board's queue, or the zero value.
+func (c *changes) copyOf(node string) batch {
+	for _, b := range c.Copies {
+		if b.Node == node {
+			return b
+		}
+	}
+	return batch{}
+}
+
+// update applies a change and saves it. If the disk has no room for its priority, the change lasts
+// until the next restart.
+func (s *Store) update(p priority, change func(*changes)) {
 	s.publish(change)
-	s.savePending()
+	if err := s.files.save(s.pending.Load, p); err != nil {
+		s.log.Warn("failed to save changes made without quorum", "error", err)
+	}
 }
 
 // publish applies a change in memory.
@@ -120,31 +124,6 @@ func (s *Store) publish(change func(*changes)) {
 	next.preview = next.Batch.oldestForm()
 	s.pending.Store(next)
 	s.updates.Wake()
-}
-
-func (s *Store) savePending() {
-	s.saveMu.Lock()
-	defer s.saveMu.Unlock()
-	if err := s.save(s.pending.Load()); err != nil {
-		s.log.Warn("failed to save changes made without quorum", "error", err)
-	}
-}
-
-func (s *Store) save(c *changes) error {
-	switch {
-	case s.path == "":
-		return nil
-	case c.empty(): // unlike a write, this works on a full disk
-		if err := damage.RemoveFile(s.path); !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		return nil
-	}
-	text, err := json.Marshal(c)
-	if err != nil {
-		return err
-	}
-	return damage.WriteFile(s.path, text)
 }
 
 // Cluster reports on this node's connection to the Raft leader.
@@ -167,6 +146,9 @@ func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string
 	// A node that has peers can start to queue changes at any time.
 	isBusy := func() bool { return wasAway || s.Pending() || s.Queues() || len(s.queue.Peers()) > 0 }
 	for range retry.WhileBusy(ctx, commitInterval, isBusy, wake) {
+		if s.queue != nil {
+			s.files.room(0) // the reserve must exist before the disk fills up
+		}
 		if s.Queues() && s.Broadcasts != nil && s.queue.Node.Isolated() {
 			wasAway = true
 			s.queue.setRunning(s.Broadcasts.LocalBroadcasts())
@@ -204,7 +186,7 @@ func (s *Store) Commit(ctx context.Context, endPending func(video string) bool) 
 		if err := s.commitLogin(ctx, l); err != nil {
 			return fmt.Errorf("commit login: %w", err)
 		}
-		s.update(func(c *changes) {
+		s.update(ending, func(c *changes) {
 			c.Logins = slices.DeleteFunc(c.Logins, func(current login) bool { return current == l })
 		})
 	}
@@ -215,7 +197,7 @@ func (s *Store) Commit(ctx context.Context, endPending func(video string) bool) 
 		if err := s.commitRelease(ctx, r); err != nil {
 			return fmt.Errorf("commit Go live: %w", err)
 		}
-		s.update(func(c *changes) { c.Releases = slices.DeleteFunc(c.Releases, r.equal) })
+		s.update(ending, func(c *changes) { c.Releases = slices.DeleteFunc(c.Releases, r.equal) })
 	}
 	return nil
 }

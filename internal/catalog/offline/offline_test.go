@@ -31,6 +31,8 @@ type venue struct {
 	file     string
 	user     catalog.User
 	stream   catalog.Video
+
+	onPropose func(state.Command) error // may be nil
 }
 
 func newVenue(t *testing.T) *venue {
@@ -56,6 +58,11 @@ func newVenueOn(t *testing.T, db *fsmtest.State) *venue {
 func (v *venue) Propose(ctx context.Context, c state.Command) (any, error) {
 	if !v.quorum {
 		return nil, errors.Join(state.ErrUnavailable, state.ErrNoQuorum)
+	}
+	if v.onPropose != nil {
+		if err := v.onPropose(c); err != nil {
+			return nil, err
+		}
 	}
 	return v.db.Propose(ctx, c)
 }

@@ -113,6 +113,7 @@ func (v *venue) checkNewStream() {
 		t.Errorf("the committed state has the stream: %v", err)
 	}
 	v.create(v.majority, catalog.NewLive{Privacy: catalog.Private}) // takes the next ID
+	v.Close()
 	file, err := os.ReadFile(v.file)
 	v.must(err)
 	v.reconnect()
@@ -201,7 +202,7 @@ func TestChangesThatNeedQuorum(t *testing.T) {
 		"deletion without a user": deletion,
 		"more public":             v.setPrivacy(v.Catalog, catalog.Public),
 		"no user":                 v.local().Set(t.Context(), v.stream.LiveID(), "pull", 1, false),
-		"too much":                v.local().Set(v.asUser(), v.stream.LiveID(), "pull", strings.Repeat("x", maxBytes), false),
+		"too much":                v.local().Set(v.asUser(), v.stream.LiveID(), "pull", strings.Repeat("x", stagedBudget.main.bytes), false),
 	} {
 		if !errors.Is(err, state.ErrNoQuorum) || v.Pending() {
 			t.Errorf("%s: got %v, pending %v", name, err, v.Pending())

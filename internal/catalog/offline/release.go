@@ -176,7 +176,7 @@ func (s *Store) BroadcastEnded(ctx context.Context, video, session string) error
 // updateRelease applies change to a stream's pending release. It creates a new release if the
 // stream has none or the pending release is obsolete.
 func (s *Store) updateRelease(video string, event catalog.Event, change func(*release)) {
-	s.update(func(c *changes) {
+	s.update(ending, func(c *changes) {
 		r := release{Video: video, Ended: []string{event.LastBroadcast}}
 		if i := c.releaseIndex(video); i >= 0 {
 			if slices.Contains(c.Releases[i].Ended, event.LastBroadcast) {

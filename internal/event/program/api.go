@@ -42,6 +42,7 @@ type Routes struct {
 	o         Options
 	cache     cache
 	changes   *keyed.Limiter[int64] // by user
+	presses   *keyed.Limiter[int64] // apart from changes, so that edits cannot hold up Do not record
 	imports   *keyed.Limiter[int64]
 	importing chan struct{} // limits the files in memory
 }
@@ -50,7 +51,8 @@ type Routes struct {
 func NewRoutes(o Options) *Routes {
 	const maxUsers = 1024
 	return &Routes{
-		o: o, changes: keyed.NewLimiter[int64](30, time.Second, maxUsers), imports: keyed.NewLimiter[int64](10, 3*time.Second, maxUsers),
+		o: o, presses: keyed.NewLimiter[int64](30, time.Second, maxUsers),
+		changes: keyed.NewLimiter[int64](30, time.Second, maxUsers), imports: keyed.NewLimiter[int64](10, 3*time.Second, maxUsers),
 		importing: make(chan struct{}, 2),
 	}
 }
@@ -265,7 +267,7 @@ func sortTalks(all []talks.Talk) {
 }
 
 func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, error) {
-	if err := admit(c, r.changes); err != nil {
+	if err := admit(c, r.presses); err != nil {
 		return talkList{}, err
 	}
 	p, err := r.load(c.Context(), c.Video.ID)

@@ -3,6 +3,7 @@ package talks
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 
 	"shoal/cluster/state"
@@ -20,6 +21,9 @@ var (
 // Abstracts are refused with state.ErrNotYet until all nodes can store them.
 func (s *Store) Save(ctx context.Context, stream, revision int64, talks []Talk) error {
 	save := saveProgram{Stream: stream, Revision: revision, Talks: talks}
+	if err := s.proposeEdit(ctx, save); !errors.Is(err, state.ErrNotYet) {
+		return err
+	}
 	var command state.Command = save
 	if !slices.ContainsFunc(talks, func(t Talk) bool { return t.Abstract != "" }) {
 		command = save.downgrade()

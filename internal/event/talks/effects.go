@@ -7,6 +7,12 @@ import (
 	"shoal/internal/sys/effect"
 )
 
+func (c *editProgram) Declare() effect.Declaration {
+	d := (&saveProgram{Stream: c.Stream, Talks: c.Changed}).Declare()
+	d.Offline.Target = effect.Target{ID: &c.Stream}
+	return d
+}
+
 func (c *saveProgramV1) Declare() effect.Declaration {
 	d := new(c.upgrade()).Declare()
 	d.Offline.Target.ID = &c.Stream

@@ -8,6 +8,7 @@ func Register(reg *state.Registry) {
 	registerPrograms(reg)
 	reg.AddSchema(state.Schema{Package: "unwritten", Steps: []string{unwrittenTables}})
 	reg.AddSince(state.CommandSet050, saveProgram{}, startTalkV2{})
+	reg.AddSince(state.CommandSet060, editProgram{})
 }
 
 // registerPrograms adds the part of the state that Shoal 0.4.0 has.

@@ -30,6 +30,7 @@ func TestCorpus(t *testing.T) {
 	fsmtest.Corpus(t, "testdata", *update, register,
 		fsmtest.Script{Name: "talks-2", Run: latePresses},
 		fsmtest.Script{Name: "abstracts-1", Run: saveAbstract},
+		fsmtest.Script{Name: "edits-1", Run: saveAbstract},
 	)
 }
 
@@ -44,7 +45,11 @@ func saveAbstract(t *testing.T, db *fsmtest.State) {
 	}
 }
 
-func TestSessionsDuringUpgrade(t *testing.T) { script(t, fsmtest.New(t, registerReleased)) }
+func TestSessionsDuringUpgrade(t *testing.T) {
+	released := state.NewRegistry()
+	registerReleased(released)
+	script(t, fsmtest.NewAt(t, register, released.Versions()))
+}
 
 // script covers the orders of marks and rollovers that a slow commit can cause.
 func script(t *testing.T, db *fsmtest.State) {

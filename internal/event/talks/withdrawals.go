@@ -17,12 +17,12 @@ const programEntries = ` FROM talk_program p CROSS JOIN video v ON v.id = p.vide
 func (s *Store) Withdrawals() []withdrawals.Kind {
 	return []withdrawals.Kind{
 		withdrawals.Content[Talk]{
-			Info:  withdrawals.Info{Name: "talk", Table: "talk_program", Commands: []string{"talks.program.save"}},
+			Info:  withdrawals.Info{Name: "talk", Table: "talk_program", Commands: []string{"talks.program.save", "talks.program.edit"}},
 			List:  withdrawals.Query(`SELECT v.uuid || '/' || (e.value ->> 'id'), v.uuid, e.value` + programEntries + ` ORDER BY v.id, e.key`),
 			Apply: s.replaceTalk,
 		},
 		withdrawals.Content[Talk]{
-			Info:     withdrawals.Info{Name: "unrecorded talk", Table: "talk_program", Commands: []string{"talks.program.save"}},
+			Info:     withdrawals.Info{Name: "unrecorded talk", Table: "talk_program", Commands: []string{"talks.program.save", "talks.program.edit"}},
 			Additive: true,
 			List: withdrawals.Query(`SELECT v.uuid || '/' || (e.value ->> 'id'), v.uuid, json_remove(e.value, '$.abstract')` + programEntries + `
 				WHERE e.value ->> 'doNotRecord' ORDER BY v.id, e.key`),

@@ -73,13 +73,15 @@ type Options struct {
 	Log              *slog.Logger
 }
 
-// Recovery connects recovery to the rest of the node. All fields are required.
+// Recovery connects recovery to the rest of the node.
 type Recovery struct {
 	// Ready waits until the catalog is up to date, and reports whether this node may add videos.
 	Ready func(context.Context) (bool, error)
 	// Uncommitted reports whether this node has yet to give a session its video: a broadcast that
 	// waits for quorum, or an upload whose file is here.
 	Uncommitted func(session string) bool
+	// Provisional reports whether the catalog shows videos that a conflict may yet take away. It may be nil.
+	Provisional func() bool
 	// ReplayName returns the name of a session's replay, or "" for the default.
 	ReplayName func(ctx context.Context, session string) string
 	// OnVideo receives the UUID of each video that recovery creates. It must not block.

@@ -31,7 +31,8 @@ type sweepState struct {
 	pending   map[string]error // why each unsettled session is waiting
 	repaired  map[string]int64 // the size of each unsettled session after its repair
 
-	boundaries map[string]boundary // see watchBoundaries
+	boundaries  map[string]boundary // see watchBoundaries
+	provisional []string            // sessions that were settled while Recovery.Provisional was true
 }
 
 // Rescan makes the next Sweep list the store even if its size is unchanged.
@@ -42,6 +43,7 @@ func (m *Manager) Rescan() { m.sweep.rescan.Store(true) }
 // little, if there is nothing to do. It logs the failure of a single recording, and retries next time.
 func (m *Manager) Sweep(ctx context.Context) error {
 	s, usage := &m.sweep, m.opts.Store.Usage()
+	isProvisional := m.revisitProvisional()
 	mustRescan := s.rescan.Swap(false)
 	isUnchanged := usage == s.usage && len(s.pending) == 0
 	if !mustRescan && isUnchanged && time.Since(s.scannedAt) < scanInterval {
@@ -63,6 +65,9 @@ func (m *Manager) Sweep(ctx context.Context) error {
 		}
 		err := p.settle(ctx, session)
 		if err == nil {
+			if isProvisional || m.isProvisional() {
+				s.provisional = append(s.provisional, session)
+			}
 			continue
 		}
 		s.settled.forget(session)
@@ -76,6 +81,24 @@ func (m *Manager) Sweep(ctx context.Context) error {
 	}
 	s.usage, s.scannedAt, s.pending, s.repaired = usage, time.Now(), pending, p.repaired
 	return nil
+}
+
+func (m *Manager) isProvisional() bool {
+	return m.Recovery != nil && m.Recovery.Provisional != nil && m.Recovery.Provisional()
+}
+
+// revisitProvisional reports whether the catalog is provisional. Once it no longer is, it makes the
+// sweep look again at the recordings that may have lost their videos.
+func (m *Manager) revisitProvisional() bool {
+	if m.isProvisional() {
+		return true
+	}
+	for _, session := range m.sweep.provisional {
+		m.sweep.settled.forget(session)
+		m.Rescan()
+	}
+	m.sweep.provisional = nil
+	return false
 }
 
 // isFailure reports whether err is more than a reason to wait.

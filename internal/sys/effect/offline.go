@@ -10,6 +10,8 @@ type Offline struct {
 	Target Target
 	// Label names a refused command to users. It is empty if they need not know.
 	Label string
+	// ReplayName is the title of the replay that the command creates, unless that is the default.
+	ReplayName string
 	// Find reports whether this command withdraws something from the given state. If it is nil, the
 	// answer follows from Declaration.Withdraws. The queue notices a narrower audience or a trim by
 	// itself.

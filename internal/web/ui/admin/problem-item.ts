@@ -34,6 +34,8 @@ function pageOf(p: Problem): string | undefined {
     recording_failed: studio,
     replay_incomplete: studio,
     change_dropped: "/studio",
+    queue_filling: "/admin/nodes",
+    node_rejected: "/setup#join",
     login_expired: "/my/publishing",
     videos_recovered: "/my/videos",
     repaired: "/admin/backup",

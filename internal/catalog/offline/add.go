@@ -1,0 +1,156 @@
+package offline
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/internal/sys/clock"
+	"shoal/internal/sys/effect"
+)
+
+// addition is an entry on its way into the queue.
+type addition struct {
+	entry
+	rule   rule
+	before snapshot
+	found  effect.Finding
+	room   int64 // in the journal
+
+	value      any  // the command's result
+	restricted bool // a user has narrowed an audience
+}
+
+// add queues a command if it succeeds on this node, and returns its result once it is on the disk.
+func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (any, error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	e, err := q.newEntry(c)
+	if err != nil {
+		return nil, err
+	}
+	a := &addition{entry: e, rule: r}
+	a.room = q.store.files.room(len(e.Command) + growthBytes/2)
+	if err := q.Read(ctx, func(db state.Querier) error { return a.readBefore(db, user) }); err != nil {
+		return nil, err
+	}
+	err = q.extend(ctx, a)
+	if errors.Is(err, ErrFull) && a.found == effect.AlreadyWithdrawn {
+		return a.value, q.save(withdrawal) // the first attempt may have failed to save it
+	}
+	if err != nil {
+		return nil, err
+	}
+	if a.restricted {
+		q.gate.resetAll()
+	}
+	if err := q.save(r.priority(a.found)); err != nil {
+		return nil, err
+	}
+	return a.value, nil
+}
+
+// save writes the new entries. They apply even if that fails, but perhaps only until a restart.
+func (q *Queue) save(p priority) error {
+	err := q.store.files.save(q.store.pending.Load, p)
+	if err != nil {
+		q.store.log.Error("failed to save changes made without quorum", "error", err)
+		return fmt.Errorf("%w: it is not on the disk: %w", state.ErrUnknownOutcome, state.ErrNoQuorum)
+	}
+	return nil
+}
+
+func (q *Queue) newEntry(c state.Command) (e entry, err error) {
+	e.addedAt = clock.Read(q.Node.Now)
+	if q.hasEventCommands() {
+		e.Basis = new(basis)
+	}
+	if e.Command, err = q.Registry.Encode(c, time.UnixMilli(0)); err != nil {
+		return e, err
+	}
+	if err := e.unpack(q.Registry); err != nil {
+		return e, err
+	}
+	return e, e.prepare()
+}
+
+// readBefore reads the state to which the entry is added.
+func (a *addition) readBefore(db state.Querier, user int64) (err error) {
+	if err := a.describe(db, a.rule, user); err != nil {
+		return err
+	}
+	a.before, err = a.takeSnapshot(db, a.rule)
+	switch {
+	case err != nil:
+	case a.rule.Find != nil:
+		a.found, err = a.rule.Find(db)
+	case a.rule.withdraws == effect.Always:
+		a.found = effect.Withdrawn
+	}
+	return err
+}
+
+// readAfter reads the state that the entry's command has left.
+func (a *addition) readAfter(ctx context.Context, db state.Querier) (err error) {
+	a.Title, err = state.One(ctx, db, "title", nil, state.ScanColumn[string], `SELECT name FROM video WHERE uuid = ?`, a.Video)
+	if err != nil {
+		return err
+	}
+	a.restricted, err = a.recordLimits(db, a.rule, a.before)
+	if err != nil {
+		return err
+	}
+	if a.restricted && a.narrows(a.rule, a.before) {
+		a.found = effect.Withdrawn
+	}
+	return a.prepare()
+}
+
+// extend adds an entry to the queue in memory, if its command succeeds and there is room for it.
+// Otherwise the node's preview steps back.
+func (q *Queue) extend(ctx context.Context, a *addition) error {
+	next := q.store.pending.Load().Batch
+	if len(next.Commands) == 0 {
+		next.Queue = rand.Text()
+	}
+	a.Seq = next.lastSeq() + 1
+	next.Commands = append(slices.Clip(next.Commands), a.entry)
+
+	q.previewMu.Lock()
+	defer q.previewMu.Unlock()
+	err := q.Node.Preview(next.oldestForm(), func(db state.Querier, result any, failure error) (err error) {
+		if a.value, err = lastResult(result, failure, a.rule); err != nil {
+			return err
+		}
+		if err := a.readAfter(ctx, db); err != nil {
+			return err
+		}
+		next.Commands[len(next.Commands)-1] = a.entry // the preview has applied a copy
+		return q.checkRoom(next.Commands, a.rule.priority(a.found), a.room)
+	})
+	if err != nil {
+		return err
+	}
+	q.store.publish(func(c *changes) { c.Batch.Queue, c.Batch.Commands = next.Queue, next.Commands })
+	return nil
+}
+
+// lastResult returns the result of the last command of a previewed batch.
+func lastResult(result any, failure error, r rule) (any, error) {
+	outcomes, _ := result.([]outcome)
+	if failure != nil || len(outcomes) == 0 {
+		return nil, errNeedsQuorum
+	}
+	switch last := outcomes[len(outcomes)-1]; {
+	case last.Refusal == nil:
+		return last.value, nil
+	case r.subject == effect.Session:
+		return nil, errNeedsQuorum // only the cluster can say what becomes of the recording
+	default:
+		return nil, last.Refusal
+	}
+}

@@ -1,0 +1,208 @@
+package offline
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"shoal/internal/sys/damage"
+)
+
+// files keeps the changes on the disk: in a snapshot, which every release reads, and in a journal of
+// what has changed since. The snapshot is rarely written, because a long event's queue has megabytes.
+// It is safe for concurrent use.
+type files struct {
+	path string // of the snapshot; "" keeps the changes in memory
+
+	mu      sync.Mutex // held during writes
+	journal journal
+	saved   *changes
+}
+
+// record is a journal's record. Applying the whole journal to a newer snapshot does no harm.
+type record struct {
+	Logins   *[]login   `json:"logins,omitempty"`   // nil if unchanged
+	Releases *[]release `json:"releases,omitempty"` // nil if unchanged
+	Batch    tail       `json:"batch"`
+	Copies   []tail     `json:"copies,omitempty"`
+}
+
+// tail updates an earlier version of a queue.
+type tail struct {
+	// Batch has only the entries that the earlier version lacks.
+	Batch batch `json:"batch"`
+	// First is the sequence number of the queue's first entry, or 0 if Batch is the whole queue.
+	First int64 `json:"first,omitempty"`
+}
+
+// tailAfter returns the part of b that follows an earlier version.
+func (b batch) tailAfter(queue string, lastSeq int64) tail {
+	if queue != b.Queue || len(b.Commands) == 0 {
+		return tail{Batch: b}
+	}
+	first := b.Commands[0].Seq
+	b.Commands = entriesFrom(b.Commands, lastSeq+1)
+	return tail{Batch: b, First: first}
+}
+
+// applyTo returns the version of a queue that t describes.
+func (t tail) applyTo(old batch) batch {
+	b := t.Batch
+	if t.First != 0 && old.Queue == b.Queue {
+		b.Commands = append(entriesFrom(old.Commands, t.First), entriesFrom(b.Commands, old.lastSeq()+1)...)
+	}
+	return b
+}
+
+func newRecord(old, next *changes) record {
+	r := record{Batch: next.Batch.tailAfter(old.Batch.Queue, old.Batch.lastSeq())}
+	r.Batch.Batch.Running = nil // no broadcast survives a restart
+	if !slices.Equal(old.Logins, next.Logins) {
+		r.Logins = new(append([]login{}, next.Logins...))
+	}
+	isSame := func(a, b release) bool { return a.equal(b) && a.By == b.By && a.Access == b.Access }
+	if !slices.EqualFunc(old.Releases, next.Releases, isSame) {
+		r.Releases = new(append([]release{}, next.Releases...))
+	}
+	for _, b := range next.Copies {
+		earlier := old.copyOf(b.Node)
+		r.Copies = append(r.Copies, b.tailAfter(earlier.Queue, earlier.lastSeq()))
+	}
+	return r
+}
+
+func (r *record) applyTo(c *changes) {
+	if r.Logins != nil {
+		c.Logins = *r.Logins
+	}
+	if r.Releases != nil {
+		c.Releases = *r.Releases
+	}
+	c.Batch = r.Batch.applyTo(c.Batch)
+	var copies []batch
+	for _, t := range r.Copies {
+		copies = append(copies, t.applyTo(c.copyOf(t.Batch.Node)))
+	}
+	c.Copies = copies
+}
+
+// load reads the files at path. What is unreadable is only logged, because the organizer can repeat
+// these changes.
+func (f *files) load(path string, log *slog.Logger) *changes {
+	f.path, f.saved = path, new(changes)
+	if path == "" {
+		return f.saved
+	}
+	text, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(text, f.saved)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		log.Warn("ignoring unreadable changes made without quorum", "file", path, "error", err)
+		f.saved = new(changes)
+	}
+	f.journal = journal{path: strings.TrimSuffix(path, filepath.Ext(path)) + ".journal", allocate: allocate}
+	records, damaged, err := f.journal.load()
+	for _, text := range records {
+		var r record
+		if json.Unmarshal(text, &r) != nil {
+			damaged++
+			continue
+		}
+		r.applyTo(f.saved)
+	}
+	if err != nil || damaged > 0 {
+		log.Warn("ignoring unreadable changes made without quorum", "file", f.journal.path, "records", damaged, "error", err)
+	}
+	return f.saved
+}
+
+// room returns the bytes that a record may use, after trying to allocate the given number.
+func (f *files) room(want int) int64 {
+	if f.path == "" {
+		return reserveBytes + int64(want)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.journal.room(int64(want))
+}
+
+// save writes what has changed in the result of current, using no more of the reserve than p allows.
+func (f *files) save(current func() *changes, p priority) error {
+	if f.path == "" {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	next := *current()
+	if next.empty() {
+		return f.writeSnapshot(&next)
+	}
+	err := f.append(&next, ordinary)
+	if errors.Is(err, errDiskFull) && p != ordinary {
+		next.Copies = f.saved.Copies // the other boards have their own reserves
+		if p != ending {
+			next.Logins = f.saved.Logins
+		}
+		err = f.append(&next, p)
+	}
+	if err == nil && f.journal.end > reserveBytes+2*next.size() {
+		_ = f.writeSnapshot(&next) // the journal has everything
+	}
+	return err
+}
+
+func (f *files) append(next *changes, p priority) error {
+	text, err := json.Marshal(newRecord(f.saved, next))
+	if err != nil {
+		return err
+	}
+	unchanged, err := json.Marshal(newRecord(f.saved, f.saved))
+	if err != nil || bytes.Equal(text, unchanged) {
+		return err
+	}
+	size := int64(len(text))
+	if !p.fitsOnDisk(size, f.journal.room(size)) {
+		return errDiskFull
+	}
+	if err := f.journal.append(text); err != nil {
+		return err
+	}
+	f.saved = next
+	return nil
+}
+
+// compact moves the journal's records to the snapshot.
+func (f *files) compact(current func() *changes) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.journal.end == 0 {
+		return nil
+	}
+	return f.writeSnapshot(current())
+}
+
+func (f *files) writeSnapshot(c *changes) error {
+	if c.empty() { // unlike a write, this works on a full disk
+		if err := damage.RemoveFile(f.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	} else {
+		text, err := json.Marshal(c)
+		if err == nil {
+			err = damage.WriteFile(f.path, text)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	f.saved = c
+	return f.journal.clear()
+}

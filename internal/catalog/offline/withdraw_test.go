@@ -1,0 +1,111 @@
+package offline
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/streamconfig"
+)
+
+// switches is a setting in which turning something off is a withdrawal.
+type switches map[string]bool
+
+func (s switches) Withdrawals(stored streamconfig.Entry) (all []streamconfig.Withdrawal, err error) {
+	var old switches
+	err = stored.Decode(&old)
+	for name, wasOn := range old {
+		if wasOn && !s[name] {
+			all = append(all, streamconfig.Withdrawal{Set: streamconfig.Fields{name: false}})
+		}
+	}
+	return all, err
+}
+
+func (v *venue) modify(name string, value any) {
+	v.t.Helper()
+	v.must(streamconfig.Modify(v.asUser(), v.local(), v.stream.LiveID(), name, func(*any, bool) (*any, bool, error) {
+		if value == nil {
+			return nil, false, nil
+		}
+		return &value, false, nil
+	}))
+}
+
+func TestWithdrawalOutlivesItsEdit(t *testing.T) {
+	v := newEvent(t, true)
+	v.set(v.remote(), "restream", switches{"a": true, "b": false})
+	v.set(v.remote(), "pull", 1)
+	v.set(v.remote(), streamconfig.BreakSetting, "old")
+	_, err := streamconfig.Update(v.asUser(), v.local(), v.stream.LiveID(), "restream", func(s *switches, _ bool) bool {
+		*s = switches{"a": false, "b": true}
+		return true
+	})
+	v.must(err)
+	v.modify("pull", nil)
+	v.modify(streamconfig.BreakSetting, "new")
+
+	v.set(v.remote(), "restream", switches{"a": true, "b": false, "c": true})
+	v.set(v.remote(), "pull", 2)
+	v.must(v.remote().Delete(t.Context(), v.stream.LiveID(), streamconfig.BreakSetting))
+	const want = `break="new" restream={"a":false,"b":false,"c":true}`
+	v.wantSettings("caught up", v.local(), want)
+	v.reconnect()
+	v.wantSettings("committed", v.remote(), want)
+}
+
+func TestDeletedRoomKeepsOfflineReplays(t *testing.T) {
+	v := newEvent(t, true)
+	first := v.beginOn(v.Catalog)
+	renamed, second := v.rollOver(first, "First")
+	v.edit(v.Catalog, renamed, catalog.VideoChange{Name: new("Keynote")})
+	mistake, third := v.rollOver(second, "Mistake")
+	v.delete(v.Catalog, mistake)
+	v.finish(third, "Last")
+	v.delete(v.majority, v.stream.UUID)
+	v.reconnectWith("unknown, deleted, unknown", first, second, third)
+
+	_, err := v.majority.CreateUser(t.Context(), catalog.NewUser{Name: "root", PasswordHash: "x", Role: catalog.Admin})
+	v.must(err)
+	var titles []string
+	for _, session := range []string{first, third} {
+		found := catalog.FoundRecording{Recording: catalog.Recording{Session: session, Duration: time.Minute}}
+		replay, err := v.majority.RecoverRecording(t.Context(), found)
+		v.must(err)
+		titles = append(titles, replay.Name+" "+privacyNames[replay.Privacy])
+	}
+	if want := []string{"Keynote private", "Last private"}; !slices.Equal(titles, want) {
+		t.Errorf("recovered %q, want %q", titles, want)
+	}
+	if listed, err := v.majority.RecoveredVideos(t.Context()); len(listed) != 2 {
+		t.Errorf("the administrator is told of %q: %v", listed, err)
+	}
+	dropped, err := DroppedSince(t.Context(), v.db, time.Time{})
+	v.must(err)
+	if !slices.ContainsFunc(dropped, func(d Dropped) bool { return strings.Contains(d.Reasons, "kept as a private video") }) {
+		t.Errorf("the owner is told %+v", dropped)
+	}
+}
+
+// The board runs this release, and the server Shoal 0.5.0.
+func TestOlderServerKeepsOfflineReplays(t *testing.T) {
+	reg := state.NewRegistry()
+	registerEvent(reg)
+	versions := reg.Versions()
+	versions.Commands = state.CommandSet050
+	delete(versions.Schemas, stagedTable)
+	v := newEventOn(t, fsmtest.NewAt(t, registerEvent, versions), true)
+	hall := v.addHall()
+	session := v.beginOn(v.Catalog)
+	v.finish(session, "Talk")
+	v.must(v.setPrivacy(v.Catalog, catalog.Private))
+	if got, want := len(hall.pending.Load().copyOf(v.name).Commands), len(v.queue.entries()); got != want {
+		t.Errorf("the second board has %d of %d entries", got, want)
+	}
+	v.delete(v.majority, v.stream.UUID)
+	v.reconnectWith("unknown", session)
+}

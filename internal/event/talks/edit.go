@@ -1,0 +1,112 @@
+package talks
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"shoal/cluster/state"
+)
+
+// editProgram is a saveProgram that carries only the talks that have changed, so that a board's offline
+// queue holds hundreds of edits.
+type editProgram struct {
+	Stream int64 `json:"stream"`
+	// Base is the digest of the program before the edit. A revision would not do, because a board and a
+	// server can reach the same one by different edits.
+	Base    string   `json:"base"`
+	Order   []string `json:"order"` // the IDs of all talks
+	Changed []Talk   `json:"changed,omitempty"`
+}
+
+func (editProgram) Kind() string { return "talks.program.edit/1" }
+
+// readDigest returns the digest of a program's stored talks.
+func readDigest(ctx context.Context, q state.Querier, stream int64) (string, error) {
+	text, err := state.One(ctx, q, "program", nil, state.ScanColumn[[]byte], `SELECT talks FROM talk_program WHERE video_id = ?`, stream)
+	return fmt.Sprintf("%x", sha256.Sum256(text)), err
+}
+
+// proposeEdit proposes the difference that a save makes. It returns state.ErrNotYet if the whole
+// program must be proposed instead, as when this node lags behind the revision.
+func (s *Store) proposeEdit(ctx context.Context, save saveProgram) error {
+	edit := editProgram{Stream: save.Stream}
+	old, err := state.Get(ctx, s.reader, func(q state.Querier) (p Program, err error) {
+		edit.Base, err = readDigest(ctx, q, save.Stream)
+		if err != nil {
+			return p, err
+		}
+		return readProgram(ctx, q, save.Stream)
+	})
+	if err != nil {
+		return err
+	}
+	if old.Revision != save.Revision {
+		return state.ErrNotYet
+	}
+	for _, t := range save.Talks {
+		edit.Order = append(edit.Order, t.ID)
+		if i := old.index(t.ID); i < 0 || !t.equal(old.Talks[i]) {
+			edit.Changed = append(edit.Changed, t)
+		}
+	}
+	_, err = s.proposer.Propose(ctx, edit)
+	return err
+}
+
+func (t Talk) equal(other Talk) bool {
+	a, errA := json.Marshal(t)
+	b, errB := json.Marshal(other)
+	return errors.Join(errA, errB) == nil && slices.Equal(a, b)
+}
+
+func (c editProgram) Apply(tx *state.Tx) (any, error) {
+	old, err := loadProgram(tx, c.Stream)
+	if err != nil {
+		return nil, err
+	}
+	base, err := readDigest(context.Background(), tx, c.Stream)
+	if err != nil {
+		return nil, err
+	}
+	if base != c.Base {
+		return nil, errChanged
+	}
+	byID := map[string]Talk{}
+	for _, t := range slices.Concat(old.Talks, c.Changed) {
+		byID[t.ID] = t
+	}
+	save := saveProgram{Stream: c.Stream, Revision: old.Revision}
+	for _, id := range c.Order {
+		save.Talks = append(save.Talks, byID[id])
+	}
+	return save.Apply(tx)
+}
+
+// Restrict implements effect.Restrictor. The talks that the edit marks Do not record are marked in the
+// server's program, and added if it lacks them.
+func (c editProgram) Restrict(tx *state.Tx) error {
+	p, err := loadProgram(tx, c.Stream)
+	if err != nil {
+		return err
+	}
+	changed := false
+	for _, t := range c.Changed {
+		switch i := p.index(t.ID); {
+		case !t.DoNotRecord:
+		case i < 0:
+			p.Talks, changed = append(p.Talks, t), true
+		case !p.Talks[i].DoNotRecord:
+			p.Talks[i].DoNotRecord, changed = true, true
+		}
+	}
+	if !changed {
+		return nil
+	}
+	slices.SortStableFunc(p.Talks, func(a, b Talk) int { return a.Start.Compare(b.Start) })
+	_, err = saveProgram{Stream: c.Stream, Revision: p.Revision, Talks: p.Talks}.Apply(tx)
+	return err
+}

@@ -1,0 +1,232 @@
+package talks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/offline"
+	"shoal/internal/catalog/streamconfig"
+)
+
+func registerVenue(reg *state.Registry) {
+	catalog.Register(reg)
+	streamconfig.Register(reg)
+	catalog.RegisterEvents(reg)
+	catalog.RegisterWithheld(reg)
+	offline.Register(reg)
+	Register(reg)
+	catalog.RegisterOutcomes(reg)
+	offline.RegisterStaging(reg)
+}
+
+// board is a node that is cut off from db until it is online.
+type board struct {
+	*fsmtest.State
+	t      *testing.T
+	ctx    context.Context // names the user
+	online bool
+
+	store *offline.Store
+	queue *offline.Queue
+	talks *Store
+}
+
+func (b *board) Isolated() bool           { return !b.online }
+func (b *board) Versions() state.Versions { return b.Machine().Versions() }
+
+func (b *board) Preview(c state.Command, f func(state.Querier, any, error) error) error {
+	return b.Machine().Preview(c, b.Now(), f)
+}
+
+func (b *board) must(err error) {
+	b.t.Helper()
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// venueRoom is a stream with a program.
+type venueRoom struct {
+	catalog.Video
+	program []Talk
+	session string
+}
+
+// newBoard returns a board that has just lost its line, and its rooms.
+func newBoard(t *testing.T, rooms, talksPerRoom int) (*board, []*venueRoom) {
+	b := &board{State: fsmtest.New(t, registerVenue), t: t, online: true}
+	reg := state.NewRegistry()
+	registerVenue(reg)
+	options := offline.Options{Node: b, Self: "board", Registry: reg, Enabled: func() bool { return true }, Peers: func() []string { return nil }}
+	b.store, b.queue = offline.OpenWithQueue(options, filepath.Join(t.TempDir(), "offline.json"), slog.New(slog.DiscardHandler))
+	b.talks = New(b.queue, b.queue)
+	user, err := b.store.CreateUser(t.Context(), catalog.NewUser{
+		Name: "ada", PasswordHash: "x", Role: catalog.RegularUser, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited,
+	})
+	b.must(err)
+	b.ctx = auth.WithUser(t.Context(), user.ID)
+	channel, err := b.store.Channel(b.ctx, "ada_channel")
+	b.must(err)
+	var all []*venueRoom
+	for range rooms {
+		r := new(venueRoom)
+		r.Video, err = b.store.CreateLive(b.ctx, catalog.NewLive{ChannelID: channel.ID, Name: "Room", Privacy: catalog.Public, Permanent: true, SaveReplay: true})
+		b.must(err)
+		for i := range talksPerRoom {
+			r.program = append(r.program, newTalk(i))
+		}
+		b.save(b.talks, r.ID, r.program)
+		all = append(all, r)
+	}
+	b.online = false
+	return b, all
+}
+
+func newTalk(hour int) Talk {
+	start := time.Date(2030, 5, 17, hour, 0, 0, 0, time.UTC)
+	return Talk{ID: uuid.NewString(), Title: fmt.Sprint("Talk ", hour), Start: start, End: start.Add(time.Hour), Abstract: strings.Repeat("Tides. ", 100)}
+}
+
+func (b *board) program(in *Store, stream int64) Program {
+	b.t.Helper()
+	p, err := in.Get(b.ctx, stream)
+	b.must(err)
+	return p
+}
+
+func (b *board) save(in *Store, stream int64, talks []Talk) {
+	b.t.Helper()
+	b.must(in.Save(b.ctx, stream, b.program(in, stream).Revision, talks))
+}
+
+func (b *board) reconnect() {
+	b.t.Helper()
+	b.online = true
+	b.must(b.store.Commit(b.ctx, nil))
+}
+
+// nextTalk does what the crew's press causes: a mark and a rollover.
+func (b *board) nextTalk(r *venueRoom, i int) {
+	b.t.Helper()
+	segment := uint64(100 * (i + 1))
+	b.must(b.talks.Start(b.ctx, &r.Video, r.program[i], Position{Session: r.session, Current: segment, Next: segment, CutsOffline: true}))
+	next := uuid.NewString()
+	_, err := b.store.RollOver(b.ctx, catalog.Rollover{
+		Session: r.session, Next: next, Segment: segment, At: b.Now(), ReplayName: r.program[i].Title,
+		Recording: catalog.Recording{Duration: time.Minute, Bytes: 10},
+	})
+	b.must(err)
+	r.session = next
+}
+
+// allocations counts work without timing it.
+func allocations(f func()) uint64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	f()
+	runtime.ReadMemStats(&after)
+	return after.Mallocs - before.Mallocs
+}
+
+//shoal:test ci
+func TestThreeDaysOffline(t *testing.T) {
+	const rooms, talksPerRoom, editsPerRoom = 4, 75, 50
+	b, all := newBoard(t, rooms, talksPerRoom)
+	for _, r := range all {
+		s, err := b.store.BeginSession(b.ctx, catalog.NewSession{Video: r.UUID, At: b.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
+		b.must(err)
+		r.session = s.UUID
+	}
+	var work []uint64
+	for i := range talksPerRoom {
+		for _, r := range all {
+			if i < editsPerRoom {
+				r.program[i+1].Speakers = "Harbor pilots"
+				b.save(b.talks, r.ID, r.program)
+			}
+			work = append(work, allocations(func() { b.nextTalk(r, i) }))
+		}
+	}
+	first, last := slices.Min(work[:rooms]), slices.Max(work[len(work)-rooms:])
+	t.Logf("allocations for the first Next talk: %d; for the last: %d", first, last)
+	if last > 2*first {
+		t.Errorf("the last Next talk allocates %d times, and the first %d times", last, first)
+	}
+	if filling, _ := b.queue.Fullness(); filling {
+		t.Error("the queue is filling up")
+	}
+
+	b.reconnect()
+	dropped, err := offline.DroppedSince(b.ctx, b, time.Time{})
+	if err != nil || len(dropped) > 0 {
+		t.Errorf("dropped %+v: %v", dropped, err)
+	}
+	for _, r := range all {
+		p := b.program(New(b, b), r.ID)
+		if !slices.Equal(p.Talks, r.program) || p.Now == nil || p.Next != nil {
+			t.Errorf("the server's program differs, or is at %+v", p.Now)
+		}
+	}
+	replays, err := state.Get(b.ctx, b, func(q state.Querier) (int, error) {
+		return state.Value[int](b.ctx, q, "replays", `SELECT count(*) FROM recording`)
+	})
+	if err != nil || replays != rooms*talksPerRoom {
+		t.Errorf("the server has %d replays: %v", replays, err)
+	}
+}
+
+// Both sides edit the program. The board's second edit has the revision that the server has reached.
+func TestDoNotRecordWinsOnBothSides(t *testing.T) {
+	b, all := newBoard(t, 1, 3)
+	r, server := all[0], New(b.State, b.State)
+	onBoard := slices.Insert(slices.Clone(r.program), 2, newTalk(1))
+	onBoard[0].Title, onBoard[1].DoNotRecord, onBoard[2].DoNotRecord = "Renamed", true, true
+	b.save(b.talks, r.ID, onBoard)
+	onBoard[0].Title = "Renamed again"
+	b.save(b.talks, r.ID, onBoard)
+	r.program[2].DoNotRecord = true
+	b.save(server, r.ID, r.program)
+
+	b.reconnect()
+	want := []Talk{r.program[0], onBoard[1], onBoard[2], r.program[2]}
+	if got := b.program(server, r.ID).Talks; !slices.Equal(got, want) {
+		t.Errorf("the program is %+v, want %+v", got, want)
+	}
+}
+
+func TestDoNotRecordInFullQueue(t *testing.T) {
+	b, all := newBoard(t, 1, 3)
+	r, settings := all[0], streamconfig.New(b.queue, b.queue)
+	for size, n := 1<<20, 0; size > 0; n++ {
+		err := settings.Set(b.ctx, r.LiveID(), fmt.Sprint("filler", n), strings.Repeat("x", size), false)
+		if errors.Is(err, offline.ErrFull) {
+			size /= 8
+		} else {
+			b.must(err)
+		}
+	}
+	r.program[0].Title = "Renamed"
+	if err := b.talks.Save(b.ctx, r.ID, 1, r.program); !errors.Is(err, offline.ErrFull) {
+		t.Errorf("an ordinary edit: %v", err)
+	}
+	r.program[1].DoNotRecord = true
+	b.save(b.talks, r.ID, r.program)
+	b.must(b.talks.Start(b.ctx, &r.Video, r.program[1], Position{}))
+	if p := b.program(b.talks, r.ID); !p.InUnrecordedTalk() {
+		t.Errorf("the current talk is %+v", p.Now)
+	}
+}
