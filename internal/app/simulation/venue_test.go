@@ -94,9 +94,15 @@ func (m *machine) start(t *testing.T) {
 }
 
 func newMachine(t *testing.T, host *testnet.Host) *machine {
+	m := configureMachine(host, t.TempDir())
+	m.start(t)
+	return m
+}
+
+func configureMachine(host *testnet.Host, data string) *machine {
 	m := &machine{name: host.Name, host: host}
 	m.options = node.Options{
-		Data: t.TempDir(),
+		Data: data,
 		HTTP: host.HTTP(),
 		Args: []string{
 			"--http", ":8080",
@@ -106,7 +112,6 @@ func newMachine(t *testing.T, host *testnet.Host) *machine {
 			"--broadcast.grace", gracePeriod,
 		},
 	}
-	m.start(t)
 	return m
 }
 
