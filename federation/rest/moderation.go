@@ -48,6 +48,7 @@ func (a *API) moderationOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "passAbuse", Method: "POST", Path: "/abuses/{id}/pass", Subject: reportSubject, Access: api.Moderator, Summary: "Forward a report to the content's origin instance. The original reporter is not disclosed."}, a.postForward),
 		handle(api.Operation{ID: "purgeAccount", Method: "POST", Path: "/purge/{id}", Subject: blockedSubject, Access: api.Moderator, Summary: "Remove all of an account's content from this instance, and optionally block the account."}, a.postPurge),
+		handle(api.Operation{ID: "blockAndReport", Method: "POST", Path: "/users/{id}/block", Subject: api.UserSubject, Access: api.Admin, Summary: "Block a user, and list the grants that have ended and those that the user may still know."}, a.blockAndReport),
 		handle(api.Operation{ID: "getModerationRules", Method: "GET", Path: "/moderation/rules", Access: api.Moderator, Summary: "Get the registration and instance approval policies."}, a.getRules),
 		handle(api.Operation{ID: "setModerationRules", Method: "PUT", Path: "/moderation/rules", Access: api.Admin, Summary: "Set the registration and instance approval policies."}, a.putRules),
 		handle(api.Operation{ID: "listWaitingHosts", Method: "GET", Path: "/moderation/hosts", Access: api.Moderator, Summary: "List the instances awaiting approval."}, a.getWaitingHosts),

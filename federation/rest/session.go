@@ -67,6 +67,7 @@ func (c *call) me() (shape.Me, error) {
 		QueuesChanges:      c.api.Offline.Queues(),
 		Appliance:          c.api.BoardControl != nil && auth.CanAdminister(c.Caller()),
 	}
+	m.ReviewPending = c.api.grants != nil && len(c.api.grants.Review.Waiting(c.Context())) > 0
 	m.Stations = c.myStations()
 	m.Sections = c.sectionsInUse()
 	channels, err := c.channelsOf(u)

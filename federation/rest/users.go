@@ -10,6 +10,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/grants/access"
 	"shoal/internal/catalog/playlists"
 )
 
@@ -183,29 +184,43 @@ func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
 }
 
 func (a *API) blockUser(c *call, _ *None, b *shape.Block) (None, error) {
+	_, err := a.block(c, b)
+	return None{}, err
+}
+
+func (a *API) blockAndReport(c *call, _ *None, b *shape.Block) (access.Outcome, error) {
+	outcome, err := a.block(c, b)
+	if err != nil {
+		return access.Outcome{}, err
+	}
+	return access.DescribeOutcome(c.Context(), a.grants, outcome)
+}
+
+// block blocks c.TargetUser, and ends that user's grants and broadcasts.
+func (a *API) block(c *call, b *shape.Block) (outcome grants.Outcome, err error) {
 	if c.TargetUser.ID == c.User.ID {
-		return None{}, api.CodeErrorf(http.StatusBadRequest, codeBlockSelf, "You cannot block yourself.")
+		return outcome, api.CodeErrorf(http.StatusBadRequest, codeBlockSelf, "You cannot block yourself.")
 	}
 	c.Audit("", b.Reason)
 	ctx, cancel := c.detachedContext()
 	defer cancel()
 	blocked := true
 	if _, err := a.catalog.UpdateUser(ctx, c.TargetUser.ID, catalog.UserChange{Blocked: &blocked, Reason: &b.Reason}); err != nil {
-		return None{}, err
+		return outcome, err
 	}
 	memberships, err := a.catalog.Memberships(ctx, c.TargetUser.ID)
 	if err == nil {
-		_, err = a.revokeUser(ctx, c.TargetUser, memberships)
+		outcome, err = a.revokeUser(ctx, c.TargetUser, memberships)
 	}
 	// The user's own streams end even if that has failed.
 	for _, s := range a.Lives.Running() {
 		if s.Owner == c.TargetUser.ID {
 			if err := a.endLive(c.Context(), s.ID); err != nil {
-				return None{}, err
+				return outcome, err
 			}
 		}
 	}
-	return None{}, err
+	return outcome, err
 }
 
 func (a *API) unblockUser(c *call, _ *None, _ *None) (None, error) {

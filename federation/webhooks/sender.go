@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/sys/retry"
 )
 
@@ -31,7 +32,8 @@ type Sender struct {
 	Cluster Cluster
 	// Nodes lists the cluster's members. It is called only if a webhook subscribes to NodeLost.
 	Nodes     func(context.Context) ([]Node, error)
-	PublicURL string // base URL of links in payloads; empty for each webhook's stored origin
+	PublicURL string         // base URL of links in payloads; empty for each webhook's stored origin
+	Review    *grants.Review // holds back deliveries after a restore; may be nil
 	Log       *slog.Logger
 
 	client *http.Client
@@ -74,7 +76,7 @@ func (s *Sender) Run(ctx context.Context) error {
 			s.Log.Debug("failed to check for webhook events", "error", err)
 		}
 		for _, m := range nextDeliveries {
-			if !s.due(m) {
+			if !s.due(m) || s.Review.Waiting(ctx).Has(Grants.Name, m.webhook, "") {
 				continue
 			}
 			if _, running := busy.LoadOrStore(m.webhook, true); !running {

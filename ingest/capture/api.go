@@ -45,7 +45,7 @@ type Service struct {
 
 // Register adds the capture job and returns the setting's routes.
 func (svc *Service) Register() api.Routes {
-	jobs.Register(svc.Jobs, jobs.Spec[Setting]{Name: Name, Node: func(s Setting) string { return s.Node }, Run: svc.run})
+	jobs.Register(svc.Jobs, jobs.Spec[Setting]{Name: Name, Node: func(s Setting) string { return s.Node }, Grants: Grants, Run: svc.run})
 	return api.Setting[payload.CaptureSetting, Setting, payload.CaptureSetting]{
 		Name: Name, Summary: "capture devices", Grant: Grants.Name, AdminOnly: true, Save: svc.save,
 		Show: func(s Setting) payload.CaptureSetting {

@@ -22,7 +22,7 @@ func Register(s *jobs.Supervisor, limiter *limit.Limiter, converter *convert.Con
 // RegisterOn is like Register. Unless n is nil, the setting also accepts other servers' streams.
 func RegisterOn(n *Node, s *jobs.Supervisor, limiter *limit.Limiter, converter *convert.Converter) api.Routes {
 	p := &Puller{node: n, Limiter: limiter, Converter: converter, Enabled: func(id media.LiveID) bool { return !s.Removed(id, Name) }}
-	jobs.Register(s, jobs.Spec[Setting]{Name: Name, Host: Setting.Host, Node: Setting.pinnedNode, Split: Setting.activeParts, Run: p.Run})
+	jobs.Register(s, jobs.Spec[Setting]{Name: Name, Host: Setting.Host, Node: Setting.pinnedNode, Split: Setting.activeParts, Grants: Grants, Run: p.Run})
 	return api.Setting[Request, Setting, View]{
 		Name: Name, Summary: "camera or source URL", Grant: Grants.Name, Show: Setting.View, Save: p.save, KeepsTarget: Request.KeepsCamera,
 	}

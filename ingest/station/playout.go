@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"shoal/ingest/internal/remote"
 	"shoal/ingest/internal/rotation"
 	"shoal/internal/api"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
@@ -33,7 +35,7 @@ func HasFallback(store *stations.Store) func(media.LiveID) bool {
 // Register adds the jobs that play schedules and fallbacks, and returns the fallback's routes.
 func (s *Service) Register(supervisor *jobs.Supervisor) api.Routes {
 	jobs.Register(supervisor, jobs.Spec[stations.Schedule]{
-		Name: stations.ScheduleSetting, OnIngestNode: true,
+		Name: stations.ScheduleSetting, OnIngestNode: true, Grants: ScheduleGrants,
 		// Give the job a constant, empty setting, and let it read the schedule from the store.
 		// Saving the schedule then does not restart the job and interrupt a track.
 		Split: func(schedule stations.Schedule) map[string]stations.Schedule {
@@ -43,7 +45,7 @@ func (s *Service) Register(supervisor *jobs.Supervisor) api.Routes {
 			return map[string]stations.Schedule{"": {}}
 		},
 		Run: func(ctx context.Context, job *jobs.Job, _ stations.Schedule) error {
-			return s.opts.Fallback.Play(ctx, job, s.lineup(job.Stream))
+			return s.opts.Fallback.Play(ctx, job, s.lineup(job.Stream, supervisor.Unconfirmed))
 		},
 	})
 	return fallback.Register(supervisor, s.opts.Fallback)
@@ -63,23 +65,38 @@ func (s *Service) hasMusic(stream *stations.Stream) bool {
 
 // lineup returns a stream's fallback.Player.Programs. It caches them, because they are checked
 // several times a second.
-func (s *Service) lineup(id media.LiveID) func(context.Context) ([]fallback.Program, error) {
+func (s *Service) lineup(id media.LiveID, unconfirmed func(context.Context) grants.Waiting) func(context.Context) ([]fallback.Program, error) {
 	var schedule *stations.Schedule
 	var minute time.Time // slots start on the minute
+	var waitingCount int
 	var programs []fallback.Program
 	return func(ctx context.Context) ([]fallback.Program, error) {
 		stream, err := s.opts.Store.Get(ctx, id)
 		if err != nil || !isPlayed(stream.Schedule) {
 			return nil, err
 		}
-		if now := s.opts.Now().Truncate(time.Minute); stream.Schedule != schedule || !now.Equal(minute) {
-			schedule, minute, programs = stream.Schedule, now, programsAt(stream.Schedule, fallbackOf(&stream), now)
-			if a := schedule.At(now); a != nil && isRelayed(schedule, a.Slot) {
-				programs[0].Relay = s.origin(id, schedule.Origins[a.URL])
+		now, waiting := s.opts.Now().Truncate(time.Minute), unconfirmed(ctx)
+		if stream.Schedule != schedule || !now.Equal(minute) || len(waiting) != waitingCount {
+			schedule, minute, waitingCount = stream.Schedule, now, len(waiting)
+			confirmed := suspendWaiting(schedule, id, waiting)
+			programs = programsAt(confirmed, fallbackOf(&stream), now)
+			if a := confirmed.At(now); a != nil && isRelayed(confirmed, a.Slot) {
+				programs[0].Relay = s.origin(id, confirmed.Origins[a.URL])
 			}
 		}
 		return programs, nil
 	}
+}
+
+// suspendWaiting returns a copy of a schedule in which the URLs that wait for review are suspended.
+func suspendWaiting(schedule *stations.Schedule, id media.LiveID, waiting grants.Waiting) *stations.Schedule {
+	confirmed := *schedule
+	confirmed.Origins = maps.Clone(schedule.Origins)
+	for url, origin := range confirmed.Origins {
+		origin.Suspended = origin.Suspended || waiting.Has(URLGrants.Name, string(id), url)
+		confirmed.Origins[url] = origin
+	}
+	return &confirmed
 }
 
 // fallbackOf returns a stream's fallback setting. It plays nothing if the stream has none.

@@ -19,6 +19,7 @@ import (
 	"shoal/ingest"
 	"shoal/ingest/fallback"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/catalog/tracks"
@@ -167,7 +168,7 @@ func (m *simulation) boot() {
 	running.Go(func() { m.Service.Run(ctx) })
 	running.Go(func() {
 		time.Sleep(time.Second) // the first schedule is saved meanwhile
-		if err := m.opts.Fallback.Play(ctx, m.job, m.lineup(m.job.Stream)); ctx.Err() == nil {
+		if err := m.opts.Fallback.Play(ctx, m.job, m.lineup(m.job.Stream, new(grants.Review).Waiting)); ctx.Err() == nil {
 			m.Errorf("%v: the player stopped: %v", time.Now(), err)
 		}
 	})

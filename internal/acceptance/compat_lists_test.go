@@ -39,7 +39,7 @@ const (
 		/admin/search /search-index
 		/admin/plugins
 		/hall/{public} /interpret /present /phone-test
-		/admin/delivery /admin/signup /admin/webhooks /admin/overview /admin/alerts
+		/admin/access /admin/delivery /admin/signup /admin/webhooks /admin/overview /admin/alerts
 		/streams /poster/{public}
 		/feeds/subscriptions.xml /feeds/subscriptions.atom /feeds/subscriptions.json
 		/services/oembed?url=https://shoal.test/w/{upload}`

@@ -27,6 +27,7 @@ func (n *features) attachAutomation() {
 func (n *features) attachHeartbeat(monitor *alerts.Monitor) {
 	sender := &heartbeat.Sender{
 		Setting: siteconfig.Cached[heartbeat.Setting](n.siteConfig, heartbeat.SettingName),
+		Review:  n.review,
 		Healthy: func(ctx context.Context) bool {
 			// Alerts ignore a venue's board that is off between broadcasts, but it may be dead.
 			nodes, err := n.webhookNodes(ctx)

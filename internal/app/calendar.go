@@ -26,6 +26,7 @@ func (n *streams) attachCalendar(ctx context.Context) (err error) {
 		Leads:    n.cluster.Leads,
 		Quorum:   n.cluster.Quorum,
 		Upgraded: n.upgradedTo(state.CommandSet050),
+		Review:   n.review,
 		Log:      n.log,
 	})
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/expiry"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/redate"
@@ -45,6 +46,7 @@ type database struct {
 	webhooks     *webhooks.Store
 	settings     *streamconfig.Store // per-stream settings
 	siteConfig   *siteconfig.Store   // instance-wide settings
+	review       *grants.Review
 	stations     *stations.Store
 	tracks       *tracks.Store
 	claims       *session.Store  // which node ingests each stream
@@ -100,6 +102,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	n.cluster, n.catalog = db, n.offline.Catalog
 	n.avatars, n.plugins, n.webhooks = avatars.New(db, db), plugins.New(db, db), webhooks.New(db, db)
 	n.settings, n.siteConfig = streamconfig.New(n.queue, n.queue), siteconfig.New(db, db)
+	n.review = new(grants.Review)
 	n.stations = stations.New(n.queue, n.queue)
 	n.tracks = tracks.New(db, db)
 	n.apiTokens = apitokens.New(db, db, n.offline, db.Now)

@@ -41,6 +41,7 @@ func (n *services) newGrants() *grants.Registry {
 		Catalog:    n.catalog,
 		Settings:   n.settings,
 		SiteConfig: n.siteConfig,
+		Review:     n.review,
 		Notify:     n.reportEndedGrants,
 		Log:        n.log,
 	}
@@ -68,6 +69,7 @@ func (n *services) grantKinds() []*grants.Kind {
 		controllink.Grants,
 		livecaptions.Grants,
 		languages.Grants,
+		languages.InputGrants,
 		stations.PresenterGrants,
 		accounts.StreamKeys,
 		accounts.VideoPasswords,

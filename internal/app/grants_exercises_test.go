@@ -49,6 +49,7 @@ var exercises = map[string]func(*grantSite) probe{
 	"control link":       exerciseControlLink,
 	"caption link":       exerciseCaptionLink,
 	"interpreter":        exerciseEncoder("key", "PUT", "languages", `{"languages":[{"code":"fr"}]}`),
+	"interpreter input":  exerciseInterpreterInput,
 	"presenter":          exerciseEncoder("password", "POST", "presenters", `{"name":"Morning show"}`),
 	"stream key":         exerciseStreamKey,
 	"video password":     exerciseVideoPassword,
@@ -153,6 +154,12 @@ func exerciseDevice(setting, body string) func(*grantSite) probe {
 			return errors.New("there is no job")
 		}}
 	}
+}
+
+func exerciseInterpreterInput(s *grantSite) probe {
+	node := s.field("id", "GET", "/nodes", "")
+	body := `{"languages":[{"code":"de","input":{"node":"` + node + `","audio":"absent","channels":"mono"}}]}`
+	return exerciseDevice("languages", body)(s)
 }
 
 // plays starts a stream without an encoder.

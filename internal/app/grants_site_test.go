@@ -154,6 +154,7 @@ func (s *grantSite) restore(backup string) {
 		s.Fatal(err)
 	}
 	s.start(cfg)
+	s.confirmReview()
 	s.await("the restored bucket setting", s.applyBucket)
 }
 

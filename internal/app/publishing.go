@@ -27,6 +27,7 @@ func (n *outputs) attachPublishing() {
 		Media:     publishedMedia{n: n, info: replica.NewMediaInfo(n.replicas)},
 		Restreams: restream.NewAccounts(n.settings),
 		Uplink:    &uplink.Background{Scheduler: n.uplink, IsLive: n.isAnyStreamLive},
+		Review:    n.review,
 		Log:       n.log,
 		Cluster: publishing.Cluster{
 			Node:             n.cluster,

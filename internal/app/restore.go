@@ -20,6 +20,8 @@ import (
 	"shoal/internal/admin/recovery/restrictions"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/config"
 	"shoal/internal/storage/objects"
 	"shoal/internal/storage/replica"
@@ -81,7 +83,8 @@ func (n *services) attachBackups(ctx context.Context) error {
 		Node: n.agent.ID(), Index: n.cluster.Index, IsNew: n.isNew, DiskErr: n.store.Err, WorksOffline: n.queuesChanges,
 		Write: func(ctx context.Context, w io.Writer) error { return files.Write(ctx, w, false) },
 
-		Generation: n.cluster.Generation(),
+		BucketWaits: n.bucketAwaitsReview,
+		Generation:  n.cluster.Generation(),
 		State: restrictions.Target{
 			Reader:           n.queue,
 			Catalog:          n.catalog,
@@ -97,7 +100,11 @@ func (n *services) attachBackups(ctx context.Context) error {
 	n.serve(task("backups", n.backups.Run))
 	n.serve(task("restrictions", n.backups.KeepRestrictions))
 	return n.reportProgress(func() string { return "checking privacy settings" }, func() error {
-		n.backups.CatchUp(cluster.WithoutDiskTimeout(ctx))
+		ctx := cluster.WithoutDiskTimeout(ctx)
+		n.backups.CatchUp(ctx)
+		if err := n.review.Begin(ctx); err != nil {
+			n.log.Warn("failed to list the restored grants; new ones also wait for the review", "error", err)
+		}
 		return nil
 	})
 }
@@ -116,7 +123,7 @@ func (n *services) checkClaim(ctx context.Context, password string) error {
 
 // prepareRestored adapts a restored database to its new cluster. It forgets the replicas of
 // recordings on the old cluster's nodes, ends the open broadcasts, sets root's password if asked to,
-// and marks the instance's domain as unconfirmed.
+// and marks the grants and the instance's domain as unconfirmed.
 func prepareRestored(ctx context.Context, p state.Proposer, r state.Reader, removed []members.Node) error {
 	for _, n := range removed {
 		if err := replica.Forget(ctx, p, n.ID); err != nil {
@@ -128,6 +135,9 @@ func prepareRestored(ctx context.Context, p state.Proposer, r state.Reader, remo
 		return err
 	}
 	if err := restored.EndRestoredSessions(ctx); err != nil {
+		return err
+	}
+	if err := grants.RequireReview(ctx, siteconfig.New(p, r)); err != nil {
 		return err
 	}
 	if err := recovery.SaveLogin(ctx, p, r); err != nil {

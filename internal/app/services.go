@@ -16,6 +16,7 @@ import (
 	"shoal/firmware/update/rollout"
 	"shoal/internal/admin/recovery"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/grants/access"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
 	"shoal/internal/storage/lifecycle"
@@ -69,6 +70,10 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 		n.agent.Handle(rollout.PeerService, n.updates.Handle)
 	}
 	n.grants = n.newGrants()
+	if err := n.review.Attach(ctx, n.grants); err != nil {
+		return nil, err
+	}
+	n.mount(access.Routes{Registry: n.grants})
 	if err := n.attachBackups(ctx); err != nil {
 		return nil, err
 	}

@@ -49,6 +49,7 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 		Self: n.agent.ID(), Config: n.cfg.Recordings, Proposer: n.queue, State: n.queue, Catalog: n.catalog,
 		Store: n.store, Sections: n.trims.Section, Nodes: n.replicaNodes, Network: n.gatedNetwork(), Log: n.log, Metrics: n.metrics,
 		Uplink: n.uplink, ExcludesFallback: shows.ExcludesMusic, OnFallbackRecovered: shows.MusicRecovered,
+		UploadsWait: n.bucketAwaitsReview,
 	}
 	if !n.agent.Standalone() {
 		if n.proxy, err = forward.New(n.agent.Open, n.metrics); err != nil {

@@ -43,3 +43,8 @@ func (n *storage) isProcessingUpload(ctx context.Context) bool {
 		return err == nil && status.State == catalog.RecordingUploading
 	})
 }
+
+// bucketAwaitsReview reports whether the node's bucket comes from a restored backup, and is unconfirmed.
+func (n *storage) bucketAwaitsReview(ctx context.Context) bool {
+	return n.bucketLockedBy == "" && n.review.Waiting(ctx).Has(bucketconfig.KindName, "", "")
+}

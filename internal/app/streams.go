@@ -149,6 +149,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	n.jobs = jobs.New(jobs.Options{
 		Store: n.settings, Cluster: jobCluster{n.agent, n.lives}, VenueNodes: n.venueNodes, Dormant: n.isJobDormant,
 		Topology: jobTopology{n: n, upgraded: n.upgradedTo(state.CommandSet040)},
+		Review:   n.review,
 		Log:      n.log,
 	})
 	n.agent.Handle(jobs.Service, n.jobs.Serve)

@@ -68,7 +68,9 @@ func TestAddAndRevokeNode(t *testing.T) {
 	logInAt(p, server.URL(""), "root")
 	p.Goto(server.URL("/admin/nodes"))
 	p.Wait(waitTimeout, contains("#revocation", "secrets were replaced")+` && `+contains("#revocation", "Removed: board. Remaining: server."))
-	p.Wait(waitTimeout, contains("#revocation", "new stream keys")+` && `+texts(".node-name")+` === 'server'`)
+	p.Wait(waitTimeout, texts(".node-name")+` === 'server'`)
+	p.Click("#revocation a")
+	p.Wait(waitTimeout, contains("#theft", "new stream keys")+` && `+contains("#theft-password", "password"))
 	auditPage(t, p, "revoked")
 
 	if got := oldSession.status(http.MethodGet, "/users/me", nil); got != http.StatusUnauthorized {
@@ -81,6 +83,6 @@ func TestAddAndRevokeNode(t *testing.T) {
 	if status, _, err := server.Get(t.Context(), server.URL(oldLink)); status != http.StatusForbidden || !strings.Contains(oldLink, "Token=") {
 		t.Errorf("the old media link %s got status %d, error %v", oldLink, status, err)
 	}
-	p.Click("#revocation button")
-	p.Wait(waitTimeout, `document.querySelector('#revocation').hidden`)
+	p.Click("#theft > .form-actions button")
+	p.Wait(waitTimeout, `document.querySelector('#theft').hidden`)
 }

@@ -173,6 +173,7 @@ func rootPages(c *community) []pageCase {
 		{"registrations", "/moderation/registrations", `document.querySelector('#registrations li')`},
 		{"overview", "/admin/overview", `document.querySelector('#nodes li') && document.querySelector('#streams li')`},
 		{"alerts", "/admin/alerts", `document.querySelector('#email-state').textContent`},
+		{"access", "/admin/access", `document.querySelector('#grants summary')`},
 		{"signup", "/admin/signup", visible("#rules-form") + ` && ` + visible("#quota-form")},
 		{"delivery", "/admin/delivery", visible("#capacity-form") + ` && ` + visible("#sharing-form")},
 		{"log", "/moderation/log", `document.querySelectorAll('#log li').length >= 2`},

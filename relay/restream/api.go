@@ -62,7 +62,7 @@ func (f *Forwarder) Register(s *jobs.Supervisor, o Options) api.Routes {
 	f.opts = o
 	for _, name := range []string{SettingName, accountsSettingName} {
 		jobs.Register(s, jobs.Spec[Setting]{
-			Name: name, OnIngestNode: true, Split: Setting.Split, Run: f.Run,
+			Name: name, OnIngestNode: true, Split: Setting.Split, Grants: Grants, Run: f.Run,
 			Local: func(ctx context.Context, s Setting) bool { return s.Targets[0].isLocal(ctx) },
 		})
 	}

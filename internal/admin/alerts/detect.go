@@ -13,6 +13,7 @@ import (
 	"shoal/ingest/limit"
 	"shoal/internal/admin/netconfig/internet"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/library"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/event/calendar"
@@ -52,6 +53,7 @@ type Detector struct {
 	DataDir         string
 	ACME            *acme.Manager     // nil unless certificates come from ACME
 	Internet        *internet.Service // may be nil
+	Review          *grants.Review
 	// Backup returns the error of the last daily backup, or nil.
 	Backup func() error
 	// BucketFailing reports whether requests to the S3 bucket are failing.
@@ -69,7 +71,16 @@ type Detector struct {
 
 // Detect returns what is wrong now with the node's streams, its machine and its cluster.
 func (d *Detector) Detect(ctx context.Context) []Problem {
-	return slices.Concat(d.streamProblems(), d.calendarProblems(ctx), d.encoderMistakes(), d.machineProblems(), d.storageProblems(), d.certificateProblems(), d.clusterProblems(ctx), d.expiredLogins(ctx), d.events(ctx))
+	return slices.Concat(d.streamProblems(), d.calendarProblems(ctx), d.encoderMistakes(), d.machineProblems(), d.storageProblems(), d.certificateProblems(), d.clusterProblems(ctx), d.expiredLogins(ctx), d.pendingReview(ctx), d.events(ctx))
+}
+
+// pendingReview reports that grants from a restored backup wait for an administrator.
+func (d *Detector) pendingReview(ctx context.Context) []Problem {
+	waiting := d.Review.Waiting(ctx)
+	if len(waiting) == 0 {
+		return nil
+	}
+	return []Problem{{Kind: ReviewPending, Warning: true, Count: len(waiting)}}
 }
 
 // expiredLogins reports the remote accounts to which nothing can be published.

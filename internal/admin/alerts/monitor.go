@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/media"
 	"shoal/internal/network/rpc"
 	"shoal/internal/sys/retry"
@@ -28,7 +29,8 @@ const (
 
 // Options holds the dependencies of a Monitor.
 type Options struct {
-	Self     string // this node's ID
+	Review   *grants.Review // holds back emails after a restore; may be nil
+	Self     string         // this node's ID
 	NodeName func() string
 	// Detect returns what is wrong now. A problem without a name is about this node.
 	Detect func(context.Context) []Problem

@@ -60,6 +60,8 @@ const (
 	LoginExpired   Kind = "login_expired"    // a remote account needs its password again
 	SplitFailed    Kind = "split_failed"     // a replay cannot be split at its codec changes
 	WrongKey       Kind = "wrong_key"        // an encoder has sent a wrong key or URL
+
+	ReviewPending Kind = "review_pending" // grants from a restored backup wait for an administrator
 )
 
 // kindSet is the version of the set of kinds that this release sends by email. Increase it in a
@@ -146,7 +148,7 @@ type Problem struct {
 	Check   string `json:"check,omitempty" doc:"The name of the doctor's check."`
 	Detail  string `json:"detail,omitempty" doc:"In English."`
 	Event   string `json:"event,omitempty" doc:"Identifies something that has happened and can be dismissed, such as a repair."`
-	Count   int    `json:"count,omitempty" doc:"The number of recovered videos."`
+	Count   int    `json:"count,omitempty" doc:"The number of recovered videos, or of grants that wait for review."`
 	// Seconds is an age and not a time, because the nodes' clocks may be wrong.
 	Seconds int64 `json:"seconds" doc:"How long the problem has lasted. 0 for a check."`
 }

@@ -35,7 +35,7 @@ func (m *Monitor) runSender(ctx context.Context) {
 		if m.clearFailure(setting) {
 			notBefore, backoff = time.Time{}, minEmailInterval
 		}
-		if setting == nil {
+		if setting == nil || len(m.confirmedRecipients(ctx, setting)) == 0 {
 			continue
 		}
 		covered := m.coveredKindSet(ctx)
@@ -94,9 +94,17 @@ func (m *Monitor) dueProblems(problems []Problem, s *Setting, coveredKindSet int
 	})
 }
 
+// confirmedRecipients returns the recipients that do not wait for review.
+func (m *Monitor) confirmedRecipients(ctx context.Context, s *Setting) []string {
+	waiting := m.opts.Review.Waiting(ctx)
+	return slices.DeleteFunc(slices.Clone(s.To), func(to string) bool { return waiting.Has(RecipientGrants.Name, "", to) })
+}
+
 // sendAlert emails the problems, and reports whether any recipient received the email.
 func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem) bool {
-	err := m.send(ctx, s, m.compose(ctx, s, problems))
+	confirmed := *s
+	confirmed.To = m.confirmedRecipients(ctx, s)
+	err := m.send(ctx, &confirmed, m.compose(ctx, s, problems))
 	if ctx.Err() != nil && err != nil {
 		return false
 	}

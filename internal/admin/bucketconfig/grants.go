@@ -17,10 +17,13 @@ type storedSetting struct {
 
 var errStranded = api.CodeErrorf(http.StatusConflict, "bucket_test_failed", "The bucket was not removed, because some recordings are only there.")
 
+// KindName names the kind that Service.Grants returns.
+const KindName = "bucket"
+
 // Grants declares the bucket that was chosen in the browser. It needs only s.Catalog and s.Replicas.
 func (s *Service) Grants() *grants.Kind {
 	return &grants.Kind{
-		Name:         "bucket",
+		Name:         KindName,
 		ActsByItself: true,
 		List: grants.InSite(settingName, func(b storedSetting) []grants.Grant {
 			return []grants.Grant{{

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"shoal/internal/catalog/grants"
 	"shoal/internal/network/fetch"
 	"shoal/internal/sys/retry"
 )
@@ -26,6 +27,7 @@ type Sender struct {
 	Setting func(context.Context) (*Setting, error)
 	// Healthy must judge the whole cluster, because every node requests the same URL.
 	Healthy func(context.Context) bool
+	Review  *grants.Review // may be nil
 
 	last atomic.Pointer[attempt]
 }
@@ -51,6 +53,9 @@ func (s *Sender) Run(ctx context.Context) {
 func (s *Sender) beat(ctx context.Context) {
 	setting, err := s.Setting(ctx)
 	if err != nil || setting == nil { // a failed database is a reason to stay silent
+		return
+	}
+	if s.Review.Waiting(ctx).Has(Grants.Name, "", "") {
 		return
 	}
 	status := heartbeatStatus{State: "sent"}

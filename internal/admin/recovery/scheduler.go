@@ -34,6 +34,8 @@ type Source struct {
 	DiskErr func() error
 	// WorksOffline, if set, reports whether the node accepts changes without quorum.
 	WorksOffline func() bool
+	// BucketWaits, if set, reports that the bucket gets no backups now. It still gets restrictions.
+	BucketWaits func(context.Context) bool
 
 	Generation uint64              // the cluster's generation
 	State      restrictions.Target // includes the changes that wait for quorum
@@ -116,6 +118,9 @@ func (s *Scheduler) backUp(ctx context.Context, force bool) (err error) {
 	}
 	var failures error
 	for _, j := range s.jobs {
+		if _, inBucket := j.location.(bucketLocation); inBucket && s.src.BucketWaits != nil && s.src.BucketWaits(ctx) {
+			continue
+		}
 		if force || j.saved != s.src.Index() && !time.Now().Before(j.due) {
 			err = errors.Join(err, s.runJob(ctx, j, force))
 		}

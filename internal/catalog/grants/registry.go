@@ -25,6 +25,7 @@ type Registry struct {
 	Catalog    *catalog.Catalog
 	Settings   *streamconfig.Store
 	SiteConfig *siteconfig.Store
+	Review     *Review // may be nil
 	// Notify tells a stream's owner that someone's departure has ended grants of the stream. It may be nil.
 	Notify func(context.Context, media.LiveID, Verdict)
 	Log    *slog.Logger

@@ -125,22 +125,33 @@ type view struct {
 	coming    []recurrence.Period // see calendar.upcoming
 	// manualIsOld is set if calendar.Manual dates from before the node started.
 	manualIsOld bool
-	endedBreak  string // see offline.Store.EndedBreak
-	mustSave    bool   // the view has an end that a later one could not derive
+	endedBreak  string            // see offline.Store.EndedBreak
+	waiting     []recurrence.Rule // those of Times that wait for review
+	mustSave    bool              // the view has an end that a later one could not derive
 }
 
 // current returns the period for which the stream is on the air.
 func (v *view) current() (recurrence.Period, bool) {
 	// A board boots with the time at which it was switched off, which may be within an old period.
-	trustsManual := v.confirmed || !v.manualIsOld
+	// A restored backup may have been made within one too.
+	trustsManual := v.confirmed && len(v.waiting) == 0 || !v.manualIsOld
 	manual := v.manualPeriod()
 	if trustsManual && manual.Contains(v.now) {
 		return manual, true
 	}
-	if v.confirmed && len(v.coming) > 0 && v.coming[0].Contains(v.now) {
+	if v.confirmed && len(v.coming) > 0 && v.coming[0].Contains(v.now) && !v.awaitsReview(v.coming[0]) {
 		return v.coming[0], true
 	}
 	return recurrence.Period{}, false
+}
+
+// awaitsReview reports whether a scheduled period comes from a rule that waits for review.
+func (v *view) awaitsReview(p recurrence.Period) bool {
+	if len(v.waiting) == 0 {
+		return false
+	}
+	held := calendar{StreamCalendar: StreamCalendar{TimeZone: v.TimeZone, Times: v.waiting}}
+	return slices.ContainsFunc(held.periods(p.Start, p.End, 1, false), overlaps(p))
 }
 
 // manualPeriod returns v.Manual, lengthened to the end of the first scheduled period that it overlaps.

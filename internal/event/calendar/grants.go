@@ -13,11 +13,13 @@ import (
 	"shoal/internal/sys/recurrence"
 )
 
+const kindName = "calendar"
+
 // Grants declares each of the times at which a stream goes live by itself. The function ends a
 // stream's broadcast on any node.
 func Grants(end func(context.Context, media.LiveID) error) *grants.Kind {
 	return &grants.Kind{
-		Name:         "calendar",
+		Name:         kindName,
 		ActsByItself: true,
 		List:         grants.InStreams(settingName, listTimes),
 		Revoke:       func(ctx context.Context, r grants.Revocation) error { return removeTime(ctx, r, end) },
@@ -38,6 +40,19 @@ func listTimes(s grants.Stored[calendar]) (all []grants.Grant) {
 		all = append(all, g)
 	}
 	return all
+}
+
+// waitingRules returns the rules of a stream's calendar that wait for review.
+func waitingRules(id media.LiveID, rules []recurrence.Rule, waiting grants.Waiting) (held []recurrence.Rule) {
+	if !waiting.Has(kindName, string(id), "") {
+		return nil
+	}
+	for _, rule := range rules {
+		if waiting.Has(kindName, string(id), grants.Tuple(rule)) {
+			held = append(held, rule)
+		}
+	}
+	return held
 }
 
 // removeTime removes one rule, or the calendar if it has no other.

@@ -197,6 +197,7 @@ func (s *Service) Problems(ctx context.Context) (noSource, noClock []media.LiveI
 		switch {
 		case !v.confirmed:
 			noClock = append(noClock, id)
+		case len(v.waiting) > 0: // the review has its own alert
 		case v.isDueWithin(sourceLeadTime) && !s.isOpen(id) && !s.isRehearsing(id): // an open broadcast has its own alerts
 			noSource = append(noSource, id)
 		}

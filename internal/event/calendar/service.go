@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/live/broadcast"
@@ -32,6 +33,7 @@ type Options struct {
 	Quorum func() bool
 	// Upgraded reports whether every node supports calendars.
 	Upgraded func() bool
+	Review   *grants.Review // may be nil
 	Log      *slog.Logger
 }
 
@@ -116,6 +118,7 @@ func (s *Service) read(ctx context.Context, id media.LiveID) (*view, error) {
 	}
 	v := &view{stored: string(*stored)}
 	v.now, v.confirmed = s.opts.Clock.read()
+	waiting := s.opts.Review.Waiting(ctx)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -141,6 +144,7 @@ func (s *Service) read(ctx context.Context, id media.LiveID) (*view, error) {
 	}
 	v.calendar, v.coming = d.calendar, d.coming
 	v.manualIsOld = v.Manual.Start.Equal(s.manualAtStart[id].Start)
+	v.waiting = waitingRules(id, v.Times, waiting)
 	return v, nil
 }
 

@@ -50,3 +50,41 @@ func replaceKey(ctx context.Context, r grants.Revocation) error {
 	})
 	return err
 }
+
+var isLocalInput = grants.Keep("only an administrator can choose a sound card, and it holds no secret")
+
+// InputGrants declares the sound cards that feed languages.
+var InputGrants = &grants.Kind{
+	Name:         "interpreter input",
+	ActsByItself: true,
+	List:         grants.InStreams(SettingName, listInputs),
+	Revoke:       removeInput,
+
+	CrewLeft:  isLocalInput,
+	AdminLeft: isLocalInput,
+	Theft:     isLocalInput,
+	Restore:   grants.Revoke,
+}
+
+func listInputs(s grants.Stored[setting]) (all []grants.Grant) {
+	for _, l := range s.Value.Languages {
+		if l.Input != nil {
+			g := s.Grant(l.Code, grants.Tuple(l.Input.Node, l.Input.Audio))
+			g.Label = cmp.Or(l.Name, l.Code)
+			all = append(all, g)
+		}
+	}
+	return all
+}
+
+func removeInput(ctx context.Context, r grants.Revocation) error {
+	_, err := streamconfig.Update(ctx, r.Settings, r.Grant.Stream, SettingName, func(s *setting, _ bool) bool {
+		i := slices.IndexFunc(s.Languages, func(l language) bool { return l.Code == r.Grant.Item })
+		if i < 0 {
+			return false
+		}
+		s.Languages[i].Input = nil
+		return true
+	})
+	return err
+}

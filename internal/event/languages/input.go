@@ -51,7 +51,7 @@ func (a API) checkInput(field string, in, old *languageInput, node string, admin
 // RegisterJobs adds a job for each language that a sound card feeds.
 func (a API) RegisterJobs(supervisor *jobs.Supervisor) {
 	jobs.Register(supervisor, jobs.Spec[setting]{
-		Name: SettingName, Node: setting.node,
+		Name: SettingName, Node: setting.node, Grants: InputGrants,
 		Split: func(s setting) map[string]setting {
 			parts := map[string]setting{}
 			for _, l := range s.Languages {

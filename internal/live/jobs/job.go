@@ -32,7 +32,7 @@ type State string
 
 // Job states.
 const (
-	Waiting  State = "waiting"  // the job needs the stream to be live
+	Waiting  State = "waiting"  // for the stream to be live, or for review
 	Starting State = "starting" // the job has not called Job.Running yet
 	Running  State = "running"
 	Retrying State = "retrying" // the last attempt failed

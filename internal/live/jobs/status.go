@@ -31,9 +31,9 @@ func (s *Supervisor) Status(ctx context.Context, stream media.LiveID, name strin
 		return nil
 	}
 	if p.placement == outbound {
-		return s.outboundStatus(ctx, p)
+		return s.markUnconfirmed(ctx, p, s.outboundStatus(ctx, p))
 	}
-	return s.statusOn(ctx, p, s.nodeOf(p))
+	return s.markUnconfirmed(ctx, p, s.statusOn(ctx, p, s.nodeOf(p)))
 }
 
 // statusOn returns the status of a plan's jobs on one node, sorted by part.

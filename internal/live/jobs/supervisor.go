@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
@@ -40,6 +41,9 @@ type Spec[T any] struct {
 	// Split, if set, divides a setting into named parts. Each part is a separate job, which
 	// restarts only when that part changes. An empty result means that nothing runs.
 	Split func(T) map[string]T
+	// Grants, if set, is the kind of grant that the setting holds. A job does not run while its grant
+	// waits for review. If a part has a name, that is its grant's item.
+	Grants *grants.Kind
 	// Run does the job's work until ctx ends or the work fails. If it returns before ctx ends, it
 	// is called again after a delay. Its error is logged and shown to the stream's owner, so it
 	// must not contain secrets.
@@ -75,6 +79,7 @@ type Options struct {
 	// Dormant, if set, reports that a setting's jobs are not needed now. They then run only while
 	// someone requests their status, as the studio does.
 	Dormant func(ctx context.Context, stream media.LiveID, name string) bool
+	Review  *grants.Review // may be nil
 	Log     *slog.Logger
 }
 
@@ -86,6 +91,7 @@ type Supervisor struct {
 	topology   Topology
 	venueNodes func() []string
 	dormant    func(ctx context.Context, stream media.LiveID, name string) bool
+	review     *grants.Review
 	log        *slog.Logger
 	decoders   map[string]func(streamconfig.Entry) (plan, error)
 
@@ -110,8 +116,9 @@ type jobID struct {
 type plan struct {
 	streamconfig.Entry
 	placement  placement
-	pinnedNode string // the node's ID if placement is onNamedNode
-	localHost  bool   // see Spec.Host
+	pinnedNode string       // the node's ID if placement is onNamedNode
+	localHost  bool         // see Spec.Host
+	grants     *grants.Kind // see Spec.Grants
 	parts      map[string]part
 }
 
@@ -126,7 +133,7 @@ type part struct {
 func New(o Options) *Supervisor {
 	return &Supervisor{
 		store: o.Store, cluster: o.Cluster, topology: o.Topology, venueNodes: o.VenueNodes, dormant: o.Dormant,
-		log: o.Log, startedAt: time.Now(), routes: map[jobID]route{},
+		review: o.Review, log: o.Log, startedAt: time.Now(), routes: map[jobID]route{},
 		decoders: map[string]func(streamconfig.Entry) (plan, error){}, jobs: map[jobID]*Job{},
 		watchedAt: map[jobID]time.Time{},
 	}
@@ -135,7 +142,7 @@ func New(o Options) *Supervisor {
 // Register adds a kind of job.
 func Register[T any](s *Supervisor, spec Spec[T]) {
 	s.decoders[spec.Name] = func(e streamconfig.Entry) (plan, error) {
-		p := plan{Entry: e, parts: map[string]part{}}
+		p := plan{Entry: e, grants: spec.Grants, parts: map[string]part{}}
 		var setting T
 		if err := e.Decode(&setting); err != nil {
 			return p, err
@@ -234,7 +241,7 @@ func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, plans []
 		for name, part := range p.parts {
 			id := jobID{p.Stream, p.Name, name}
 			isPlaced[id] = node != ""
-			if local {
+			if local && !s.awaitsReview(ctx, p, name) {
 				wanted[id] = placed{part, p.Entry}
 			}
 		}

@@ -6,6 +6,7 @@ import (
 
 	"shoal/internal/api"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/storage/publishing/peertube"
 	"shoal/internal/storage/publishing/remote"
 )
@@ -69,8 +70,12 @@ func (q *Queue) getStatus(c *api.Call, query *statusQuery, _ *api.None) (Status,
 		}
 		s := d.status()
 		for _, it := range slices.Backward(items) {
-			if it.nextStep() != stepForget {
-				s.Videos = append(s.Videos, it.status(d.activityOf(it.uuid, activities)))
+			next, a := it.nextStep(), d.activityOf(it.uuid, activities)
+			if next.publishes() && q.awaitsReview(c.Context(), d) {
+				a = activity{Reason: grants.WaitReason}
+			}
+			if next != stepForget {
+				s.Videos = append(s.Videos, it.status(a))
 			}
 		}
 		s.Lives, err = q.liveStatuses(c, d, query.Video, activities)
@@ -178,6 +183,9 @@ func (q *Queue) liveStatuses(c *api.Call, d *destination, only string, activitie
 		}
 		if !l.isSettled(d, stream) {
 			a := d.activityOf(l.ID, activities)
+			if q.awaitsReview(c.Context(), d) {
+				a = activity{Reason: grants.WaitReason}
+			}
 			s.Reason, s.Detail = a.Reason, a.Detail
 		}
 		all = append(all, s)

@@ -55,6 +55,11 @@ func (l remoteLive) isSettled(d *destination, stream *catalog.Video) bool {
 	return l.Details == liveDetails(d, stream)
 }
 
+// mustRelease reports whether the next step takes a stream away, given the result of streamOf.
+func (l remoteLive) mustRelease(stream *catalog.Video) bool {
+	return stream == nil || l.InUse && l.UsedBy != l.Stream
+}
+
 // liveOf returns the remote live that was last assigned to a stream, or nil.
 func (d *destination) liveOf(stream string) *remoteLive {
 	return find(d.Lives, func(l remoteLive) bool { return l.Stream == stream })
@@ -96,7 +101,7 @@ func (q *Queue) syncLive(ctx context.Context, t task) error {
 	stream, err := q.streamOf(ctx, l)
 	switch {
 	case err != nil:
-	case stream == nil, l.InUse && l.UsedBy != l.Stream:
+	case l.mustRelease(stream):
 		err = q.releaseLive(ctx, t, l, stream == nil)
 	case l.Ref.ID == "":
 		return q.createLive(ctx, t, l)

@@ -45,6 +45,9 @@ const (
 	stepUpload
 )
 
+// publishes reports whether a step sends a video, or widens a copy's audience.
+func (s step) publishes() bool { return s == stepUpload || s == stepReveal || s == stepList }
+
 // nextStep returns what brings the copy closer to its video.
 func (it *item) nextStep() step {
 	switch {

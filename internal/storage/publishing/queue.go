@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/network/fetch"
 	"shoal/internal/network/uplink"
 	"shoal/internal/storage/publishing/remote"
@@ -43,6 +44,7 @@ type Options struct {
 	Restreams Restreams
 	Cluster   Cluster
 	Uplink    *uplink.Background
+	Review    *grants.Review
 	Log       *slog.Logger
 }
 
@@ -171,6 +173,7 @@ func (q *Queue) tasks(ctx context.Context) (tasks []task, err error) {
 		if d.Expired {
 			continue
 		}
+		waits := q.awaitsReview(ctx, d)
 		if d.Kind == kindPeerTube && q.Cluster.Node.Now().Sub(d.RenewedAt).Abs() > renewInterval {
 			tasks = append(tasks, task{to: d, subject: "login", step: stepRenew})
 		}
@@ -179,7 +182,7 @@ func (q *Queue) tasks(ctx context.Context) (tasks []task, err error) {
 			if err != nil {
 				return nil, err
 			}
-			if !l.isSettled(d, stream) {
+			if !l.isSettled(d, stream) && (!waits || l.mustRelease(stream)) {
 				tasks = append(tasks, task{to: d, subject: l.ID, step: stepLive})
 			}
 		}
@@ -188,13 +191,18 @@ func (q *Queue) tasks(ctx context.Context) (tasks []task, err error) {
 			return nil, err
 		}
 		for _, it := range items {
-			if next := it.nextStep(); next != stepNone {
+			if next := it.nextStep(); next != stepNone && (!waits || !next.publishes()) {
 				tasks = append(tasks, task{to: d, subject: it.uuid, step: next})
 			}
 		}
 	}
 	slices.SortStableFunc(tasks, func(a, b task) int { return cmp.Compare(a.step, b.step) })
 	return tasks, nil
+}
+
+// awaitsReview reports whether a destination may only withdraw and update what it already has.
+func (q *Queue) awaitsReview(ctx context.Context, d *destination) bool {
+	return q.Review.Waiting(ctx).Has(Grants.Name, d.ID, "")
 }
 
 func (q *Queue) perform(ctx context.Context, t task) {

@@ -81,6 +81,9 @@ func (m *Manager) archivePass(ctx context.Context) error {
 	if err := m.applyBucketDeletions(ctx); err != nil {
 		return err
 	}
+	if m.uploadsWait != nil && m.uploadsWait(ctx) {
+		return a.confirmRecovery(ctx)
+	}
 	if err := m.uploadThumbnails(ctx); err != nil {
 		return err
 	}

@@ -90,8 +90,10 @@ type Options struct {
 	// the indexes of recordings played from the bucket. New empties that directory.
 	Bucket        Bucket
 	IndexCacheDir string
-	Log           *slog.Logger
-	Metrics       prometheus.Registerer
+	// UploadsWait, if set, reports that nothing may be added to the bucket now. Deletions continue.
+	UploadsWait func(context.Context) bool
+	Log         *slog.Logger
+	Metrics     prometheus.Registerer
 }
 
 // Manager maintains this node's share of the replicas. It is safe for concurrent use.
@@ -104,6 +106,8 @@ type Manager struct {
 	IsPublicServer func() bool
 	// Lifecycle deletes and recovers the local recordings. Run drives its sweeps.
 	Lifecycle *lifecycle.Manager
+
+	uploadsWait func(context.Context) bool // may be nil
 
 	self      string
 	cfg       Config
@@ -152,7 +156,7 @@ type replicaKey struct{ session, node string }
 // New returns a Manager. It starts no goroutines and makes no requests.
 func New(o Options) (*Manager, error) {
 	m := &Manager{
-		self: o.Self, cfg: o.Config, proposer: o.Proposer, state: o.State, catalog: o.Catalog, store: o.Store, nodes: o.Nodes,
+		uploadsWait: o.UploadsWait, self: o.Self, cfg: o.Config, proposer: o.Proposer, state: o.State, catalog: o.Catalog, store: o.Store, nodes: o.Nodes,
 		network: o.Network, forwarder: o.Forwarder, sections: o.Sections, uplink: o.Uplink,
 		log: o.Log, now: time.Now, limiter: newRateLimiter(o.Config.Rate),
 		wake: make(chan struct{}, 1), serveSlots: make(chan struct{}, maxConcurrentRequests), fetchSlots: make(chan struct{}, maxThumbnailFetches),

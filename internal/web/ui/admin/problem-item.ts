@@ -36,6 +36,7 @@ function pageOf(p: Problem): string | undefined {
     change_dropped: "/studio",
     queue_filling: "/admin/nodes",
     node_rejected: "/setup#join",
+    review_pending: "/admin/access",
     login_expired: "/my/publishing",
     videos_recovered: "/my/videos",
     repaired: "/admin/backup",

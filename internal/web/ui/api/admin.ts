@@ -44,10 +44,6 @@ export function deleteUser(id: number): Promise<void> {
   return call("DELETE", path`/api/v1/users/${id}`);
 }
 
-export function blockUser(id: number, reason: string): Promise<void> {
-  return call("POST", path`/api/v1/users/${id}/block`, { json: reason ? { reason } : {} });
-}
-
 export function unblockUser(id: number): Promise<void> {
   return call("POST", path`/api/v1/users/${id}/unblock`);
 }

@@ -1,12 +1,12 @@
-// Admin > Nodes: revoking a stolen node, and the checklist that follows.
+// Admin > Nodes: revoking a stolen node. The Access page lists what is left to do.
 import { Failure } from "../api/call.ts";
-import { dismissRevocation, getRevocation, type Revocation, revokeNodes } from "../api/join.ts";
-import { button, outcome, words } from "../buttons.ts";
+import { getRevocation, type Revocation, revokeNodes } from "../api/join.ts";
+import { outcome, words } from "../buttons.ts";
 import { openDialog } from "../dialog.ts";
 import { el, find, refill } from "../dom.ts";
 import { goLogIn } from "../failure.ts";
 import { field, onSubmit } from "../form.ts";
-import { hush, type Key, known, say } from "../i18n.ts";
+import { hush, type Key, say } from "../i18n.ts";
 import "../words/revoke.ts";
 
 export function revokeButton(id: string, name: () => string): HTMLButtonElement {
@@ -78,19 +78,11 @@ function show(r: Revocation | null): void {
     const heading = el("h2", { id: "revocation-heading", tabindex: "-1" });
     say(heading, r.pending ? "revoke.pending" : "revoke.done");
     const nodes = words("p", "revoke.nodes", { removed: r.removed.join(", ") || "–", kept: r.kept.join(", ") });
-    const items = r.checklist.map((name) => `revoke.item.${name}`).filter(known);
-    const list = el("ol", { class: "steps" }, ...items.map((key) => words("li", key)));
-    const said = outcome();
-    const dismiss = button("revoke.dismiss", "", said, async () => {
-      await dismissRevocation();
-      show(null);
-      find("#nodes-heading").focus();
-    });
     const end = r.pending
       ? words("p", "revoke.pending.hint", {}, "hint")
-      : el("div", { class: "form-actions" }, dismiss, said);
+      : el("p", {}, el("a", { href: "/admin/access" }, words("span", "revoke.checklist")));
     const reason = el("span", { lang: "en" }, r.problem);
     const problem = el("p", { class: "notice", hidden: !r.problem }, words("span", "revoke.problem"), " ", reason);
-    return [heading, problem, nodes, words("h3", "revoke.checklist"), list, end];
+    return [heading, problem, nodes, end];
   });
 }

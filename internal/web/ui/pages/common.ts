@@ -75,6 +75,7 @@ export async function startMyPage(allowed: (me: Me) => boolean = () => true): Pr
       const cutOff = document.querySelector<HTMLElement>("#cut-off");
       if (cutOff && me.queuesChanges) say(cutOff, "site.noUplink");
       if (me.noQuorum) showCutOff();
+      if (me.reviewPending) showReviewPending(me);
       const time = me.unsynchronizedTime;
       if (time) import("../board/clock.ts").then((clock) => clock.offerClock(new Date(time)), console.error);
       return me;
@@ -83,6 +84,14 @@ export async function startMyPage(allowed: (me: Me) => boolean = () => true): Pr
       showFailure(place, undefined);
     }
   }
+}
+
+/** Says that parts of a restored backup wait for review, except on the pages that list them. */
+function showReviewPending(me: Me): void {
+  const notice = document.querySelector<HTMLElement>("#review-pending");
+  if (!notice || document.querySelector("#review, #problem-actions")) return;
+  notice.hidden = false;
+  find("a", notice).hidden = !isAdmin(me);
 }
 
 /** Says that the node is cut off from its cluster, until it has quorum again. */

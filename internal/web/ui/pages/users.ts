@@ -1,6 +1,7 @@
 // The users of the instance: found, added, changed, blocked, deleted.
+import { block as blockUser } from "../access/blocked.ts";
 import { fromField, giga, toField } from "../amounts.ts";
-import { addUser, blockUser, changeUser, deleteUser, getSettings, getUsers, unblockUser, type User } from "../api/admin.ts";
+import { addUser, changeUser, deleteUser, getSettings, getUsers, unblockUser, type User } from "../api/admin.ts";
 import { role, type Role } from "../api/session.ts";
 import { confirmed } from "../confirm.ts";
 import { el, find } from "../dom.ts";
@@ -99,7 +100,7 @@ function editor(user: User): HTMLElement {
   const block = user.blocked
     ? button("users.unblock", "", act(() => unblockUser(user.id)))
     : button("users.block", "danger", act(async () => {
-        if (await ask("users.block.title", "users.block.text", "users.block")) await blockUser(user.id, "");
+        if (await ask("users.block.title", "users.block.text", "users.block")) await blockUser(user.id, user.username);
       }));
   const remove = button("users.delete", "danger", act(async () => {
     if (await ask("users.delete.title", "users.delete.text", "users.delete")) await deleteUser(user.id);

@@ -6,7 +6,7 @@ import { el, find, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { say } from "../i18n.ts";
 import { type Kept, keyed } from "../keyed.ts";
-import { type Context, describeJob, frame, type Panel, row, showState, text } from "../studio/panel.ts";
+import { type Context, describeJob, frame, jobState, type Panel, row, showState, text } from "../studio/panel.ts";
 import "../words/publishing.ts";
 import "../words/restream.ts";
 import { explanation, pollInterval, remoteLink } from "./copy.ts";
@@ -14,7 +14,9 @@ import { explanation, pollInterval, remoteLink } from "./copy.ts";
 type Live = Destination["lives"][number];
 
 function stateOf(live: Live | undefined): Parameters<typeof showState>[1] {
-  return live && (live.job?.state ?? (live.reason ? "retrying" : "starting"));
+  if (!live) return undefined;
+  if (live.job) return jobState(live.job);
+  return jobState({ state: live.reason ? "retrying" : "starting", reason: live.reason });
 }
 
 function liveSwitch(to: Destination, stream: string, reload: () => Promise<void>): Kept<Destination> {

@@ -90,8 +90,13 @@ export function row(label: Key, control: HTMLElement, hint?: Key): HTMLElement {
   return el("div", { class: "form-row" }, caption, control, help);
 }
 
+/** Returns a job's state. One that waits for the review after a restore has its own. */
+export function jobState(job: Pick<JobStatus, "state" | "reason">): JobStatus["state"] | "review" {
+  return job.reason === "review" ? "review" : job.state;
+}
+
 /** Shows a job's state in a badge. */
-export function showState(badge: HTMLElement, state: JobStatus["state"] | "on" | undefined): void {
+export function showState(badge: HTMLElement, state: JobStatus["state"] | "on" | "review" | undefined): void {
   badge.hidden = state === undefined;
   badge.className = `badge ${state === "running" || state === "on" ? "good" : state === "retrying" || state === "offline" ? "bad" : ""}`;
   if (state) say(badge, `job.${state}`);
@@ -163,8 +168,8 @@ export function settingPanel<Value>({ uuid }: Context, spec: SettingForm<Value>)
     form.hidden = false;
     say(save, (setting.value === null && spec.on) || "form.save");
     off.hidden = setting.value === null;
-    const worst = (["retrying", "offline", "starting", "running", "waiting"] as const).find((state) =>
-      setting.status.some((job) => job.state === state),
+    const worst = (["retrying", "offline", "review", "starting", "running", "waiting"] as const).find((state) =>
+      setting.status.some((job) => jobState(job) === state),
     );
     showState(badge, setting.value === null ? undefined : (worst ?? "on"));
     if (spec.status) spec.status(setting);

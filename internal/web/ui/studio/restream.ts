@@ -6,7 +6,17 @@ import { el, refill } from "../dom.ts";
 import { Mistake } from "../form.ts";
 import { say } from "../i18n.ts";
 import "../words/restream.ts";
-import { type Context, describeJob, type JobStatus, type Panel, row, settingPanel, showState, text } from "./panel.ts";
+import {
+  type Context,
+  describeJob,
+  type JobStatus,
+  jobState,
+  type Panel,
+  row,
+  settingPanel,
+  showState,
+  text,
+} from "./panel.ts";
 import { icecastUrl, peerTubeUrl, presets, type Service, serviceOf } from "./restream-presets.ts";
 import { markSuspended } from "./suspended.ts";
 
@@ -113,7 +123,7 @@ class TargetFields {
 
   showStatus(jobs: JobStatus[]): void {
     const job = jobs.find(({ part }) => part === this.saved?.id);
-    showState(this.badge, job?.state);
+    showState(this.badge, job && jobState(job));
     refill(this.status, job ?? null, () => (job ? describeJob("restream", job) : []));
   }
 }

@@ -1,0 +1,134 @@
+package grants
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"shoal/internal/catalog/siteconfig"
+)
+
+// WaitReason is the reason in the status of work that waits for review.
+const WaitReason = "review"
+
+const reviewSetting = "restore-review"
+
+var errNoReview = errors.New("nothing waits for review")
+
+// storedReview lists the grants that wait.
+type storedReview struct {
+	// All is set from a restore until Review.Begin has listed the grants.
+	All bool     `json:"all,omitempty"`
+	IDs []string `json:"ids,omitempty"`
+}
+
+func (s *storedReview) isEmpty() bool { return s == nil || !s.All && len(s.IDs) == 0 }
+
+// RequireReview makes the grants of a restored state wait, if they act by themselves.
+func RequireReview(ctx context.Context, settings *siteconfig.Store) error {
+	return settings.Set(ctx, reviewSetting, storedReview{All: true})
+}
+
+// Review holds back the grants that act by themselves until an administrator has confirmed them, because
+// a backup may contain some that were revoked later. A grant that is created or replaced after the restore
+// does not wait. A Review is safe for concurrent use, and a nil or unattached one holds nothing back.
+type Review struct {
+	registry atomic.Pointer[Registry]
+	last     atomic.Pointer[reviewSnapshot]
+}
+
+type reviewSnapshot struct {
+	index   uint64
+	waiting Waiting
+}
+
+// Waiting lists the grants that wait for review. It must not be modified.
+type Waiting []Grant
+
+// Has reports whether a grant of the named kind waits. An empty subject or item matches any.
+func (w Waiting) Has(kind, subject, item string) bool {
+	return slices.ContainsFunc(w, func(g Grant) bool {
+		return g.Kind.Name == kind && (subject == "" || g.Subject == subject) && (item == "" || g.Item == item)
+	})
+}
+
+// Attach sets the registry, and reads what waits. It must succeed before any grant can act.
+func (r *Review) Attach(ctx context.Context, registry *Registry) error {
+	r.registry.Store(registry)
+	_, err := r.refresh(ctx, registry)
+	return err
+}
+
+// Begin limits the review to the grants that exist now. It does nothing except after a restore.
+func (r *Review) Begin(ctx context.Context) error {
+	stored, err := siteconfig.Get[storedReview](ctx, r.registry.Load().SiteConfig, reviewSetting)
+	if err != nil || stored == nil || !stored.All {
+		return err
+	}
+	return r.Confirm(ctx)
+}
+
+// Waiting returns the grants that would act now. It is cheap while the state is unchanged. If the state
+// cannot be read, it returns its last result.
+func (r *Review) Waiting(ctx context.Context) Waiting {
+	if r == nil || r.last.Load() == nil {
+		return nil
+	}
+	registry, last := r.registry.Load(), r.last.Load()
+	if last.index == registry.Reader.Index() {
+		return last.waiting
+	}
+	waiting, err := r.refresh(ctx, registry)
+	if err != nil {
+		return last.waiting
+	}
+	return waiting
+}
+
+func (r *Review) refresh(ctx context.Context, registry *Registry) (Waiting, error) {
+	index := registry.Reader.Index() // read first, so that the queries see at least this state
+	stored, err := siteconfig.Get[storedReview](ctx, registry.SiteConfig, reviewSetting)
+	if err != nil {
+		return nil, err
+	}
+	held, err := registry.heldBy(ctx, stored)
+	if err != nil {
+		return nil, err
+	}
+	waiting := slices.DeleteFunc(held, func(g Grant) bool { return !g.works() })
+	r.last.Store(&reviewSnapshot{index: index, waiting: waiting})
+	return waiting, nil
+}
+
+// heldBy returns the stored grants that a review lists. The review may be nil.
+func (r *Registry) heldBy(ctx context.Context, review *storedReview) ([]Grant, error) {
+	if review.isEmpty() {
+		return nil, nil
+	}
+	kinds := slices.DeleteFunc(slices.Clone(r.Kinds), func(k *Kind) bool { return !k.ActsByItself })
+	all, err := r.read(ctx, kinds...)
+	return slices.DeleteFunc(all, func(g Grant) bool { return !review.All && !slices.Contains(review.IDs, g.ID) }), err
+}
+
+// Confirm lets the grants with the given IDs act. It also forgets the grants that are off or gone, so
+// that they work if someone turns them on again. Those of an ended stream wait if the stream continues.
+func (r *Review) Confirm(ctx context.Context, ids ...string) error {
+	registry := r.registry.Load()
+	_, err := siteconfig.Update(ctx, registry.SiteConfig, reviewSetting, func(old *storedReview) (next storedReview, err error) {
+		if old.isEmpty() {
+			return next, errNoReview
+		}
+		held, err := registry.heldBy(ctx, old)
+		for _, g := range held {
+			if !g.Off && !g.Suspended && !slices.Contains(ids, g.ID) {
+				next.IDs = append(next.IDs, g.ID)
+			}
+		}
+		return next, err
+	})
+	if errors.Is(err, errNoReview) {
+		return nil
+	}
+	return err
+}
