@@ -1,6 +1,7 @@
 package app_test
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -51,4 +52,24 @@ func TestHeldTalkAfterRestart(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestRateLimitSparesDoNotRecord uses up the limits on edits and presses before it withdraws.
+func TestRateLimitSparesDoNotRecord(t *testing.T) {
+	runRadio(t, func(t *testing.T, node *radio) {
+		r := newTalkRoom(node)
+		r.say("doors", 3)
+		for _, path := range []string{r.api, r.api + "/now"} {
+			body := map[string]string{r.api: `{"talks": []}`, r.api + "/now": `{"talk": "unknown"}`}[path]
+			status := 0
+			for i := 0; i < 100 && status != http.StatusTooManyRequests; i++ {
+				status = r.request("PUT", path, "application/json", body).Code
+			}
+			if status != http.StatusTooManyRequests {
+				t.Fatalf("%s has no rate limit: status %d", path, status)
+			}
+		}
+		r.save(1, "secret", "two")
+		r.press("two")
+	})
 }

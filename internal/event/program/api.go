@@ -196,8 +196,28 @@ func admit(c *api.Call, limiter *keyed.Limiter[int64]) error {
 	return nil
 }
 
+// admitWithdrawal is like admit, but no rate limit applies if the request withdraws something from
+// the stored program. Undoing that is limited, so such requests are too.
+func (r *Routes) admitWithdrawal(c *api.Call, limiter *keyed.Limiter[int64], withdraws func(*snapshot) bool) error {
+	refusal := admit(c, limiter)
+	if _, isThrottled := errors.AsType[*auth.ThrottledError](refusal); !isThrottled {
+		return refusal
+	}
+	if p, err := r.load(c.Context(), c.Video.ID); err == nil && withdraws(p) {
+		return nil
+	}
+	return refusal
+}
+
+func isUnrecorded(all []talks.Talk, id string) bool {
+	return slices.ContainsFunc(all, func(t talks.Talk) bool { return t.ID == id && t.DoNotRecord })
+}
+
 func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, error) {
-	if err := admit(c, r.changes); err != nil {
+	marksTalk := func(p *snapshot) bool {
+		return slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return !t.DoNotRecord && isUnrecorded(body.Talks, t.ID) })
+	}
+	if err := r.admitWithdrawal(c, r.changes, marksTalk); err != nil {
 		return talkList{}, err
 	}
 	if err := normalize(body.Talks); err != nil {
@@ -267,7 +287,10 @@ func sortTalks(all []talks.Talk) {
 }
 
 func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, error) {
-	if err := admit(c, r.presses); err != nil {
+	stopsRecording := func(p *snapshot) bool {
+		return isUnrecorded(p.Talks, body.Talk) && (p.Now == nil || !p.Now.DoNotRecord)
+	}
+	if err := r.admitWithdrawal(c, r.presses, stopsRecording); err != nil {
 		return talkList{}, err
 	}
 	p, err := r.load(c.Context(), c.Video.ID)
