@@ -83,7 +83,7 @@ func (n *services) attachBackups(ctx context.Context) error {
 		Node: n.agent.ID(), Index: n.cluster.Index, IsNew: n.isNew, DiskErr: n.store.Err, WorksOffline: n.queuesChanges,
 		Write: func(ctx context.Context, w io.Writer) error { return files.Write(ctx, w, false) },
 
-		BucketWaits: n.bucketAwaitsReview,
+		BucketWaits: n.bucketUploadsWait,
 		Generation:  n.cluster.Generation(),
 		State: restrictions.Target{
 			Reader:           n.queue,

@@ -34,7 +34,8 @@ type storage struct {
 	brand     *branding.Source
 	gallery   *gallery.Gallery // generates thumbnails
 
-	bucketLockedBy string // the flag, variable or file line that sets the bucket, if any
+	bucketLockedBy      string // the flag, variable or file line that sets the bucket, if any
+	hasConfiguredBucket bool   // the bucket was not chosen in the browser
 }
 
 // openStorage opens the store of recordings, and builds the parts that manage its files.
@@ -49,7 +50,7 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 		Self: n.agent.ID(), Config: n.cfg.Recordings, Proposer: n.queue, State: n.queue, Catalog: n.catalog,
 		Store: n.store, Sections: n.trims.Section, Nodes: n.replicaNodes, Network: n.gatedNetwork(), Log: n.log, Metrics: n.metrics,
 		Uplink: n.uplink, ExcludesFallback: shows.ExcludesMusic, OnFallbackRecovered: shows.MusicRecovered,
-		UploadsWait: n.bucketAwaitsReview,
+		UploadsWait: n.bucketUploadsWait,
 	}
 	if !n.agent.Standalone() {
 		if n.proxy, err = forward.New(n.agent.Open, n.metrics); err != nil {
@@ -57,7 +58,8 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 		}
 		o.Forwarder = n.proxy
 	}
-	if n.cfg.S3.Endpoint != "" {
+	n.hasConfiguredBucket = n.cfg.S3.Endpoint != ""
+	if n.hasConfiguredBucket {
 		n.bucketLockedBy = n.cfg.LockedBy("s3.endpoint")
 	}
 	bucketconfig.Apply(ctx, n.cfg, n.siteConfig, n.log)

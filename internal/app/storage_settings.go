@@ -44,7 +44,12 @@ func (n *storage) isProcessingUpload(ctx context.Context) bool {
 	})
 }
 
-// bucketAwaitsReview reports whether the node's bucket comes from a restored backup, and is unconfirmed.
-func (n *storage) bucketAwaitsReview(ctx context.Context) bool {
-	return n.bucketLockedBy == "" && n.review.Waiting(ctx).Has(bucketconfig.KindName, "", "")
+// bucketUploadsWait reports whether the node's bucket has been revoked, or comes from a restored
+// backup and is unconfirmed.
+func (n *storage) bucketUploadsWait(ctx context.Context) bool {
+	if n.hasConfiguredBucket {
+		return false
+	}
+	awaitsReview := n.review.Waiting(ctx).Has(bucketconfig.KindName, "", "")
+	return awaitsReview || bucketconfig.IsRevoked(ctx, n.cfg.S3, n.siteConfig)
 }

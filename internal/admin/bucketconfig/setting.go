@@ -84,6 +84,13 @@ func Apply(ctx context.Context, cfg *config.Config, store *siteconfig.Store, log
 	}
 }
 
+// IsRevoked reports whether the bucket that Apply gave a node has since been removed or replaced.
+// The node keeps its connection until it restarts, but must not add anything to that bucket.
+func IsRevoked(ctx context.Context, applied config.S3, store *siteconfig.Store) bool {
+	stored, err := siteconfig.Get[setting](ctx, store, settingName)
+	return err != nil || !orNone(stored).sameObjects(locationOf(applied))
+}
+
 // ApplyCopy is like Apply for a node that cannot open its database.
 func ApplyCopy(cfg *config.Config) {
 	text, err := os.ReadFile(filepath.Join(cfg.Data, copyName))
