@@ -47,6 +47,6 @@ var (
 		{Item: "configuration", Text: "Change the secrets in the node's settings: S3 keys, SRT passphrase, configured stream keys and the passwords of its Wi-Fi network and access point."},
 		{Item: "dns", Text: "If the node kept a DNS name up to date, replace its token or update URL at the DNS service."},
 		{Item: "certificate", Text: "If the instance has a public HTTPS certificate, have it revoked. The node may have held its key."},
-		{Item: "backup", Text: "Make a new backup. Restoring an older one brings the stolen secrets back."},
+		{Item: "backup", Text: "Make a new backup. Restoring an older one can bring the stolen secrets back."},
 	}
 )
