@@ -56,7 +56,7 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (a
 
 // save writes the new entries. They apply even if that fails, but perhaps only until a restart.
 func (q *Queue) save(p priority) error {
-	err := q.store.files.save(q.store.pending.Load, p)
+	err := q.store.save(p)
 	if err != nil {
 		q.store.log.Error("failed to save changes made without quorum", "error", err)
 		return fmt.Errorf("%w: it is not on the disk: %w", state.ErrUnknownOutcome, state.ErrNoQuorum)

@@ -20,6 +20,10 @@ func TestJournalSurvivesPowerCuts(t *testing.T) {
 		"torn last record": {func(_ *venue, journal []byte) {
 			clear(record(journal, 3)[50:])
 		}, "a=1 b=1 d=1"},
+		"torn start of the last record": {func(_ *venue, journal []byte) {
+			start := bytes.LastIndexByte(journal, '\n')
+			clear(journal[start : start+50])
+		}, "a=1 b=1 d=1"},
 		"flipped bit": {func(_ *venue, journal []byte) {
 			record(journal, 2)[50] ^= 1
 		}, "a=1 c=1 d=1"},
@@ -57,6 +61,19 @@ func TestCloseLeavesEverythingInTheSnapshot(t *testing.T) {
 	v := newVenue(t)
 	v.set(v.local(), "pull", 1)
 	v.Close()
+	v.must(os.Remove(v.files.journal.path))
+	v.restart()
+	v.wantSettings("restarted", v.local(), "pull=1")
+}
+
+// A power cut during an update's trial rolls it back without a clean stop.
+func TestSnapshotIsCompleteBeforeMigration(t *testing.T) {
+	reg := state.NewRegistry()
+	registerEvent(reg)
+	versions := reg.Versions()
+	versions.Commands = state.CommandSet050
+	v := newVenueOn(t, fsmtest.NewAt(t, registerEvent, versions))
+	v.set(v.local(), "pull", 1)
 	v.must(os.Remove(v.files.journal.path))
 	v.restart()
 	v.wantSettings("restarted", v.local(), "pull=1")

@@ -37,6 +37,8 @@ func encodeRecord(text []byte) []byte {
 // decodeRecords returns the intact records of a journal's content, and counts the others.
 func decodeRecords(content []byte) (records [][]byte, damaged int) {
 	for line := range bytes.SplitSeq(content, []byte("\n")) {
+		// A power cut can leave zeros and the end of the next record after an intact one.
+		line, _, _ = bytes.Cut(line, []byte{0})
 		_, text, _ := bytes.Cut(line, []byte(" "))
 		switch {
 		case len(line) == 0:

@@ -70,7 +70,7 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 	}
 	ended, begun := e.sessions()
 	for _, old := range before.audiences {
-		a, err := catalog.ReadAudience(context.Background(), q, old.Video, old.Session)
+		a, err := readLimit(q, old)
 		if err != nil {
 			return false, err
 		}
@@ -102,6 +102,24 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 		return true, err
 	}
 	return withdrawn, nil
+}
+
+// readLimit returns what an audience has become. The deletion of a room only hides a broadcast that
+// awaits its replay, which the cluster may have created meanwhile.
+func readLimit(q state.Querier, old catalog.Audience) (catalog.Audience, error) {
+	ctx := context.Background()
+	a, err := catalog.ReadAudience(ctx, q, old.Video, old.Session)
+	if err != nil || !a.Deleted || a.Video != "" {
+		return a, err
+	}
+	if exists, err := state.HasTable(ctx, q, "spared_session"); err != nil || !exists {
+		return a, err
+	}
+	isSpared, err := state.Value[bool](ctx, q, "a spared session", `SELECT ? IN spared_session`, a.Session)
+	if isSpared {
+		a = catalog.Audience{Session: a.Session, Privacy: catalog.Private, SaveReplay: true, ReplayPrivacy: catalog.Private}
+	}
+	return a, err
 }
 
 // narrows reports whether the command, whose limits are recorded, has taken media from any viewer.

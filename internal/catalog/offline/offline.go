@@ -103,9 +103,19 @@ func (c *changes) copyOf(node string) batch {
 // until the next restart.
 func (s *Store) update(p priority, change func(*changes)) {
 	s.publish(change)
-	if err := s.files.save(s.pending.Load, p); err != nil {
+	if err := s.save(p); err != nil {
 		s.log.Warn("failed to save changes made without quorum", "error", err)
 	}
+}
+
+// save writes the changes to the disk. Until the cluster has migrated, an update can be rolled back
+// after a power cut, so they also go to the file that earlier releases read.
+func (s *Store) save(p priority) error {
+	err := s.files.save(s.pending.Load, p)
+	if err == nil && s.queue != nil && s.queue.Node.Versions().Commands < state.CommandSet060 {
+		_ = s.files.compact(s.pending.Load) // if the disk is full, the journal still has them
+	}
+	return err
 }
 
 // publish applies a change in memory.

@@ -91,6 +91,20 @@ func TestDeletedRoomKeepsOfflineReplays(t *testing.T) {
 	}
 }
 
+func TestRoomDeletedOfflineKeepsAwaitedReplay(t *testing.T) {
+	v := newEventOn(t, fsmtest.New(t, func(reg *state.Registry) {
+		registerEvent(reg)
+		catalog.RegisterDeletions(reg)
+	}), true)
+	session := v.beginOn(v.majority)
+	v.giveUp(session, 0)
+	v.delete(v.Catalog, v.stream.UUID)
+	found := catalog.FoundRecording{Recording: catalog.Recording{Session: session, Duration: 10 * time.Minute}}
+	_, err := v.majority.RecoverRecording(t.Context(), found)
+	v.must(err)
+	v.reconnectWith("private 10", session)
+}
+
 // The board runs this release, and the server Shoal 0.5.0.
 func TestOlderServerKeepsOfflineReplays(t *testing.T) {
 	reg := state.NewRegistry()
