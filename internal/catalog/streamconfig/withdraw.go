@@ -122,23 +122,32 @@ func (c withdraw) Restrict(tx *state.Tx) error {
 	if err != nil || stored == "" {
 		return err
 	}
-	tree := decode(stored)
-	for _, w := range c.Withdrawals {
-		tree = w.apply(tree)
+	rest, err := Withdraw(stored, c.Withdrawals)
+	if err != nil || rest == stored {
+		return err
 	}
-	if tree == nil {
+	if rest == "" {
 		_, err := set{Stream: c.Stream, Name: c.Name}.Apply(tx)
 		return err
 	}
+	_, err = tx.Exec(`UPDATE stream_config SET value = ?3 WHERE video_id = `+liveID+` AND name = ?2`, c.Stream, c.Name, rest)
+	return err
+}
+
+// Withdraw returns a setting's JSON after the withdrawals, or "" if they remove it.
+func Withdraw(stored string, all []Withdrawal) (string, error) {
+	tree := decode(stored)
+	for _, w := range all {
+		tree = w.apply(tree)
+	}
+	if tree == nil {
+		return "", nil
+	}
 	if reflect.DeepEqual(tree, decode(stored)) {
-		return nil
+		return stored, nil
 	}
 	text, err := json.Marshal(tree)
-	if err != nil {
-		return err
-	}
-	_, err = tx.Exec(`UPDATE stream_config SET value = ?3 WHERE video_id = `+liveID+` AND name = ?2`, c.Stream, c.Name, string(text))
-	return err
+	return string(text), err
 }
 
 // replace stores value, or removes the setting if it is nil, provided that the setting is still old.

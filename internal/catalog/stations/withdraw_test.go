@@ -1,0 +1,25 @@
+package stations
+
+import (
+	"encoding/json"
+	"testing"
+
+	"shoal/internal/catalog/streamconfig/streamconfigtest"
+)
+
+func TestWithdrawalsWinConflict(t *testing.T) {
+	const removed, kept = "https://removed.example/live", "https://kept.example/live"
+	var old, board Schedule
+	for text, s := range map[string]*Schedule{
+		`{"origins":{"` + removed + `":{},"` + kept + `":{}},"consent":{}}`: &old,
+		`{"origins":{"` + kept + `":{}}}`:                                   &board,
+	} {
+		if err := json.Unmarshal([]byte(text), s); err != nil {
+			t.Fatal(err)
+		}
+	}
+	got := streamconfigtest.Merge(t, old, board, old)
+	if old.Consent == nil || got.Consent != nil || !got.Origins[removed].Suspended || got.Origins[kept].Suspended {
+		t.Errorf("got %+v", got)
+	}
+}

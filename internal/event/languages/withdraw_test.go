@@ -1,0 +1,18 @@
+package languages
+
+import (
+	"testing"
+
+	"shoal/internal/catalog/streamconfig/streamconfigtest"
+)
+
+func TestResetKeyWinsConflict(t *testing.T) {
+	french, german := language{Code: "fr", Key: "old"}, language{Code: "de", Key: "kept"}
+	old := setting{Languages: []language{french, german}}
+	board := setting{Languages: []language{{Code: "fr", Key: "new"}, german}}
+	server := setting{Languages: []language{german, french, {Code: "it", Key: "added"}}}
+	got := streamconfigtest.Merge(t, old, board, server).Languages
+	if len(got) != 3 || got[0].Key != "kept" || got[1].Key == "old" || got[1].Key == "" || got[2].Key != "added" {
+		t.Errorf("got %+v", got)
+	}
+}
