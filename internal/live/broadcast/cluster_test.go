@@ -413,12 +413,6 @@ func TestBroadcastEndedRemotelyRestarts(t *testing.T) {
 	})
 }
 
-// video is a codec that only identifies itself.
-type video struct{ media.Codec }
-
-func (video) Kind() media.Kind { return media.Video }
-func (video) Name() string     { return "H.264" }
-
 // spyCutter records the payloads that a cutter receives.
 type spyCutter struct {
 	cutter
