@@ -86,7 +86,7 @@ func (unregistered) Kind() string { return "kv.pair.stranger/1" }
 
 func registry() *state.Registry {
 	r := state.NewRegistry()
-	r.Add(put{}, fill{}, broken{}, slow{}, compareAndSwap{})
+	r.Add(put{}, fill{}, broken{}, slow{}, lengthy{}, compareAndSwap{})
 	r.AddSchema(state.Schema{Package: "kv", Steps: []string{
 		`CREATE TABLE pair (key TEXT PRIMARY KEY, value TEXT NOT NULL, times INTEGER NOT NULL DEFAULT 1) STRICT, WITHOUT ROWID`,
 	}})

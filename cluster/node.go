@@ -165,10 +165,10 @@ func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 }
 
 // expectsSlowWrite reports whether a slow write to target ("log" or "state") is expected, because
-// the disk is full or a migration is running. All nodes migrate at once, so disconnecting during a
-// migration would only leave the cluster without a leader.
+// the disk is full or the state machine is busy. All nodes are busy at once, so disconnecting would
+// only leave the cluster without a leader.
 func (n *Node) expectsSlowWrite(target string) bool {
-	return n.logFull.Load() || n.stateFull.Load() || target == "state" && n.machine.Migrating()
+	return n.logFull.Load() || n.stateFull.Load() || target == "state" && n.machine.IsBusy()
 }
 
 // closeStores closes whichever stores are open.

@@ -87,7 +87,7 @@ func (n *Node) awaitAbortReason(ctx context.Context) error {
 		// request.
 		previousWrites, onlyVoter := writes, n.isOnlyVoter()
 		writes = n.watchdog.finishedWrites.Load()
-		progressing := n.machine.Migrating() || onlyVoter && (writes != previousWrites || ctx.Value(noDiskTimeoutKey{}) != nil)
+		progressing := n.machine.IsBusy() || onlyVoter && (writes != previousWrites || ctx.Value(noDiskTimeoutKey{}) != nil)
 		switch {
 		case progressing && n.checkReserve() == nil:
 			lastProgress = time.Now()

@@ -46,6 +46,34 @@ func TestSlowMigrationKeepsLeader(t *testing.T) {
 	})
 }
 
+// lengthy stands for the offline queue of a long event.
+type lengthy struct{}
+
+func (lengthy) Kind() string { return "kv.pair.lengthy/1" }
+
+func (lengthy) IsLengthy() {}
+
+func (lengthy) Apply(*state.Tx) (any, error) {
+	time.Sleep(2 * proposeTimeout)
+	return nil, nil
+}
+
+func TestLengthyCommandKeepsLeader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		leader := c.nodes[c.leader()]
+		term := leader.Status().Term
+		if _, err := leader.Propose(t.Context(), lengthy{}); err != nil {
+			t.Fatal(err)
+		}
+		c.awaitConverged()
+		if now := leader.Status().Term; now != term {
+			t.Errorf("the command caused an election: term %d, was %d", now, term)
+		}
+	})
+}
+
 // TestOnlyVoterWaitsForDisk is not parallel, because it sets the global gate.
 func TestOnlyVoterWaitsForDisk(t *testing.T) {
 	for name, standbys := range map[string]int{"alone": 0, "with a standby": 1} {

@@ -268,6 +268,9 @@ func (b *batch) execute(e entry, tx *state.Tx) (value any, err error) {
 		return b.check(*c)
 	case *Upgrade:
 		return b.upgrade(*c, tx)
+	case Lengthy:
+		b.m.inLengthyCommand.Store(true)
+		defer b.m.inLengthyCommand.Store(false)
 	}
 	b.w.permissions = allowCommand
 	return e.command.Apply(tx)

@@ -49,7 +49,8 @@ type Machine struct {
 	// previewCost is how long it last took to apply a whole preview.
 	previewCost time.Duration
 
-	migrating atomic.Bool // the current batch changes the schema
+	migrating        atomic.Bool // the current batch changes the schema
+	inLengthyCommand atomic.Bool
 
 	current atomic.Pointer[stateSummary] // as of the last commit; set while holding writeMu
 	changes retry.Wakers                 // woken after current is set
@@ -114,6 +115,12 @@ func Open(path string, reg *state.Registry, o Options) (*Machine, error) {
 // Migrating reports whether a schema migration is being written. On a slow disk, that takes
 // minutes.
 func (m *Machine) Migrating() bool { return m.migrating.Load() }
+
+// Lengthy marks a command that can compute for many seconds, because it applies many others.
+type Lengthy interface{ IsLengthy() }
+
+// IsBusy reports whether a migration or a Lengthy command explains why a write is slow.
+func (m *Machine) IsBusy() bool { return m.Migrating() || m.inLengthyCommand.Load() }
 
 // connect opens the connections to a verified or missing database, and loads its checkpoint and
 // versions.
