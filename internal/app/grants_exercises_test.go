@@ -18,6 +18,7 @@ import (
 
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/network/control"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
@@ -35,28 +36,30 @@ const (
 // exercises has a function for each kind of grant, which creates a grant and returns how to use it. If
 // the kind has an author, it must be grantSite.author.
 var exercises = map[string]func(*grantSite) probe{
-	"signing keys":       exerciseMediaToken,
-	"join token":         exerciseJoinToken,
-	"restream":           exerciseRestream,
-	"source":             exerciseSource,
-	"source audio":       exerciseSourceAudio,
-	"capture":            exerciseDevice("capture", `{"audio":"absent"}`),
-	"sound output":       exerciseDevice("soundout", `{"device":"absent"}`),
-	"fallback":           exerciseFallback,
-	"schedule URL":       exerciseScheduleURL,
-	"station schedule":   exerciseStationSchedule,
-	"calendar":           exerciseCalendar,
-	"control link":       exerciseControlLink,
-	"caption link":       exerciseCaptionLink,
-	"interpreter":        exerciseEncoder("key", "PUT", "languages", `{"languages":[{"code":"fr"}]}`),
-	"interpreter input":  exerciseInterpreterInput,
-	"presenter":          exerciseEncoder("password", "POST", "presenters", `{"name":"Morning show"}`),
-	"stream key":         exerciseStreamKey,
-	"video password":     exerciseVideoPassword,
-	"feed":               exerciseFeed,
-	"webhook":            exerciseWebhook,
-	"heartbeat":          exerciseHeartbeat,
-	"alert recipient":    func(s *grantSite) probe { return probe{name: "author@example.org", use: s.emails("author@")} },
+	"signing keys":      exerciseMediaToken,
+	"join token":        exerciseJoinToken,
+	"restream":          exerciseRestream,
+	"source":            exerciseSource,
+	"source audio":      exerciseSourceAudio,
+	"capture":           exerciseDevice("capture", `{"audio":"absent"}`),
+	"sound output":      exerciseDevice("soundout", `{"device":"absent"}`),
+	"fallback":          exerciseFallback,
+	"schedule URL":      exerciseScheduleURL,
+	"station schedule":  exerciseStationSchedule,
+	"calendar":          exerciseCalendar,
+	"control link":      exerciseControlLink,
+	"caption link":      exerciseCaptionLink,
+	"interpreter":       exerciseEncoder("key", "PUT", "languages", `{"languages":[{"code":"fr"}]}`),
+	"interpreter input": exerciseInterpreterInput,
+	"presenter":         exerciseEncoder("password", "POST", "presenters", `{"name":"Morning show"}`),
+	"stream key":        exerciseStreamKey,
+	"video password":    exerciseVideoPassword,
+	"feed":              exerciseFeed,
+	"webhook":           exerciseWebhook,
+	"heartbeat":         exerciseHeartbeat,
+	"alert recipient": func(s *grantSite) probe {
+		return probe{name: "author@example.org", hidesWaiting: true, use: s.emails("author@")}
+	},
 	"mail server":        func(s *grantSite) probe { return probe{use: s.emails("root@")} },
 	"bucket":             exerciseBucket,
 	"cdn":                exerciseCDN,
@@ -112,7 +115,7 @@ func exerciseRestream(s *grantSite) probe {
 	target, key := remote.newPermanentStream(catalog.Public)
 	stream := s.cameraStream(catalog.Private)
 	s.author.must("PUT", "/lives/"+stream+"/restream", fmt.Sprintf(`{"targets":[{"url":"rtmp://%s/live","key":%q}]}`, remote.rtmp, key), nil)
-	return probe{use: func() error {
+	return probe{hidesWaiting: true, use: func() error {
 		s.awaitQuietly(func() error { return s.isLive(stream) })
 		return s.soon(func() error { return remote.isLive(target) })
 	}}
@@ -147,11 +150,14 @@ func exerciseDevice(setting, body string) func(*grantSite) probe {
 	return func(s *grantSite) probe {
 		path := "/lives/" + s.streamWith(setting, body) + "/" + setting
 		return probe{use: func() error {
-			var reply struct{ Status []struct{} }
-			if err := s.call("GET", path, "", &reply); err != nil || len(reply.Status) > 0 {
+			var reply struct{ Status []struct{ Reason string } }
+			if err := s.call("GET", path, "", &reply); err != nil {
 				return err
 			}
-			return errors.New("there is no job")
+			if len(reply.Status) == 0 || reply.Status[0].Reason == grants.WaitReason {
+				return errors.New("no job is running")
+			}
+			return nil
 		}}
 	}
 }
@@ -181,7 +187,7 @@ func exerciseStationSchedule(s *grantSite) probe {
 	playlist := s.field("uuid", "POST", "/../video-playlists", `{"displayName":"Music","privacy":1,"videoChannelId":1}`)
 	s.must("POST", "/../video-playlists/"+playlist+"/videos", fmt.Sprintf(`{"videoId":%q}`, s.replay()), nil)
 	stream := s.streamWith("schedule", fmt.Sprintf(`{"timeZone":"UTC","slots":[{"name":"Music",%s,"playlist":%q}]}`, allDay, playlist))
-	return probe{name: stream, use: s.plays(stream)}
+	return probe{name: stream, hidesWaiting: true, use: s.plays(stream)}
 }
 
 func exerciseScheduleURL(s *grantSite) probe {

@@ -36,6 +36,9 @@ type probe struct {
 	name string
 	// isDisruptive means that use restarts the node or adds one, so it is called only at the end.
 	isDisruptive bool
+	// hidesWaiting is set if use cannot show that the grant waits for review, because it needs a
+	// source that waits too, or acts by hand.
+	hidesWaiting bool
 }
 
 func (p probe) await(ctx context.Context, wantWorks bool) error {
@@ -145,6 +148,12 @@ func (s *grantSite) logIn() { s.adminClient = logInAsRoot(s.T, s.node) }
 
 // restore is like replaceCard, and keeps the node's addresses.
 func (s *grantSite) restore(backup string) {
+	s.restoreWithoutReview(backup)
+	s.confirmReview()
+	s.await("the restored bucket setting", s.applyBucket)
+}
+
+func (s *grantSite) restoreWithoutReview(backup string) {
 	s.node.Stop()
 	cfg := apptest.Config(s.T, s.flags...)
 	if err := os.Rename(s.disk, filepath.Join(cfg.Data, "recordings")); err != nil {
@@ -154,8 +163,6 @@ func (s *grantSite) restore(backup string) {
 		s.Fatal(err)
 	}
 	s.start(cfg)
-	s.confirmReview()
-	s.await("the restored bucket setting", s.applyBucket)
 }
 
 // applyBucket restarts the node if it does not use the stored bucket yet, and fails until it does.

@@ -80,12 +80,13 @@ func TestGrantsAfterEvents(t *testing.T) {
 			verdict: others(grants.AdminLeft),
 		},
 		{name: "theft", event: (*grantSite).reportTheft, verdict: others(grants.Theft)},
+		{name: "restore and review", event: (*grantSite).restoreAndReview, verdict: alwaysKept},
 		{name: "restore", event: (*grantSite).revokeAllAndRestore, verdict: others(grants.Restore)},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := startGrantSite(t, remote)
 			s.createGrants()
-			s.check("at first", s.ordinary, func(*grants.Kind) grants.Verdict { return grants.Kept })
+			s.check("at first", s.ordinary, alwaysKept)
 			tt.event(s)
 			s.check("afterwards", s.ordinary, tt.verdict)
 			for i := range s.disruptive {
@@ -158,6 +159,19 @@ func (s *grantSite) reportTheft() {
 		return err
 	})
 	s.logIn()
+}
+
+func alwaysKept(*grants.Kind) grants.Verdict { return grants.Kept }
+
+// restoreAndReview restores a backup, and checks that nothing acts by itself before the review.
+func (s *grantSite) restoreAndReview() {
+	s.awaitList()
+	s.restoreWithoutReview(s.text("GET", "/backup", ""))
+	for _, all := range [][]usedGrant{s.disruptive, s.ordinary} {
+		waiting := slices.DeleteFunc(slices.Clone(all), func(g usedGrant) bool { return !g.kind.ActsByItself || g.hidesWaiting })
+		s.check("before the review", waiting, func(*grants.Kind) grants.Verdict { return grants.Revoked })
+	}
+	s.confirmReview()
 }
 
 // revokeAllAndRestore revokes the grants one by one, and restores a backup that has them.
