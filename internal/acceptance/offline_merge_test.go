@@ -192,6 +192,9 @@ func TestThreeDaysWithoutServer(t *testing.T) {
 	if got := replays(d.world); got < rooms*rounds {
 		t.Errorf("the server has %d replays", got)
 	}
+	d.hall.waitFor("the board has caught up", func() bool {
+		return d.hall.Call(waitContext(t), http.MethodPut, "/api/v1/users/me", map[string]any{"displayName": "Root"}, nil) == nil
+	})
 	for _, room := range all {
 		d.hall.awaitNewSegment(room) // an encoder that was disconnected does not return
 	}
