@@ -2,18 +2,26 @@ package branding
 
 import (
 	"context"
+	"strconv"
 
+	"shoal/cluster/state"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/catalog/withdrawals"
 )
 
-// Withdrawals keeps a removed or replaced logo away after a restore. Its length stands for the image,
+// Withdrawals keeps a removed or replaced logo away after a restore. A checksum stands for the image,
 // which is too large for a list.
 func Withdrawals(s *siteconfig.Store) withdrawals.Kind {
-	return withdrawals.Content[int]{
+	stored := withdrawals.Query(`SELECT name, '', value FROM site_config WHERE name = '` + LogoSetting + `'`)
+	return withdrawals.Content[string]{
 		Info: withdrawals.Info{Name: "logo", Table: "site_config", Commands: []string{"siteconfig.set"}},
-		List: withdrawals.Query(`SELECT name, '', CAST(octet_length(value) AS TEXT) FROM site_config WHERE name = '` + LogoSetting + `'`),
-		Apply: func(ctx context.Context, name string, _, _ *int) error {
+		List: func(ctx context.Context, q state.Querier, visit func(withdrawals.Item) error) error {
+			return stored(ctx, q, func(it withdrawals.Item) error {
+				it.Value = strconv.AppendQuote(nil, withdrawals.Checksum(it.Value))
+				return visit(it)
+			})
+		},
+		Apply: func(ctx context.Context, name string, _, _ *string) error {
 			return s.Delete(ctx, name)
 		},
 	}

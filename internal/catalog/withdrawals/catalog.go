@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
@@ -107,29 +106,6 @@ func (c catalogKinds) thumbnails() Kind {
 		Apply: func(ctx context.Context, uuid string, _, _ *int64) error {
 			_, err := c.catalog.UpdateVideo(ctx, uuid, catalog.VideoChange{Poster: new(int64(0))})
 			return err
-		},
-	}
-}
-
-// captions are keyed by their recording if they have one, because Reopen moves both to another video.
-// Their length stands for their text, which would be too slow to read after every change.
-func (c catalogKinds) captions() Kind {
-	type file struct {
-		Video string `json:"video"`
-		Bytes int    `json:"bytes"`
-	}
-	return Content[file]{
-		Info: Info{Name: "captions", Table: "caption", Commands: []string{"catalog.caption.drop"}},
-		List: Query(`SELECT owner || '/' || language, owner, json_object('video', uuid, 'bytes', bytes) FROM (
-				SELECT v.uuid, p.language, length(p.body) AS bytes,
-					coalesce((SELECT session FROM recording WHERE video_id = v.id ORDER BY position), v.uuid) AS owner
-				FROM caption p CROSS JOIN video v ON v.id = p.video_id ORDER BY p.video_id, p.language)`),
-		Apply: func(ctx context.Context, key string, old, newer *file) error {
-			if newer != nil && newer.Bytes == old.Bytes {
-				return nil
-			}
-			_, language, _ := strings.Cut(key, "/")
-			return c.catalog.DropCaption(ctx, old.Video, language)
 		},
 	}
 }

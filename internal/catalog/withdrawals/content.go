@@ -48,8 +48,11 @@ func Query(query string) Lister {
 	}
 }
 
-func (it Item) version() string {
-	sum := sha256.Sum256(it.Value)
+func (it Item) version() string { return Checksum(it.Value) }
+
+// Checksum returns a short text that stands for content in a list.
+func Checksum(content []byte) string {
+	sum := sha256.Sum256(content)
 	return hex.EncodeToString(sum[:8])
 }
 
