@@ -163,12 +163,15 @@ func (s *grantSite) reportTheft() {
 
 func alwaysKept(*grants.Kind) grants.Verdict { return grants.Kept }
 
-// restoreAndReview restores a backup, and checks that nothing acts by itself before the review.
+// restoreAndReview restores a backup, and checks that nothing acts by itself before the review. It
+// leaves the other kinds out of the later checks.
 func (s *grantSite) restoreAndReview() {
+	isPassive := func(g usedGrant) bool { return !g.kind.ActsByItself }
+	s.ordinary, s.disruptive = slices.DeleteFunc(s.ordinary, isPassive), slices.DeleteFunc(s.disruptive, isPassive)
 	s.awaitList()
 	s.restoreWithoutReview(s.text("GET", "/backup", ""))
 	for _, all := range [][]usedGrant{s.disruptive, s.ordinary} {
-		waiting := slices.DeleteFunc(slices.Clone(all), func(g usedGrant) bool { return !g.kind.ActsByItself || g.hidesWaiting })
+		waiting := slices.DeleteFunc(slices.Clone(all), func(g usedGrant) bool { return g.hidesWaiting })
 		s.check("before the review", waiting, func(*grants.Kind) grants.Verdict { return grants.Revoked })
 	}
 	s.confirmReview()
