@@ -86,10 +86,8 @@ func TestOrganizer(t *testing.T) {
 		keepScreenshot(t, what+".png", p)
 	}
 	back(phone, 0.1, "gone-back")
-	behind := browser.Eval[float64](phone, `Number(document.querySelector("#seek").max) - Number(document.querySelector("#seek").value)`)
-	if behind < 5 {
-		t.Errorf("after rewinding, the viewer is only %.1f s behind", behind)
-	}
+	// The player redraws the bar on a timer, so it can lag behind the video.
+	phone.Wait(waitTimeout, `Number(document.querySelector("#seek").max) - Number(document.querySelector("#seek").value) >= 5`)
 	phone.Click(".edge")
 	phone.Wait(waitTimeout, `Number(document.querySelector("#seek").max) - Number(document.querySelector("#seek").value) < 5`)
 	phone.Wait(waitTimeout, playerPhaseIs("playing")) // a connection that overlaps the end is refused
