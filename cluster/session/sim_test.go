@@ -669,9 +669,10 @@ func (*fakeRecording) Progress() broadcast.Progress { return broadcast.Progress{
 // fakeEncoder sends one unit a second until it is stopped or disconnected.
 type fakeEncoder struct {
 	node *node
-	s    *broadcast.Session
+	s    *broadcast.Feed
 	gone chan struct{} // closed when the session is over
 	cut  chan broadcast.DisconnectReason
+	dts  int64 // of the next frame in the current run
 }
 
 // publish starts an encoder on a node.
@@ -679,25 +680,36 @@ func (w *simulation) publish(id string) (*fakeEncoder, error) {
 	n := w.node(id)
 	ctx, cancel := context.WithTimeout(w.t.Context(), 8*time.Second)
 	defer cancel()
-	s, err := n.lives.Publish(ctx, broadcast.Request{Key: w.live.Live.Key, Protocol: "rtmp"})
+	s, err := n.lives.Connect(ctx, broadcast.Request{Key: w.live.Live.Key, Protocol: "rtmp"})
 	if err != nil {
 		return nil, err
 	}
-	c := &fakeEncoder{n, s, make(chan struct{}), make(chan broadcast.DisconnectReason, 1)}
+	c := &fakeEncoder{node: n, s: s, gone: make(chan struct{}), cut: make(chan broadcast.DisconnectReason, 1)}
 	go c.run()
 	return c, nil
+}
+
+// sendKeyframe begins a run if the feed requests one, as a normalizer does, and sends the next frame.
+func (c *fakeEncoder) sendKeyframe() error {
+	split, err := c.s.Split(true)
+	if err == nil && (split || c.dts == 0) {
+		c.dts = 0
+		err = c.s.Begin(media.Begin{Tracks: []media.Track{{ID: 1, Timescale: 90000, Codec: fakeVideoCodec{}}}})
+	}
+	if err != nil {
+		return err
+	}
+	u := media.Unit{Track: 1, DTS: c.dts, PTS: c.dts, Key: true, Payload: []byte("x")}
+	c.dts += 90000
+	return c.s.Unit(u)
 }
 
 func (c *fakeEncoder) run() {
 	defer close(c.gone)
 	t := time.NewTicker(time.Second)
 	defer t.Stop()
-	if err := c.s.Begin(media.Begin{Tracks: []media.Track{{ID: 1, Timescale: 90000, Codec: fakeVideoCodec{}}}}); err != nil {
-		c.s.Close(broadcast.Lost)
-		return
-	}
-	for n := int64(0); ; n++ {
-		if err := c.s.Unit(media.Unit{Track: 1, DTS: n * 90000, PTS: n * 90000, Key: true, Payload: []byte("x")}); err != nil {
+	for {
+		if err := c.sendKeyframe(); err != nil {
 			c.s.Close(broadcast.Lost)
 			return
 		}
