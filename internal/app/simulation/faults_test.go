@@ -197,7 +197,7 @@ func (s *scenario) connect(n *node) {
 	}
 	ctx, cancel := context.WithTimeout(s.t.Context(), 8*time.Second)
 	defer cancel()
-	session, err := p.lives.Publish(ctx, broadcast.Request{Key: s.stream.Live.Key, Protocol: "rtmp"})
+	session, err := p.lives.Connect(ctx, broadcast.Request{Key: s.stream.Live.Key, Protocol: "rtmp"})
 	if err != nil {
 		return
 	}
@@ -208,8 +208,16 @@ func (s *scenario) connect(n *node) {
 	p.running.Go(func() {
 		reason := broadcast.Lost
 		defer func() { session.Close(reason); close(e.done) }()
-		err := session.Begin(media.Begin{Tracks: []media.Track{{ID: 1, Timescale: 8000, Codec: aac}}})
+		run := media.Begin{Tracks: []media.Track{{ID: 1, Timescale: 8000, Codec: aac}}}
+		err := session.Begin(run)
 		for dts := int64(0); err == nil; dts += 1024 {
+			var split bool
+			if split, err = session.Split(true); split {
+				dts, err = 0, session.Begin(run)
+			}
+			if err != nil {
+				return
+			}
 			var stream catalog.Video
 			if stream, err = p.catalog.Video(context.Background(), s.stream.UUID); err == nil {
 				payload := []byte("filler")
