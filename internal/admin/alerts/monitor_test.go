@@ -40,7 +40,7 @@ func withCluster(t *testing.T, test func(*cluster)) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{
-			t: t, dir: dir, setting: &Setting{EmailSettings: EmailSettings{RepeatMinutes: 10}},
+			t: t, dir: dir, setting: &Setting{EmailSettings: EmailSettings{To: []string{"ada@example.org"}, RepeatMinutes: 10}},
 			nodes: map[string]*Monitor{}, stops: map[string]func(){}, problems: map[string][]Problem{},
 		}
 		for _, id := range ids {
