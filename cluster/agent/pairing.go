@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/tls"
@@ -57,7 +56,10 @@ type pairingOffer struct {
 // node because, as with Join, the node becomes a member only at the next Open.
 func (a *Agent) AwaitPairing(ctx context.Context, check func(context.Context) error, onJoined func()) (control.Pairing, error) {
 	if !a.Rejected() { // otherwise it depends on the cluster that answers; see rejoins
-		if err := cmp.Or(a.checkCanJoin(ctx), check(ctx)); err != nil {
+		if err := a.checkCanJoin(ctx); err != nil {
+			return control.Pairing{}, err
+		}
+		if err := check(ctx); err != nil {
 			return control.Pairing{}, err
 		}
 	}
