@@ -141,12 +141,12 @@ func TestRecoveryNeedsProof(t *testing.T) {
 	adminClient{t, "https://" + addresses.HTTPS, c.client}.unlock(code)
 	c.wantError("backup_invalid", "PUT", "/backup", string(download[:4096]))
 	c.restart("PUT", "/backup", string(download))
-	// The backup's password has been replaced, so root gets the proof that last unlocked the page.
+	// The backup's password has been replaced, so the last proof is root's temporary password.
 	c.wantError("invalid_grant", "POST", "/session", `{"username":"root","password":"`+apptest.RootPassword+`"}`)
 	c.must("POST", "/session", `{"username":"root","password":"`+code+`"}`, nil)
-	var node struct{ Name string }
-	if c.must("GET", "/node", "", &node); node.Name != "Old Mill" {
-		t.Errorf("the restored instance is called %q", node.Name)
+	var site struct{ Instance struct{ Name string } }
+	if c.must("GET", "/../config", "", &site); site.Instance.Name != "Old Mill" {
+		t.Errorf("the restored instance is called %q", site.Instance.Name)
 	}
 	if kept, _ := filepath.Glob(filepath.Join(cfg.Data, "damaged-*", "cluster", "state.db")); len(kept) != 1 {
 		t.Errorf("kept %q, want the damaged database", kept)
