@@ -142,6 +142,7 @@ func TestRecoveryNeedsProof(t *testing.T) {
 	c.wantError("backup_invalid", "PUT", "/backup", string(download[:4096]))
 	c.restart("PUT", "/backup", string(download))
 	// The backup's password has been replaced, so the last proof is root's temporary password.
+	c.client = http.DefaultClient // without the recovery page's token
 	c.wantError("invalid_grant", "POST", "/session", `{"username":"root","password":"`+apptest.RootPassword+`"}`)
 	c.must("POST", "/session", `{"username":"root","password":"`+code+`"}`, nil)
 	var site struct{ Instance struct{ Name string } }
