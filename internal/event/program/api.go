@@ -42,7 +42,6 @@ type Routes struct {
 	o         Options
 	cache     cache
 	changes   *keyed.Limiter[int64] // by user
-	presses   *keyed.Limiter[int64] // apart from changes, so that edits cannot hold up Do not record
 	imports   *keyed.Limiter[int64]
 	importing chan struct{} // limits the files in memory
 }
@@ -51,8 +50,9 @@ type Routes struct {
 func NewRoutes(o Options) *Routes {
 	const maxUsers = 1024
 	return &Routes{
-		o: o, presses: keyed.NewLimiter[int64](30, time.Second, maxUsers),
-		changes: keyed.NewLimiter[int64](30, time.Second, maxUsers), imports: keyed.NewLimiter[int64](10, 3*time.Second, maxUsers),
+		o:         o,
+		changes:   keyed.NewLimiter[int64](30, time.Second, maxUsers),
+		imports:   keyed.NewLimiter[int64](10, 3*time.Second, maxUsers),
 		importing: make(chan struct{}, 2),
 	}
 }
@@ -196,10 +196,10 @@ func admit(c *api.Call, limiter *keyed.Limiter[int64]) error {
 	return nil
 }
 
-// admitWithdrawal is like admit, but no rate limit applies if the request withdraws something from
+// admitWithdrawal admits an edit or a press. No rate limit applies if it withdraws something from
 // the stored program. Undoing that is limited, so such requests are too.
-func (r *Routes) admitWithdrawal(c *api.Call, limiter *keyed.Limiter[int64], withdraws func(*snapshot) bool) error {
-	refusal := admit(c, limiter)
+func (r *Routes) admitWithdrawal(c *api.Call, withdraws func(*snapshot) bool) error {
+	refusal := admit(c, r.changes)
 	if _, isThrottled := errors.AsType[*auth.ThrottledError](refusal); !isThrottled {
 		return refusal
 	}
@@ -217,7 +217,7 @@ func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, 
 	marksTalk := func(p *snapshot) bool {
 		return slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return !t.DoNotRecord && isUnrecorded(body.Talks, t.ID) })
 	}
-	if err := r.admitWithdrawal(c, r.changes, marksTalk); err != nil {
+	if err := r.admitWithdrawal(c, marksTalk); err != nil {
 		return talkList{}, err
 	}
 	if err := normalize(body.Talks); err != nil {
@@ -290,7 +290,7 @@ func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, er
 	stopsRecording := func(p *snapshot) bool {
 		return isUnrecorded(p.Talks, body.Talk) && (p.Now == nil || !p.Now.DoNotRecord)
 	}
-	if err := r.admitWithdrawal(c, r.presses, stopsRecording); err != nil {
+	if err := r.admitWithdrawal(c, stopsRecording); err != nil {
 		return talkList{}, err
 	}
 	p, err := r.load(c.Context(), c.Video.ID)
