@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/effect"
 )
 
 // slowMigration is a log handler that delays the state machine when it begins a migration.
@@ -51,7 +52,7 @@ type lengthy struct{}
 
 func (lengthy) Kind() string { return "kv.pair.lengthy/1" }
 
-func (lengthy) IsLengthy() {}
+func (lengthy) Declare() effect.Declaration { return effect.Declaration{Lengthy: true} }
 
 func (lengthy) Apply(*state.Tx) (any, error) {
 	time.Sleep(2 * proposeTimeout)

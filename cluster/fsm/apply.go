@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/effect"
 	"shoal/internal/sys/retry"
 )
 
@@ -268,7 +269,8 @@ func (b *batch) execute(e entry, tx *state.Tx) (value any, err error) {
 		return b.check(*c)
 	case *Upgrade:
 		return b.upgrade(*c, tx)
-	case Lengthy:
+	}
+	if effect.Of(e.command).Lengthy {
 		b.m.inLengthyCommand.Store(true)
 		defer b.m.inLengthyCommand.Store(false)
 	}

@@ -116,10 +116,7 @@ func Open(path string, reg *state.Registry, o Options) (*Machine, error) {
 // minutes.
 func (m *Machine) Migrating() bool { return m.migrating.Load() }
 
-// Lengthy marks a command that can compute for many seconds, because it applies many others.
-type Lengthy interface{ IsLengthy() }
-
-// IsBusy reports whether a migration or a Lengthy command explains why a write is slow.
+// IsBusy reports whether a migration or a lengthy command explains why a write is slow.
 func (m *Machine) IsBusy() bool { return m.Migrating() || m.inLengthyCommand.Load() }
 
 // connect opens the connections to a verified or missing database, and loads its checkpoint and

@@ -60,9 +60,6 @@ type outcome struct {
 
 func (*batch) Kind() string { return "offline.queue.commit/2" }
 
-// IsLengthy implements fsm.Lengthy.
-func (*batch) IsLengthy() {}
-
 // Unpack implements state.Container.
 func (b *batch) Unpack(reg *state.Registry) error {
 	for i := range b.Commands {

@@ -121,9 +121,6 @@ type stagedBatch struct {
 
 func (*stagedBatch) Kind() string { return "offline.queue.commit/3" }
 
-// IsLengthy implements fsm.Lengthy.
-func (*stagedBatch) IsLengthy() {}
-
 // Unpack implements state.Container.
 func (s *stagedBatch) Unpack(reg *state.Registry) error {
 	s.registry = reg

@@ -23,6 +23,9 @@ type Declaration struct {
 	Subject   Subject
 	Withdraws Withdraws
 	Offline   *Offline // nil if the command needs quorum
+	// Lengthy is set if the command can compute for many seconds, because it applies many others. The
+	// leader does not mistake that for a stalled disk.
+	Lengthy bool
 }
 
 // Online returns the declaration of a command that needs quorum.
