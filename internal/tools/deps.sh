@@ -235,7 +235,7 @@ linters)
 ci)
 	# The race detector is linked with cgo.
 	packages gcc libc6-dev qemu-user-static gstreamer1.0-{tools,libav} gstreamer1.0-plugins-{base,good,bad,ugly}
-	packages icecast2 libnginx-mod-rtmp unzip python3
+	packages icecast2 libnginx-mod-rtmp unzip libarchive-tools python3
 	tools github.com/versity/versitygw/cmd/versitygw@v1.8.0
 	promtool
 	miniupnpd_daemon
@@ -271,6 +271,7 @@ soak)
 	packages gir1.2-webkit2-4.1 python3-gi gstreamer1.0-libav gstreamer1.0-plugins-good gstreamer1.0-plugins-bad
 	packages gstreamer1.0-rtsp
 	packages python3-feedparser python3-podcastparser
+	packages 7zip default-jdk-headless
 	link_cache
 	current_ffmpeg
 	mediamtx_server

@@ -1,9 +1,10 @@
 package archive
 
 import (
-	"archive/zip"
 	"fmt"
+	"hash/crc32"
 	"io"
+	"math"
 	"time"
 )
 
@@ -11,60 +12,58 @@ import (
 type file struct {
 	name     string
 	size     int64
-	modified time.Time // must not be zero
+	modified time.Time
 	write    func(io.Writer) error
 }
 
-const (
-	// hasDescriptor is the flag of an entry whose sizes follow its data (APPNOTE.TXT, section 4.4.4).
-	hasDescriptor = 0x8
-	// timestampExtraLen is the length of the extra field in which archive/zip stores Modified.
-	timestampExtraLen = 9
-)
-
-// zipSize returns the number of bytes that writeZIP writes. The ZIP64 records differ between
-// versions of Go, so it counts what archive/zip writes for placeholders. Raw entries are not
-// checksummed, so their contents are never read.
+// zipSize returns the number of bytes that writeZIP writes, without reading the files.
 func zipSize(files []file) int64 {
-	// Writes to io.Discard cannot fail, and writeZIP reports a name that is too long.
 	out := &countingWriter{w: io.Discard}
-	z := zip.NewWriter(out)
-	placeholder := make([]byte, 1<<20)
-	for _, f := range files {
-		entry, err := z.CreateRaw(&zip.FileHeader{
-			Name:               f.name,
-			Flags:              hasDescriptor,
-			Extra:              make([]byte, timestampExtraLen),
-			CompressedSize64:   uint64(f.size),
-			UncompressedSize64: uint64(f.size),
-		})
-		for left := f.size; left > 0 && err == nil; left -= int64(len(placeholder)) {
-			_, err = entry.Write(placeholder[:min(left, int64(len(placeholder)))])
-		}
+	skip := func(f file) (uint32, error) {
+		out.n += deflatedSize(f.size)
+		return 0, nil
 	}
-	_ = z.Close()
+	_ = writeRecords(out, files, skip) // writeZIP reports a name that is too long
 	return out.n
 }
 
 // writeZIP streams the files without compression. It fails if one does not have its planned size.
 func writeZIP(w io.Writer, files []file) error {
-	z := zip.NewWriter(w)
+	out := &countingWriter{w: w}
+	return writeRecords(out, files, func(f file) (uint32, error) {
+		checksum := crc32.NewIEEE()
+		blocks := &blockWriter{w: out, remaining: f.size}
+		if err := f.write(io.MultiWriter(blocks, checksum)); err != nil {
+			return 0, err
+		}
+		return checksum.Sum32(), blocks.finish()
+	})
+}
+
+// writeRecords writes everything but the files' contents. It leaves those to writeContents, which
+// returns their checksum.
+func writeRecords(out *countingWriter, files []file, writeContents func(file) (uint32, error)) error {
+	var directory []byte
 	for _, f := range files {
-		header := &zip.FileHeader{Name: f.name, Method: zip.Store, Modified: f.modified}
-		header.SetMode(0o644) // or unzip takes the name to be in an MS-DOS code page
-		entry, err := z.CreateHeader(header)
-		if err != nil {
+		if len(f.name) > math.MaxUint16 {
+			return fmt.Errorf("a file name has %d bytes", len(f.name))
+		}
+		e := entry{file: f, offset: out.n}
+		if _, err := out.Write(e.localHeader()); err != nil {
 			return err
 		}
-		counted := &countingWriter{w: entry}
-		if err := f.write(counted); err != nil {
+		var err error
+		if e.checksum, err = writeContents(f); err != nil {
 			return fmt.Errorf("write %q: %w", f.name, err)
 		}
-		if counted.n != f.size {
-			return fmt.Errorf("write %q: got %d bytes instead of %d", f.name, counted.n, f.size)
+		if _, err := out.Write(e.descriptor()); err != nil {
+			return err
 		}
+		directory = append(directory, e.directoryHeader()...)
 	}
-	return z.Close()
+	end := directoryEnd(len(files), int64(len(directory)), out.n)
+	_, err := out.Write(append(directory, end...))
+	return err
 }
 
 type countingWriter struct {
