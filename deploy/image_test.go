@@ -19,6 +19,8 @@ const pi5Tree = `/dts-v1/;
 / {
 	compatible = %s;
 	soc@107c000000 { pinctrl { compatible = %q; }; };
+	aliases { };
+	mmc { wifi@1 { compatible = "brcm,bcm4329-fmac"; }; };
 	ethernet { ethernet-phy@1 { reg = <1>; }; };
 };`
 
@@ -91,6 +93,29 @@ func TestPi5CardDisablesEnergyEfficientEthernet(t *testing.T) {
 		names := run(t, "fdtget", "-p", p.card+tree, "/ethernet/ethernet-phy@1")
 		if !strings.Contains(names, "eee-broken-100tx") || !strings.Contains(names, "eee-broken-1000t") {
 			t.Errorf("the PHY in %s has the properties %q", tree, names)
+		}
+	}
+}
+
+func TestImageCheckNeedsWiFiAddress(t *testing.T) {
+	p := newPi5Card(t)
+	tree := p.card + "/bcm2712d0-rpi-5-b.dtb"
+	original, err := os.ReadFile(tree)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, edit := range map[string][]string{
+		"no alias":            {"-d", tree, "/aliases", "wifi0"},
+		"alias of other node": {"-t", "s", tree, "/aliases", "wifi0", "/ethernet"},
+		"no address":          {"-d", tree, "/mmc/wifi@1", "local-mac-address"},
+		"fixed address":       {"-t", "bx", tree, "/mmc/wifi@1", "local-mac-address", "2", "0", "0", "0", "0", "1"},
+	} {
+		writeImageFile(t, tree, string(original))
+		run(t, "fdtput", edit...)
+		report, err := testenv.Command(t, "../firmware/image/check.sh", "pi5", p.root, p.card).CombinedOutput()
+		const want = "image: bcm2712d0-rpi-5-b: every board would have the same Wi-Fi address\n"
+		if err == nil || string(report) != want {
+			t.Errorf("%s: got %v, %q; want a failure with %q", name, err, report, want)
 		}
 	}
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks what QEMU cannot show: that the kernel in ROOT fits in memory on every card, that U-Boot
-# knows each board's chip, and that each board finds its Wi-Fi firmware. CARD is a directory filled
-# by pi.sh.
+# knows each board's chip, and that each board finds its Wi-Fi firmware and address. CARD is a
+# directory filled by pi.sh.
 set -euo pipefail
 [ $# -eq 3 ] || {
 	echo "usage: check.sh BOARD ROOT CARD" >&2
@@ -40,6 +40,14 @@ u_boot_knows() {
 	return 1
 }
 
+# has_room_for_wifi_address TREE succeeds if the firmware can find the radio and fill in its address.
+has_room_for_wifi_address() {
+	local radio
+	radio=$(fdtget "$1" /aliases wifi0) &&
+		[[ $(fdtget "$1" "$radio" compatible) == *brcm,bcm4329-fmac* ]] &&
+		[ "$(fdtget -t bx "$1" "$radio" local-mac-address)" = "0 0 0 0 0 0" ]
+}
+
 requested=$(modinfo -F firmware "$(find "$root/usr/lib/modules" -name 'brcmfmac.ko*')")
 while read -r image tree overlay firmware; do
 	[ "$image" = "$board" ] || continue
@@ -60,5 +68,8 @@ while read -r image tree overlay firmware; do
 		[ -s "$root/usr/lib/firmware/brcm/$firmware.$model.$suffix" ] || [ -s "$root/usr/lib/firmware/brcm/$firmware.$suffix" ] ||
 			problem "$label: the Wi-Fi firmware $firmware.$suffix is missing for $model"
 	done
+	# The radios of older models have their own address.
+	[ "$board" != pi5 ] || has_room_for_wifi_address "$finished" 2>/dev/null ||
+		problem "$label: every board would have the same Wi-Fi address"
 done <"$(dirname "${BASH_SOURCE[0]}")/boards.txt"
 exit $status

@@ -68,6 +68,19 @@ disable_eee() {
 	fdtput "$1" "$phy" eee-broken-1000t
 }
 
+# add_wifi_address TREE adds the alias and the property through which the firmware gives a Pi 5's
+# radio its hardware address. The radio has none of its own, and would use the same on every board.
+add_wifi_address() {
+	local radio
+	radio=$(properties "$1" | awk '$2 == "compatible" && /"brcm,bcm4329-fmac"/ { print $1 }')
+	[ -n "$radio" ] || {
+		echo "image: ${1##*/} has no Wi-Fi radio" >&2
+		return 1
+	}
+	fdtput -p -t s "$1" /aliases wifi0 "$radio"
+	fdtput -t bx "$1" "$radio" local-mac-address 0 0 0 0 0 0
+}
+
 cp boot/config.txt "$card"
 cp "$loader/usr/share/doc/raspi-firmware/copyright" "$card/firmware-license.txt"
 u_boot >"$card/u-boot.bin"
@@ -83,4 +96,5 @@ overlay "$loader"/dtb/bcm2712{,-d}-rpi-5-b.dtb "$card/overlays/bcm2712d0.dtbo"
 dtc -q -O dtb -o "$work/thermal.dtbo" boot/pi5-thermal.dts
 fdtoverlay -i "$loader/dtb/bcm2712-rpi-5-b.dtb" -o "$card/bcm2712-rpi-5-b.dtb" "$work/thermal.dtbo"
 disable_eee "$card/bcm2712-rpi-5-b.dtb"
+add_wifi_address "$card/bcm2712-rpi-5-b.dtb"
 fdtoverlay -i "$card/bcm2712-rpi-5-b.dtb" -o "$card/bcm2712d0-rpi-5-b.dtb" "$card/overlays/bcm2712d0.dtbo"

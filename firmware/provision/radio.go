@@ -47,6 +47,7 @@ func (r *radio) reconcile(ctx context.Context, n Network, revision int, interfac
 		r.iface = ""
 		if i = slices.IndexFunc(interfaces, func(i Interface) bool { return i.Wireless }); i >= 0 {
 			r.iface = interfaces[i].Name
+			r.sys.replaceSharedMAC(ctx, interfaces[i])
 			r.restartSearch()
 		}
 	}
