@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"shoal/internal/network/carrier"
+	"shoal/internal/network/forwarded"
 	"shoal/internal/network/listen"
 )
 
@@ -76,10 +76,9 @@ func withinScope(bound netip.Addr, r *http.Request) bool {
 	if !isInternal(bound) {
 		return true
 	}
-	hops := append([]string{listen.HostOf(carrier.ClientAddr(r)).String()}, r.Header.Values("X-Forwarded-For")...)
-	for hop := range strings.SplitSeq(strings.Join(hops, ","), ",") {
-		a, _ := netip.ParseAddr(strings.TrimSpace(hop))
-		if !isInternal(a.Unmap()) || bound.IsLoopback() && !a.IsLoopback() {
+	client := listen.HostOf(carrier.ClientAddr(r))
+	for _, a := range slices.AppendSeq([]netip.Addr{client}, forwarded.Hops(r.Header)) {
+		if !isInternal(a) || bound.IsLoopback() && !a.IsLoopback() {
 			return false
 		}
 	}

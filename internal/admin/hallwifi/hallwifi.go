@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"shoal/internal/network/forwarded"
 	"shoal/internal/network/nodes"
 )
 
@@ -58,12 +59,10 @@ func guestAddress(r *http.Request) netip.Addr {
 	if remote.Port() != 0 {
 		return netip.Addr{}
 	}
-	hops := strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")
-	for _, hop := range hops[1:] {
-		proxy, _ := netip.ParseAddr(strings.TrimSpace(hop))
-		if proxy.Unmap() == guest {
-			return netip.Addr{}
-		}
+	// Only the last hop is a client. Any other has forwarded the request.
+	hops := slices.Collect(forwarded.Hops(r.Header))
+	if i := slices.Index(hops, guest); i >= 0 && i < len(hops)-1 {
+		return netip.Addr{}
 	}
 	return guest
 }

@@ -29,6 +29,8 @@ func TestFind(t *testing.T) {
 		{"two trusted proxies", "203.0.113.7:0", "203.0.113.7, 198.51.100.1", hall},
 		{"untrusted header", "203.0.113.8:1", "203.0.113.7", ""},
 		{"CDN shared with the board", "203.0.113.7:1", "198.51.100.9", ""},
+		{"trusted proxy that adds ports", "203.0.113.7:0", "203.0.113.7:50123", hall},
+		{"CDN before such a proxy", "203.0.113.7:0", "198.51.100.9, 203.0.113.7:50123", ""},
 		{"that CDN before a trusted proxy", "203.0.113.7:0", "203.0.113.7, 198.51.100.9, 203.0.113.7", ""},
 	} {
 		r := httptest.NewRequest("POST", "/", nil)

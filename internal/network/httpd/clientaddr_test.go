@@ -19,6 +19,8 @@ func TestClientAddress(t *testing.T) {
 		"spoofed header":                {direct, []string{"203.0.113.5"}, direct},
 		"a proxy":                       {proxy, []string{"203.0.113.5"}, "203.0.113.5:0"},
 		"IPv6":                          {proxy, []string{"2001:db8::5"}, "[2001:db8::5]:0"},
+		"ports":                         {proxy, []string{"203.0.113.5:50123, 10.9.0.2:80"}, "203.0.113.5:0"},
+		"IPv6 with a port":              {proxy, []string{"[2001:db8::5]:50123"}, "[2001:db8::5]:0"},
 		"IPv4 in IPv6":                  {proxy, []string{"::ffff:203.0.113.5"}, "203.0.113.5:0"},
 		"spoofed header behind a proxy": {proxy, []string{"198.51.100.1, 203.0.113.5"}, "203.0.113.5:0"},
 		"two lines":                     {proxy, []string{"198.51.100.1", "203.0.113.5"}, "203.0.113.5:0"},
