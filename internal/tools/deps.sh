@@ -225,7 +225,7 @@ npm)
 test)
 	modules
 	optional=true packages curl ffmpeg chromium chromium-headless-shell iproute2 nftables nginx-light rauc squashfs-tools openssl xz-utils \
-		device-tree-compiler kmod binutils
+		apache2-bin device-tree-compiler kmod binutils
 	tools github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.0
 	;;
 linters)

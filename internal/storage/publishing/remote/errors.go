@@ -24,6 +24,9 @@ const (
 	LiveLimit    Reason = "live_limit"
 	Moderation   Reason = "moderation"
 	Processing   Reason = "processing"
+	// ProcessingFailed means that the server has the file, but could not transcode or store it.
+	ProcessingFailed Reason = "processing_failed"
+	ChannelGone      Reason = "channel_gone" // the account no longer has the chosen channel
 )
 
 // Error is a failure that the user is shown.
@@ -31,7 +34,16 @@ type Error struct {
 	Reason     Reason
 	Detail     string // in English, and free of secrets
 	RetryAfter time.Duration
+	status     int // of the reply, if there was one
 	cause      error
+}
+
+// ErrUnusable is wrapped by a failure that only another upload can repair.
+var ErrUnusable = errors.New("the copy is unusable")
+
+// Unusable returns an error that wraps ErrUnusable.
+func Unusable(reason Reason, detail string) error {
+	return &Error{Reason: reason, Detail: detail, cause: ErrUnusable}
 }
 
 func (e *Error) Error() string { return string(e.Reason) + ": " + e.Detail }
@@ -44,4 +56,12 @@ func ReasonOf(err error) Reason {
 		return e.Reason
 	}
 	return ""
+}
+
+// StatusOf returns the HTTP status of an error from Reply.Failure, and 0 for any other error.
+func StatusOf(err error) int {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.status
+	}
+	return 0
 }

@@ -72,7 +72,7 @@ func (r *Reply) OK() bool { return r.Status/100 == 2 }
 
 // Failure classifies an unwanted reply by its status.
 func (r *Reply) Failure() *Error {
-	e := &Error{Reason: Unexpected, Detail: fmt.Sprintf("HTTP %d %s", r.Status, http.StatusText(r.Status))}
+	e := &Error{Reason: Unexpected, Detail: fmt.Sprintf("HTTP %d %s", r.Status, http.StatusText(r.Status)), status: r.Status}
 	switch {
 	case r.Status == http.StatusTooManyRequests:
 		seconds, _ := strconv.Atoi(r.Header.Get("Retry-After"))

@@ -3,70 +3,128 @@ package webdav
 import (
 	"bytes"
 	"crypto/rand"
-	"io"
+	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 
 	"golang.org/x/net/webdav"
 
-	"shoal/internal/catalog"
-	"shoal/internal/network/fetch"
 	"shoal/internal/storage/publishing/remote"
 )
 
-// TestNextcloudResumes adds Nextcloud's assembly of chunks to a WebDAV server, and cuts one chunk.
-func TestNextcloudResumes(t *testing.T) {
-	must := func(err error) {
-		if err != nil {
-			t.Error(err)
-		}
-	}
-	root := t.TempDir()
-	must(os.MkdirAll(root+"/remote.php/dav/files/user", 0o700))
-	must(os.MkdirAll(root+"/remote.php/dav/uploads/user", 0o700))
-	dav := &webdav.Handler{FileSystem: webdav.Dir(root), LockSystem: webdav.NewMemLS()}
-	var chunks atomic.Int32
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == "PUT" && r.Header.Get("Destination") != "" && chunks.Add(1) == 2 {
-			must(os.WriteFile(root+r.URL.Path, []byte("partial"), 0o600))
-			panic(http.ErrAbortHandler)
-		}
-		if r.Method == "MOVE" {
-			var whole []byte
-			names, _ := filepath.Glob(root + path.Dir(r.URL.Path) + "/*")
-			for _, name := range names {
-				data, _ := os.ReadFile(name)
-				whole = append(whole, data...)
-			}
-			must(os.WriteFile(root+r.URL.Path, whole, 0o600))
-		}
-		dav.ServeHTTP(w, r)
-	}))
-	defer server.Close()
+// nextcloud adds Nextcloud's assembly of chunks to a WebDAV server, and cuts the second chunk.
+type nextcloud struct {
+	t       *testing.T
+	root    string
+	usesS3  bool // chunks are listed without leading zeros
+	chunks  atomic.Int32
+	expired atomic.Bool // the current upload is forgotten
+}
 
+func startNextcloud(t *testing.T, usesS3 bool) (*nextcloud, *Client) {
+	n := &nextcloud{t: t, root: t.TempDir(), usesS3: usesS3}
+	must(t, os.MkdirAll(n.root+"/remote.php/dav/files/user", 0o700))
+	must(t, os.MkdirAll(n.root+"/remote.php/dav/uploads/user", 0o700))
+	server := httptest.NewServer(n)
+	t.Cleanup(server.Close)
+	c := &Client{HTTP: remote.NewClient(&net.Dialer{}), URL: server.URL + "/remote.php/dav/files/user/Talks/"}
+	must(t, c.Check(t.Context()))
+	return n, c
+}
+
+func (n *nextcloud) write(name string, data []byte) {
+	if err := os.WriteFile(n.root+name, data, 0o600); err != nil {
+		n.t.Error(err)
+	}
+}
+
+func (n *nextcloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	folder, name := path.Split(r.URL.Path)
+	isChunk := r.Method == "PUT" && r.Header.Get("Destination") != ""
+	if isChunk && n.usesS3 {
+		r.URL.Path = folder + strings.TrimLeft(name, "0")
+	}
+	switch {
+	case isChunk && n.expired.Load():
+		w.WriteHeader(http.StatusPreconditionFailed)
+		return
+	case isChunk && n.chunks.Add(1) == 2:
+		n.write(r.URL.Path, []byte("partial"))
+		panic(http.ErrAbortHandler)
+	case r.Method == "MOVE" && name == ".file":
+		var whole []byte
+		names, _ := filepath.Glob(n.root + folder + "*")
+		for _, name := range names {
+			data, _ := os.ReadFile(name)
+			whole = append(whole, data...)
+		}
+		n.write(r.URL.Path, whole)
+	}
+	dav := webdav.Handler{FileSystem: webdav.Dir(n.root), LockSystem: webdav.NewMemLS()}
+	dav.ServeHTTP(w, r)
+}
+
+func TestNextcloudResumes(t *testing.T) {
 	data := make([]byte, 2*minChunkBytes+1)
 	rand.Read(data)
-	file := remote.File{Size: int64(len(data)), Open: func(offset, length int64) (io.ReadCloser, error) {
-		return io.NopCloser(bytes.NewReader(data[offset:][:length])), nil
-	}}
-	c := &Client{HTTP: remote.NewClient(fetch.Dialer(true)), URL: server.URL + "/remote.php/dav/files/user/Talks/"}
-	must(c.Check(t.Context()))
-	upload, err := c.Begin(t.Context(), &remote.Video{Video: catalog.Video{Name: "../Été: 100%?"}, Key: "abc"}, file)
-	must(err)
-	if _, err := c.Send(t.Context(), upload, file); remote.ReasonOf(err) != remote.Unreachable {
-		t.Fatalf("the cut upload returned %v", err)
+	file := countedFile(data, new(atomic.Int64))
+	for name, usesS3 := range map[string]bool{"disk": false, "S3": true} {
+		t.Run(name, func(t *testing.T) {
+			n, c := startNextcloud(t, usesS3)
+			upload, err := c.Begin(t.Context(), talk, file)
+			must(t, err)
+			if _, err := c.Send(t.Context(), upload, file); remote.ReasonOf(err) != remote.Unreachable {
+				t.Fatalf("the cut upload returned %v", err)
+			}
+			for range 2 {
+				_, err = c.Send(t.Context(), upload, file)
+				must(t, err)
+			}
+			stored, err := os.ReadFile(n.root + "/remote.php/dav/files/user/Talks" + talkFile)
+			if !bytes.Equal(stored, data) || n.chunks.Load() != 4 {
+				t.Errorf("%d of %d bytes in %d requests, want 4: %v", len(stored), len(data), n.chunks.Load(), err)
+			}
+		})
 	}
-	for range 2 {
-		_, err = c.Send(t.Context(), upload, file)
-		must(err)
+}
+
+func TestNextcloudForgetsUpload(t *testing.T) {
+	n, c := startNextcloud(t, true)
+	file := countedFile([]byte("media"), new(atomic.Int64))
+	upload, err := c.Begin(t.Context(), talk, file)
+	must(t, err)
+	n.expired.Store(true)
+	if _, err := c.Send(t.Context(), upload, file); !errors.Is(err, remote.ErrGone) {
+		t.Fatalf("got %v, want ErrGone", err)
 	}
-	stored, err := os.ReadFile(root + "/remote.php/dav/files/user/Talks/0001-01-01 Été 100 abc/Été 100.mp4")
-	if !bytes.Equal(stored, data) || chunks.Load() != 4 {
-		t.Errorf("%d of %d bytes in %d requests, want 4: %v", len(stored), len(data), chunks.Load(), err)
+	if left, _ := filepath.Glob(n.root + "/remote.php/dav/uploads/user/*"); len(left) > 0 {
+		t.Errorf("the upload has left %q", left)
+	}
+}
+
+func TestNextcloudHidesOutsideFolder(t *testing.T) {
+	n, c := startNextcloud(t, false)
+	ctx, file := t.Context(), countedFile([]byte("media"), new(atomic.Int64))
+	upload, err := c.Begin(ctx, talk, file)
+	must(t, err)
+	ref, err := c.Send(ctx, upload, file)
+	must(t, err)
+	hidden := c.HidingPlace(ref)
+	must(t, c.Move(ctx, ref, hidden))
+	account := n.root + "/remote.php/dav/files/user"
+	shared, _ := os.ReadDir(account + "/Talks")
+	if kept, _ := filepath.Glob(account + "/.*/*.mp4"); len(kept) != 1 || len(shared) != 0 {
+		t.Fatalf("the account has %q, and the folder has %v", kept, shared)
+	}
+	must(t, c.Delete(ctx, hidden))
+	if left, _ := os.ReadDir(account); len(left) != 1 {
+		t.Errorf("the account has %v, want only the folder", left)
 	}
 }

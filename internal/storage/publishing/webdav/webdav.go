@@ -68,7 +68,7 @@ func (c *Client) size(ctx context.Context, name string) (int64, error) {
 	return size, nil
 }
 
-// Check creates the folder if necessary, and tests that a file can be stored in it.
+// Check creates the folder if necessary, and tests that a file can be stored and renamed in it.
 func (c *Client) Check(ctx context.Context) error {
 	// Servers refuse in various ways to create a folder that exists.
 	err := c.createFolder(ctx, c.URL, http.Header{})
@@ -83,7 +83,11 @@ func (c *Client) Check(ctx context.Context) error {
 	if reply.Status != http.StatusCreated {
 		return &remote.Error{Reason: remote.Unexpected, Detail: "The URL is not that of a WebDAV folder."}
 	}
-	return c.delete(ctx, c.URL+name)
+	if err := c.move(ctx, c.URL+name, c.URL+name+"-moved", http.Header{}); err != nil {
+		_ = c.delete(ctx, c.URL+name) // the first error is the one to report
+		return err
+	}
+	return c.delete(ctx, c.URL+name+"-moved")
 }
 
 // Begin implements remote.Server.
@@ -101,7 +105,14 @@ func fileName(title string) string {
 	return cmp.Or(strings.Join(words, " "), "Video")
 }
 
-func (c *Client) folderOf(name string) string { return c.URL + path.Dir(name) + "/" }
+// folderOf returns the URL of a file's folder. A name that starts with a slash is relative to the
+// top of a Nextcloud account.
+func (c *Client) folderOf(name string) string {
+	if strings.HasPrefix(name, "/") {
+		return c.accountFolder() + path.Dir(name) + "/"
+	}
+	return c.URL + path.Dir(name) + "/"
+}
 
 // Send implements remote.Server. The file gets its name only when it is complete.
 func (c *Client) Send(ctx context.Context, u remote.Upload, f remote.File) (remote.Ref, error) {
@@ -113,21 +124,12 @@ func (c *Client) Send(ctx context.Context, u remote.Upload, f remote.File) (remo
 	if err := c.createFolder(ctx, c.folderOf(u.Name), http.Header{}); err != nil {
 		return ref, err
 	}
-	header := http.Header{"Destination": {ref.URL}}
-	var temporary string
-	if chunks := c.chunkFolder(u); chunks != "" {
-		temporary = chunks + ".file"
-		header.Set("OC-Total-Length", strconv.FormatInt(u.Size, 10))
-		err = c.sendChunks(ctx, chunks, header, f)
-	} else { // WebDAV itself cannot resume
-		temporary = ref.URL + ".uploading"
-		err = c.put(ctx, u.Name+".uploading", f.Range(0, f.Size))
+	if c.chunkFolder(u) != "" {
+		err = c.sendInChunks(ctx, u, f)
+	} else {
+		err = c.sendWhole(ctx, u, f)
 	}
 	if err != nil {
-		return ref, err
-	}
-	header.Set("Overwrite", "T")
-	if _, err := c.do(ctx, "MOVE", temporary, header, remote.Body{}); err != nil {
 		return ref, err
 	}
 	size, err = c.size(ctx, u.Name)
@@ -135,6 +137,21 @@ func (c *Client) Send(ctx context.Context, u remote.Upload, f remote.File) (remo
 		err = &remote.Error{Reason: remote.Refused, Detail: fmt.Sprintf("The server has stored %d of %d bytes.", max(size, 0), u.Size)}
 	}
 	return ref, err
+}
+
+// sendWhole is for servers that cannot resume. If only the renaming has failed, it sends nothing again.
+func (c *Client) sendWhole(ctx context.Context, u remote.Upload, f remote.File) error {
+	temporary := u.Name + ".uploading"
+	size, err := c.size(ctx, temporary)
+	if err != nil && remote.ReasonOf(err) != remote.Refused { // a server may not serve such names
+		return err
+	}
+	if size != u.Size {
+		if err := c.put(ctx, temporary, f.Range(0, f.Size)); err != nil {
+			return err
+		}
+	}
+	return c.move(ctx, c.URL+temporary, c.URL+u.Name, http.Header{})
 }
 
 // Cancel implements remote.Server.
@@ -159,7 +176,7 @@ func (c *Client) Describe(ctx context.Context, ref remote.Ref, v *remote.Video) 
 		return err
 	}
 	if size < 0 {
-		return &remote.Error{Reason: remote.Refused, Detail: "The file is no longer in its folder."}
+		return remote.Unusable(remote.Refused, "The file is no longer in its folder.")
 	}
 	text := fmt.Appendf(nil, "%s\n%s\n\n%s\n", v.Name, v.Date.UTC().Format(time.RFC3339), v.Description)
 	if err := c.put(ctx, sidecar(ref, "txt"), remote.Bytes("text/plain", text)); err != nil {
