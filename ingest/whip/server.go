@@ -124,7 +124,7 @@ func (s *Server) createSession(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	answer, err := sess.start(r.Context(), broadcast.Request{Key: key, Encoder: clientName(r.UserAgent())}, offer)
+	answer, err := sess.start(r, broadcast.Request{Key: key, Encoder: clientName(r.UserAgent())}, offer)
 	if err != nil {
 		sess.close(broadcast.Lost)
 		return err

@@ -18,6 +18,7 @@ import (
 	"shoal/ingest/limit"
 	"shoal/ingest/rtp"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/network/webrtc"
 )
 
 const (
@@ -87,7 +88,7 @@ func newSession(s *Server, id string) *session {
 
 // start checks the key and returns the answer. Its errors are meant for the client. The client may
 // never manage to connect, so it replaces a stream's source only once its media arrives.
-func (sess *session) start(ctx context.Context, r broadcast.Request, o *offer) (answer []byte, err error) {
+func (sess *session) start(request *http.Request, r broadcast.Request, o *offer) (answer []byte, err error) {
 	r.AwaitsMedia = true
 	if sess.ingestSession, err = sess.peer.Open(sess.ctx, r); err != nil {
 		return nil, openError(err)
@@ -96,14 +97,18 @@ func (sess *session) start(ctx context.Context, r broadcast.Request, o *offer) (
 		sess.ingestSession.Reject(*o.unsupported)
 		return nil, httpError(http.StatusUnprocessableEntity, "the offer must include H.264, H.265 or AV1 for video, and Opus for audio")
 	}
-	if answer, err = sess.negotiate(ctx, o); err != nil {
+	answer, err = sess.negotiate(request, o)
+	if errors.Is(err, webrtc.ErrUnreachable) {
+		return nil, err
+	}
+	if err != nil {
 		return nil, httpError(http.StatusBadRequest, "invalid offer: "+err.Error())
 	}
 	return answer, nil
 }
 
 // negotiate sets up the RTP receiver and the peer connection, and returns the SDP answer.
-func (sess *session) negotiate(ctx context.Context, o *offer) (answer []byte, err error) {
+func (sess *session) negotiate(r *http.Request, o *offer) (answer []byte, err error) {
 	var formats []format.Format
 	for _, t := range o.tracks {
 		formats = append(formats, t.format)
@@ -130,7 +135,7 @@ func (sess *session) negotiate(ctx context.Context, o *offer) (answer []byte, er
 			sess.cancel(errClosed)
 		}
 	})
-	if answer, err = sess.server.opts.Endpoint.Answer(ctx, sess.pc, o.description); err != nil {
+	if answer, err = sess.server.opts.Endpoint.Answer(r, sess.pc, o.description); err != nil {
 		return nil, err
 	}
 	return addPreferences(answer)

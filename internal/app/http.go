@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"crypto/tls"
+	"net"
 	"net/http"
 
 	"shoal/cluster/backup"
@@ -14,6 +15,7 @@ import (
 	"shoal/internal/network/carrier"
 	"shoal/internal/network/httpd"
 	"shoal/internal/network/listen"
+	"shoal/internal/network/webrtc"
 	"shoal/internal/sys/obs"
 	"shoal/relay/edge"
 	"shoal/relay/hls"
@@ -96,7 +98,7 @@ func (n *outputs) serveHTTP() {
 	}
 	n.serve(actor{"http", func() error { return server.Serve(listeners.plain) }, shutdown})
 	if listeners.secure != nil {
-		n.serve(actor{"https", func() error { return server.ServeTLS(listeners.secure, n.tls) }, shutdown})
+		n.serve(actor{"https", func() error { return server.ServeTLS(n.httpsListener(), n.tls) }, shutdown})
 	}
 	if listeners.h3 != nil {
 		n.serve(untilCanceled("http3", func(ctx context.Context) error { return listeners.h3.Run(ctx, server, n.tls) }))
@@ -104,6 +106,14 @@ func (n *outputs) serveHTTP() {
 	if n.acme != nil {
 		n.serve(untilCanceled("certificates", n.acme.Run))
 	}
+}
+
+// httpsListener shares the HTTPS port with WebRTC, for clients whose firewall blocks all others.
+func (n *sockets) httpsListener() net.Listener {
+	if n.webrtc == nil {
+		return n.http.secure
+	}
+	return n.http.secure.Split(webrtc.IsTCP, n.webrtc.ServeTCP)
 }
 
 // isUpload reports whether a request uploads a large file.

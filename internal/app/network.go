@@ -56,6 +56,8 @@ func (n *identity) newInternet() *internet.Service {
 		Auth:       n.auth,
 		HTTPS:      n.http.secure,
 		HTTPSPort:  n.port("https"),
+		WebRTC:     n.webrtc,
+		WebRTCPort: n.port("webrtc"),
 		ACME:       n.acme,
 		NewManager: n.newACMEManager,
 		LockedBy:   n.networkLockedBy(),

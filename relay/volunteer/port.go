@@ -125,7 +125,7 @@ func (p *viewerPort) stunServers(ctx context.Context, n *node, stunURI, family s
 
 // keepMapped asks the router to forward the port until ctx ends.
 func (p *viewerPort) keepMapped(ctx context.Context) {
-	portmap.Run(ctx, p.Number(), func(m portmap.Mapping) {
+	portmap.Run(ctx, "Shoal relay", p.Number(), func(m portmap.Mapping) {
 		p.mu.Lock()
 		previous := p.mapping
 		p.mapping = &m

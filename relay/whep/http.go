@@ -87,9 +87,12 @@ func (s *Server) createSession(w http.ResponseWriter, r *http.Request, id media.
 	if err := s.admit(sess, stream); err != nil {
 		return err
 	}
-	answer, err := sess.negotiate(r.Context(), offer)
+	answer, err := sess.negotiate(r, offer)
 	if err != nil {
 		sess.close()
+		if errors.Is(err, webrtc.ErrUnreachable) {
+			return err
+		}
 		return refuse(http.StatusBadRequest, "invalid offer: "+err.Error())
 	}
 	go sess.run()

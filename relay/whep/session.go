@@ -2,6 +2,7 @@ package whep
 
 import (
 	"context"
+	"net/http"
 	"sync"
 	"time"
 
@@ -53,7 +54,7 @@ type session struct {
 }
 
 // negotiate creates the peer connection and its tracks, and returns the SDP answer to the offer.
-func (sess *session) negotiate(ctx context.Context, offer *sdp.SessionDescription) (answer []byte, err error) {
+func (sess *session) negotiate(r *http.Request, offer *sdp.SessionDescription) (answer []byte, err error) {
 	if sess.pc, err = sess.server.api.NewPeerConnection(pion.Configuration{}); err != nil {
 		return nil, err
 	}
@@ -78,7 +79,7 @@ func (sess *session) negotiate(ctx context.Context, offer *sdp.SessionDescriptio
 			return nil, err
 		}
 	}
-	return sess.server.opts.Endpoint.Answer(ctx, sess.pc, offer)
+	return sess.server.opts.Endpoint.Answer(r, sess.pc, offer)
 }
 
 func (sess *session) track(kind media.Kind) *track {

@@ -50,8 +50,9 @@ type protocol struct {
 }
 
 // Run keeps a UDP port forwarded until ctx ends, and then releases it. It reports each attempt.
-func Run(ctx context.Context, port uint16, report func(Mapping)) {
-	run(ctx, protocol{network: "udp", description: "Shoal relay"}, port, port, report)
+// The router shows the description to its owner.
+func Run(ctx context.Context, description string, port uint16, report func(Mapping)) {
+	run(ctx, protocol{network: "udp", description: description}, port, port, report)
 }
 
 // RunTCP is like Run for a TCP port, but accepts only the given external port.

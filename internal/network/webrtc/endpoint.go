@@ -7,14 +7,14 @@
 package webrtc
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pion/ice/v4"
@@ -40,7 +40,6 @@ const (
 	keepAliveInterval                  = 2 * time.Second
 	// dtlsRetransmitInterval lets a handshake survive a lost packet before the player gives up.
 	dtlsRetransmitInterval = 200 * time.Millisecond
-	resolveTimeout         = 500 * time.Millisecond
 )
 
 // Endpoint multiplexes WebRTC connections. It is safe for concurrent use.
@@ -49,17 +48,21 @@ type Endpoint struct {
 	port     uint16
 	udp      ice.UDPMux
 	tcp      ice.TCPMux
+	listener *tcpListener
 	settings pion.SettingEngine
+
+	currentRouter atomic.Pointer[Router]
+	outsiders     sync.Map // the keys are the *pion.PeerConnection of clients on the Internet
 }
 
 // New returns an Endpoint that serves on the two sockets until Close is called. The sockets must
 // have the same address.
 func New(udp *net.UDPConn, tcp net.Listener, cfg Config, reg prometheus.Registerer) *Endpoint {
 	local := udp.LocalAddr().(*net.UDPAddr)
-	e := &Endpoint{cfg: cfg, port: uint16(local.Port)}
-	e.udp = newUDPMux(udp, newSTUNConn(listen.NewReplyConn(udp), reg))
+	e := &Endpoint{cfg: cfg, port: uint16(local.Port), listener: newTCPListener(tcp)}
+	e.udp = newUDPMux(udp, newSTUNConn(listen.NewReplyConn(udp), e.router, reg))
 	e.tcp = ice.NewTCPMuxDefault(ice.TCPMuxParams{
-		Listener: tcp, Logger: noLogs.NewLogger("tcp"), ReadBufferSize: 8, WriteBufferSize: tcpWriteBuffer,
+		Listener: e.listener, Logger: noLogs.NewLogger("tcp"), ReadBufferSize: 8, WriteBufferSize: tcpWriteBuffer,
 		FirstStunBindTimeout: tcpBindTimeout, AliveDurationForConnFromStun: tcpBindTimeout,
 	})
 	s := &e.settings
@@ -101,20 +104,10 @@ func (e *Endpoint) Advertised() (all []string) {
 	return all
 }
 
-// STUNURI returns the URI at which the sender of r can reach the STUN server, or "" if e is nil.
-func (e *Endpoint) STUNURI(r *http.Request) string {
-	if e == nil {
-		return ""
-	}
-	if public := e.Advertised(); len(public) > 0 {
-		return "stun:" + public[0]
-	}
-	return "stun:" + net.JoinHostPort((&url.URL{Host: r.Host}).Hostname(), strconv.Itoa(int(e.port)))
-}
-
-// Answer applies an offer and returns an answer with all candidates. It removes the offer's own
-// candidates: the client's address is learned from its connectivity checks.
-func (e *Endpoint) Answer(ctx context.Context, pc *pion.PeerConnection, offer *sdp.SessionDescription) ([]byte, error) {
+// Answer applies the offer that r has brought, and returns an answer with the candidates that suit
+// its sender, or ErrUnreachable. It removes the offer's own candidates: the client's address is
+// learned from its connectivity checks. The caller must not set OnICEConnectionStateChange.
+func (e *Endpoint) Answer(r *http.Request, pc *pion.PeerConnection, offer *sdp.SessionDescription) ([]byte, error) {
 	for _, m := range offer.MediaDescriptions {
 		m.Attributes = slices.DeleteFunc(m.Attributes, sdp.Attribute.IsICECandidate)
 	}
@@ -135,39 +128,21 @@ func (e *Endpoint) Answer(ctx context.Context, pc *pion.PeerConnection, offer *s
 	}
 	select {
 	case <-gathered:
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	case <-r.Context().Done():
+		return nil, r.Context().Err()
 	}
 	var answer sdp.SessionDescription
 	if err := answer.UnmarshalString(pc.LocalDescription().SDP); err != nil {
 		return nil, fmt.Errorf("parse answer: %w", err)
 	}
-	for _, m := range answer.MediaDescriptions {
-		if i := slices.IndexFunc(m.Attributes, sdp.Attribute.IsICECandidate); i >= 0 {
-			m.Attributes = slices.Insert(m.Attributes, i, e.publicCandidates(ctx)...)
-		}
+	isOutsider := e.isOutsider(r)
+	if err := e.setCandidates(&answer, r, isOutsider); err != nil {
+		return nil, err
+	}
+	if isOutsider {
+		e.trackOutsider(pc)
 	}
 	return answer.Marshal()
-}
-
-// publicCandidates returns ICE candidates for the advertised addresses. They have a lower priority
-// than the machine's own addresses, so that LAN clients bypass the router.
-func (e *Endpoint) publicCandidates(ctx context.Context) (all []sdp.Attribute) {
-	const udpPriority, tcpPriority = 110<<24 | 255, 80<<24 | 255
-	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
-	defer cancel()
-	for _, a := range e.cfg.Advertise {
-		host, port, _ := splitAddress(a, e.port)
-		// If the lookup fails, other candidates may still work.
-		ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-		for _, ip := range ips {
-			at := fmt.Sprint(ip.Unmap(), " ", port)
-			all = append(all,
-				sdp.NewAttribute("candidate", fmt.Sprintf("%d 1 udp %d %s typ host", len(all)+1, udpPriority, at)),
-				sdp.NewAttribute("candidate", fmt.Sprintf("%d 1 tcp %d %s typ host tcptype passive", len(all)+2, tcpPriority, at)))
-		}
-	}
-	return all
 }
 
 // Close closes both sockets.

@@ -39,7 +39,7 @@ func TestSTUN(t *testing.T) {
 }
 
 func TestSTUNRateLimit(t *testing.T) {
-	c, now, ip := newSTUNConn(nil, prometheus.NewRegistry()), time.Now(), netip.MustParseAddr("2001:db8::")
+	c, now, ip := newSTUNConn(nil, nil, prometheus.NewRegistry()), time.Now(), netip.MustParseAddr("2001:db8::")
 	for _, want := range []int{stunBurst, stunRate} {
 		got := 0
 		for range 1000 {

@@ -26,6 +26,7 @@ const (
 type stunConn struct {
 	*listen.ReplyConn
 	batches           *batcher
+	router            func() Router
 	seed              maphash.Seed
 	limiters          [stunLimiters]*rate.Limiter
 	answered, limited prometheus.Counter
@@ -35,10 +36,10 @@ type stunConn struct {
 // it.
 var _ ice.AddrPortReaderWriter = (*stunConn)(nil)
 
-func newSTUNConn(udp *listen.ReplyConn, reg prometheus.Registerer) *stunConn {
+func newSTUNConn(udp *listen.ReplyConn, router func() Router, reg prometheus.Registerer) *stunConn {
 	requests := obs.Must(reg).CounterVec("shoal_webrtc_stun_requests_total", "STUN binding requests, by result.", "result")
 	c := &stunConn{
-		ReplyConn: udp, batches: newBatcher(udp), seed: maphash.MakeSeed(),
+		ReplyConn: udp, batches: newBatcher(udp), router: router, seed: maphash.MakeSeed(),
 		answered: requests.WithLabelValues("answered"), limited: requests.WithLabelValues("limited"),
 	}
 	for i := range c.limiters {
@@ -53,9 +54,15 @@ func (c *stunConn) ReadFromAddrPort(b []byte) (int, netip.AddrPort, error) {
 		if err != nil {
 			return 0, from, err
 		}
+		if !stun.IsMessage(b[:n]) {
+			return n, from, nil
+		}
+		router, source := c.router(), from.Addr().Unmap()
+		router.NoteSTUN(source)
 		switch response := bindingResponse(b[:n], from); {
 		case response == nil:
 			return n, from, nil
+		case router.HidesClient(source): // the response would name the router's private address
 		case c.allow(from.Addr(), time.Now()):
 			c.answered.Inc()
 			if to, ok := probeTarget(b[:n], from); ok {

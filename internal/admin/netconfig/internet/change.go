@@ -38,6 +38,7 @@ type Change struct {
 	UpdateURL string  `json:"updateUrl" rule:"line,max=2000" doc:"An HTTPS URL, in which {ip} is replaced by the address."`
 	Open      *bool   `json:"open" doc:"Opening needs a name, HTTPS in local mode and password."`
 	Password  string  `json:"password" rule:"max=255" doc:"The caller's password, of at least 12 characters."`
+	WebRTC    bool    `json:"webrtc" doc:"Also forward the UDP port of WebRTC, on a node that was opened without it. Opening a closed node includes this."`
 	Hall      *bool   `json:"hall" doc:"Publish and certify hall.NAME. It needs deSEC and HTTPS."`
 	Retry     bool    `json:"retry" doc:"Repeat the steps that have failed now."`
 }
@@ -64,6 +65,11 @@ func (s *Service) change(call *api.Call, c *Change) error {
 		}
 		if err := s.setAccess(next, c.Open); err != nil {
 			return err
+		}
+		if c.WebRTC {
+			if err := next.allowWebRTC(); err != nil {
+				return err
+			}
 		}
 		return s.setHall(next, c.Hall)
 	})
@@ -131,7 +137,10 @@ func (s *settings) setAccount(a dyndns.Account) {
 
 func (s *settings) close() {
 	if s.Access == accessOpen {
-		s.Access, s.Reached = accessClosed, time.Time{}
+		s.Access = accessClosed
+		s.WebRTC = false
+		s.HasUDPRule = false
+		s.seen = seen{}
 	}
 }
 
@@ -144,9 +153,18 @@ func (s *Service) setAccess(next *settings, open *bool) error {
 		return api.Invalid("open", "needs a name, and HTTPS for the local network")
 	case s.belongsToOtherNode(next.Account.Name):
 		return invalid("name", codeNameInUse, "leads to another node of the cluster")
-	default:
+	case next.Access != accessOpen:
 		next.Access = accessOpen
+		next.WebRTC = true
 	}
+	return nil
+}
+
+func (s *settings) allowWebRTC() error {
+	if s.Access != accessOpen {
+		return api.Invalid("webrtc", "needs an open node")
+	}
+	s.WebRTC = true
 	return nil
 }
 
@@ -171,6 +189,9 @@ func (s *Service) retry() error {
 	if st.PortError != "" {
 		s.mapping.Store(nil) // the next order waits for the router's new answer
 		s.restartPort.send()
+	}
+	if st.WebRTC.PortError != "" {
+		s.restartUDPPort.send()
 	}
 	if st.Public.AddressError != "" || st.Public.CertificateError != "" {
 		s.public.restart.send()

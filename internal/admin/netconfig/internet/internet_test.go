@@ -57,7 +57,7 @@ func TestInvalidAccounts(t *testing.T) {
 }
 
 func TestOnlyAnotherNameCloses(t *testing.T) {
-	s := settings{Account: dyndns.Account{Name: "mill.example", Token: "old"}, Access: accessOpen, Hall: true, Reached: time.Now()}
+	s := settings{Account: dyndns.Account{Name: "mill.example", Token: "old"}, Access: accessOpen, Hall: true, WebRTC: true, seen: seen{Reached: time.Now()}}
 	s.setAccount(dyndns.Account{Name: "mill.example", Token: "new"})
 	if s.Access != accessOpen || !s.Hall {
 		t.Errorf("after a new token: %+v", s)

@@ -49,15 +49,21 @@ func classifyLine(router, observed netip.Addr, routerErr error) *Line {
 	return line
 }
 
-// checkLine asks the router and, once the node has a name, also deSEC's address service.
+// checkLine asks the router and, once the node has a name, also deSEC's address service. If the
+// address has changed, the name follows now instead of at its next check.
 func (s *Service) checkLine(ctx context.Context) {
 	router, err := portmap.ExternalAddress(ctx)
 	var observed netip.Addr
 	if account := s.settings.Load().Account; account.Name != "" && isPublic(router) {
 		observed, _ = dyndns.New(account).ObservedAddress(ctx)
 	}
-	if ctx.Err() == nil {
-		s.line.Store(classifyLine(router, observed, err))
+	if ctx.Err() != nil {
+		return
+	}
+	s.line.Store(classifyLine(router, observed, err))
+	published := s.settings.Load().PublicRecord.Address
+	if observed.IsValid() && published.IsValid() && observed != published {
+		s.public.restart.send()
 	}
 }
 

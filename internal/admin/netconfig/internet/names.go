@@ -127,7 +127,7 @@ func (s *Service) runPublicName(ctx context.Context) {
 		s.report(&s.public, host, err)
 		s.record(current.Account, func(next *settings) {
 			if record.Address != next.PublicRecord.Address {
-				next.Reached = time.Time{}
+				next.seen = seen{}
 			}
 			next.PublicRecord = record
 		})

@@ -1,6 +1,7 @@
 // Package internet makes a node behind a home router reachable. It keeps a DNS name pointed at the
-// router, forwards port 443 and obtains a certificate. It also certifies a name for the node's
-// private address, for use in the hall. It contacts nothing until an administrator asks.
+// router, forwards port 443 and the UDP port of WebRTC, and obtains a certificate. It also
+// certifies a name for the node's private address, for use in the hall. It contacts nothing until
+// an administrator asks.
 //
 // Unlike those of package netconfig, these settings apply without a restart or a trial. They add
 // certificates to a running HTTPS listener, so a name is proven before it becomes the public URL.
@@ -21,6 +22,7 @@ import (
 	"shoal/internal/network/acme"
 	"shoal/internal/network/listen"
 	"shoal/internal/network/portmap"
+	"shoal/internal/network/webrtc"
 	"shoal/internal/sys/retry"
 )
 
@@ -41,6 +43,9 @@ type Node struct {
 	// HTTPS is nil, and HTTPSPort is 0, if HTTPS is off.
 	HTTPS     *listen.TCP
 	HTTPSPort uint16
+	// WebRTC is nil, and WebRTCPort is 0, if WebRTC is off.
+	WebRTC     *webrtc.Endpoint
+	WebRTCPort uint16
 	// ACME holds the certificates of the configured hosts. It is nil without tls.acme.
 	ACME *acme.Manager
 	// NewManager completes a configuration with the node's certificate authority and storage.
@@ -58,38 +63,50 @@ type Service struct {
 	updating chan struct{} // a lock that is held during disk writes
 	retries  *rate.Limiter
 
-	public, hall managedName
-	restartPort  signal
-	visited      signal // a client on the Internet has connected
+	public, hall   managedName
+	restartPort    signal
+	restartUDPPort signal
+	visited        signal // a client on the Internet has connected
+	sawConnection  signal // see router.NoteConnection
+	sawSTUN        signal // see router.NoteSTUN
 
 	line        atomic.Pointer[Line]            // nil until the router has been asked
 	mapping     atomic.Pointer[portmap.Mapping] // likewise
-	hallBlocked atomic.Bool                     // the network's resolver hides the hall's name
+	udpMapping  atomic.Pointer[portmap.Mapping] // likewise
+	network     atomic.Pointer[localNetwork]
+	hallBlocked atomic.Bool // the network's resolver hides the hall's name
 }
 
 // New returns a service with the stored settings.
 func New(node Node) *Service {
 	s := &Service{
-		node:        node,
-		updating:    make(chan struct{}, 1),
-		retries:     rate.NewLimiter(rate.Every(retryInterval), retryBurst),
-		public:      managedName{restart: newSignal()},
-		hall:        managedName{restart: newSignal()},
-		restartPort: newSignal(),
-		visited:     newSignal(),
+		node:           node,
+		updating:       make(chan struct{}, 1),
+		retries:        rate.NewLimiter(rate.Every(retryInterval), retryBurst),
+		public:         managedName{restart: newSignal()},
+		hall:           managedName{restart: newSignal()},
+		restartPort:    newSignal(),
+		restartUDPPort: newSignal(),
+		visited:        newSignal(),
+		sawConnection:  newSignal(),
+		sawSTUN:        newSignal(),
 	}
 	stored, err := readSettings(node.Config.Data)
 	if err != nil {
 		node.Log.Error("ignoring the Internet settings", "error", err)
 	}
 	s.settings.Store(stored)
+	if node.WebRTC != nil {
+		node.WebRTC.UseRouter(router{s})
+	}
 	return s
 }
 
-// Run applies the settings until ctx ends, and then releases the router's port.
+// Run applies the settings until ctx ends, and then releases the router's ports.
 func (s *Service) Run(ctx context.Context) error {
 	var jobs sync.WaitGroup
 	jobs.Go(func() { supervise(ctx, s.restartPort, s.runPort) })
+	jobs.Go(func() { supervise(ctx, s.restartUDPPort, s.runUDPPort) })
 	jobs.Go(func() { supervise(ctx, s.public.restart, s.runPublicName) })
 	jobs.Go(func() { supervise(ctx, s.hall.restart, s.runHallName) })
 	jobs.Go(func() { s.recordVisits(ctx) })
@@ -150,16 +167,37 @@ func (s *Service) runPort(ctx context.Context) {
 		// The router keeps established connections, and any rule that its owner has entered.
 		_ = retry.Sleep(ctx, closeDelay)
 		s.node.HTTPS.Refuse(isOutside)
+		if s.node.WebRTC != nil {
+			s.node.WebRTC.CloseOutsiders()
+		}
 	}
 }
 
 func (s *Service) recordVisits(ctx context.Context) {
-	for s.visited.wait(ctx) {
+	for {
+		var edit func(*settings)
+		select {
+		case <-s.visited:
+			edit = func(next *settings) { setOnce(&next.Reached) }
+		case <-s.sawConnection:
+			edit = func(next *settings) { setOnce(&next.WebRTCReached) }
+		case <-s.sawSTUN:
+			edit = s.recordSTUN
+		case <-ctx.Done():
+			return
+		}
 		s.record(s.settings.Load().Account, func(next *settings) {
-			if next.Access == accessOpen && next.Reached.IsZero() {
-				next.Reached = time.Now()
+			if next.Access == accessOpen {
+				edit(next)
 			}
 		})
+	}
+}
+
+// setOnce sets a zero time to the present.
+func setOnce(t *time.Time) {
+	if t.IsZero() {
+		*t = time.Now()
 	}
 }
 

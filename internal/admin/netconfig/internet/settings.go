@@ -27,11 +27,22 @@ type settings struct {
 	Account dyndns.Account `json:"account"`
 	Access  string         `json:"access,omitempty"`
 	Hall    bool           `json:"hall,omitempty"`
+	// WebRTC means that the owner has agreed to open the UDP port too. 0.5.0 did not ask for that.
+	WebRTC bool `json:"webrtc,omitempty"`
 
 	PublicRecord dyndns.Record `json:"publicRecord,omitzero"`
 	HallRecord   dyndns.Record `json:"hallRecord,omitzero"`
-	// Reached is when a client on the Internet first connected to the address in PublicRecord.
-	Reached time.Time `json:"reached,omitzero"`
+	seen
+	// HasUDPRule means that the UDP port was reached without a mapping. Unlike seen, it outlasts a
+	// change of the address, as the rule in the router does.
+	HasUDPRule bool `json:"hasUdpRule,omitempty"`
+}
+
+// seen holds when the address in PublicRecord was first reached in each way.
+type seen struct {
+	Reached       time.Time `json:"reached,omitzero"`       // HTTPS, from the Internet
+	WebRTCReached time.Time `json:"webrtcReached,omitzero"` // WebRTC, through the router
+	STUNReached   time.Time `json:"stunReached,omitzero"`   // the UDP port, from the Internet
 }
 
 // hallName returns the name of the node's private address, or "" if the account cannot have one.
@@ -85,6 +96,9 @@ func (s *Service) update(edit func(*settings) error) error {
 	s.settings.Store(&next)
 	if next.Access != old.Access {
 		s.restartPort.send()
+	}
+	if next.Access != old.Access || next.WebRTC != old.WebRTC {
+		s.restartUDPPort.send()
 	}
 	if next.Account != old.Account || next.Access != old.Access {
 		s.public.restart.send()

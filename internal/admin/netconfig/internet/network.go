@@ -1,0 +1,64 @@
+package internet
+
+import (
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"shoal/internal/network/portmap"
+)
+
+// localNetworkTTL spares a busy node from asking the kernel for each request or packet.
+const localNetworkTTL = 2 * time.Second
+
+// localNetwork describes the node's surroundings at one time.
+type localNetwork struct {
+	gateway netip.Addr // zero if there is none
+	subnets []netip.Prefix
+	readAt  time.Time
+}
+
+func readLocalNetwork() *localNetwork {
+	n := &localNetwork{readAt: time.Now()}
+	n.gateway, _ = portmap.DefaultGateway()
+	own, _ := net.InterfaceAddrs()
+	for _, a := range own {
+		if subnet, err := netip.ParsePrefix(a.String()); err == nil {
+			n.subnets = append(n.subnets, subnet)
+		}
+	}
+	return n
+}
+
+// localNetwork returns a recent result of readLocalNetwork.
+func (s *Service) localNetwork() *localNetwork {
+	n := s.network.Load()
+	if n == nil || time.Since(n.readAt) > localNetworkTTL {
+		n = readLocalNetwork()
+		s.network.Store(n)
+	}
+	return n
+}
+
+// isRouter matters because some routers replace the source of forwarded connections with their own.
+func (n *localNetwork) isRouter(a netip.Addr) bool { return a.IsValid() && a == n.gateway }
+
+// isNeighbor reports whether a client is on one of the node's own subnets, and is not the router.
+func (n *localNetwork) isNeighbor(a netip.Addr) bool {
+	return !n.isRouter(a) && slices.ContainsFunc(n.subnets, func(subnet netip.Prefix) bool {
+		return subnet.Contains(a.WithZone(""))
+	})
+}
+
+// isOutside reports whether a client may be on the Internet. Other private subnets and VPNs are not.
+func (n *localNetwork) isOutside(a netip.Addr) bool {
+	if a.IsPrivate() || sharedSpace.Contains(a) {
+		return n.isRouter(a)
+	}
+	return !n.isNeighbor(a)
+}
+
+// isNeighbor and isOutside read the network afresh, for the checks that guard the node.
+func isNeighbor(a netip.Addr) bool { return readLocalNetwork().isNeighbor(a) }
+func isOutside(a netip.Addr) bool  { return readLocalNetwork().isOutside(a) }

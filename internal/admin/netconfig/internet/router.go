@@ -1,0 +1,113 @@
+package internet
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"time"
+
+	"shoal/internal/api"
+	"shoal/internal/network/portmap"
+	"shoal/internal/network/webrtc"
+)
+
+// IsOpen reports whether the node is open to the Internet through its router.
+func (s *Service) IsOpen() bool { return s.access() == accessOpen }
+
+// IsOutside reports whether a request has come from the Internet through the opened line.
+func (s *Service) IsOutside(r *http.Request) bool { return s.IsOutsideAddr(api.RemoteAddr(r)) }
+
+// IsOutsideAddr is like IsOutside for a client's address. A client with the line's own public
+// address is in the hall, and has been looped back by the router. One with the router's local
+// address may be anywhere, and counts as outside.
+func (s *Service) IsOutsideAddr(client netip.Addr) bool {
+	client = client.Unmap()
+	if !s.IsOpen() || !client.IsValid() || client == s.settings.Load().PublicRecord.Address {
+		return false
+	}
+	return s.localNetwork().isOutside(client)
+}
+
+// STUNState reports whether the Internet reaches the UDP port of WebRTC, which also answers STUN.
+type STUNState struct {
+	// Forwarded means that the router has granted the port, or that its owner's rule has worked.
+	Forwarded bool
+	// Confirmed means that a packet from the Internet has arrived at the current public address.
+	Confirmed bool
+}
+
+// STUN returns the zero value unless the node is open and has WebRTC.
+func (s *Service) STUN() STUNState {
+	if !s.IsOpen() || s.node.WebRTC == nil {
+		return STUNState{}
+	}
+	current := s.settings.Load()
+	return STUNState{Forwarded: s.isUDPMapped() || current.HasUDPRule, Confirmed: !current.STUNReached.IsZero()}
+}
+
+// isUDPMapped reports whether the router has granted the UDP port, and is not behind another one.
+func (s *Service) isUDPMapped() bool {
+	mapping, line := s.udpMapping.Load(), s.line.Load()
+	isBehindNAT := line != nil && (line.Kind == lineNested || line.Kind == lineCarrier)
+	return mapping != nil && mapping.Err == nil && !isBehindNAT
+}
+
+// externalUDPPort returns the port that the router has granted, or else the one for a manual rule.
+func (s *Service) externalUDPPort() uint16 {
+	if mapping := s.udpMapping.Load(); mapping != nil && mapping.Err == nil {
+		return mapping.External.Port()
+	}
+	return s.node.WebRTCPort
+}
+
+// runUDPPort keeps the port of WebRTC forwarded, if the owner has agreed.
+func (s *Service) runUDPPort(ctx context.Context) {
+	if !s.IsOpen() || s.node.WebRTC == nil || !s.settings.Load().WebRTC {
+		return
+	}
+	portmap.Run(ctx, "Shoal WebRTC", s.node.WebRTCPort, func(m portmap.Mapping) { s.udpMapping.Store(&m) })
+	s.udpMapping.Store(nil)
+}
+
+// recordSTUN stores that the UDP port was reached. If Shoal did not map it, its owner has.
+func (s *Service) recordSTUN(next *settings) {
+	isAsking := next.WebRTC && s.udpMapping.Load() == nil
+	if isAsking || !next.STUNReached.IsZero() {
+		return
+	}
+	next.STUNReached = time.Now()
+	next.HasUDPRule = !s.isUDPMapped()
+}
+
+// router implements webrtc.Router.
+type router struct{ *Service }
+
+// Forwarding names the address in the DNS record, because that is the one that clients have reached.
+func (r router) Forwarding() webrtc.Forwarding {
+	if !r.IsOpen() {
+		return webrtc.Forwarding{}
+	}
+	return webrtc.Forwarding{
+		UDP:      netip.AddrPortFrom(r.settings.Load().PublicRecord.Address, r.externalUDPPort()),
+		UDPWorks: r.STUN().Forwarded,
+	}
+}
+
+func (r router) HidesClient(source netip.Addr) bool {
+	return r.IsOpen() && r.localNetwork().isRouter(source)
+}
+
+// NoteSTUN ignores IPv6, which bypasses the router's rules. The endpoint never sends first, so any
+// other packet from the Internet proves that the port is forwarded.
+func (r router) NoteSTUN(source netip.Addr) {
+	isNew := r.settings.Load().STUNReached.IsZero()
+	if isNew && source.Is4() && r.IsOutsideAddr(source) && isPublic(source) {
+		r.sawSTUN.send()
+	}
+}
+
+func (r router) NoteConnection() {
+	if r.IsOpen() && r.settings.Load().WebRTCReached.IsZero() {
+		r.sawConnection.send()
+	}
+}

@@ -1,0 +1,105 @@
+package webrtc
+
+import (
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strconv"
+
+	pion "github.com/pion/webrtc/v4"
+
+	"shoal/internal/network/nodes"
+)
+
+// Router is a home router that may forward the Internet to an Endpoint. Its methods must not block.
+type Router interface {
+	// Forwarding returns the zero value while the router is not meant to forward anything.
+	Forwarding() Forwarding
+	// HidesClient reports whether a source address is the router's, in place of a client's own.
+	HidesClient(source netip.Addr) bool
+	// NoteSTUN is called for each STUN message that arrives on the UDP port.
+	NoteSTUN(source netip.Addr)
+	// NoteConnection is called when a client has connected by a public address.
+	NoteConnection()
+}
+
+// Forwarding describes the outer side of a Router. Its TCP port 443 leads to the HTTPS listener.
+type Forwarding struct {
+	// UDP is the public address, with the port that may lead to the endpoint.
+	UDP netip.AddrPort
+	// UDPWorks means that the port is known to be forwarded.
+	UDPWorks bool
+}
+
+type noRouter struct{}
+
+func (noRouter) Forwarding() Forwarding      { return Forwarding{} }
+func (noRouter) HidesClient(netip.Addr) bool { return false }
+func (noRouter) NoteSTUN(netip.Addr)         {}
+func (noRouter) NoteConnection()             {}
+
+// UseRouter makes the endpoint offer a router's public address.
+func (e *Endpoint) UseRouter(r Router) { e.currentRouter.Store(&r) }
+
+func (e *Endpoint) router() Router {
+	if r := e.currentRouter.Load(); r != nil {
+		return *r
+	}
+	return noRouter{}
+}
+
+// sourceOf returns the zero Addr for a request that was not received from the network.
+func sourceOf(r *http.Request) netip.Addr {
+	remote, _ := netip.ParseAddrPort(r.RemoteAddr)
+	return remote.Addr().Unmap().WithZone("")
+}
+
+// isOutsider reports whether the sender of r may be on the Internet.
+func (e *Endpoint) isOutsider(r *http.Request) bool {
+	source := sourceOf(r)
+	if nodes.IsPublic(source) {
+		return !nodes.IsOnLink(source)
+	}
+	return e.router().HidesClient(source)
+}
+
+// STUNURI returns the URI at which the sender of r can learn its address from the STUN server. It
+// returns "" if e is nil, or if a router is in the way.
+func (e *Endpoint) STUNURI(r *http.Request) string {
+	if e == nil {
+		return ""
+	}
+	if public := e.Advertised(); len(public) > 0 {
+		return "stun:" + public[0]
+	}
+	forwarding := e.router().Forwarding()
+	if !forwarding.UDP.IsValid() || !e.isOutsider(r) {
+		return "stun:" + net.JoinHostPort((&url.URL{Host: r.Host}).Hostname(), strconv.Itoa(int(e.port)))
+	}
+	if !forwarding.UDPWorks || e.router().HidesClient(sourceOf(r)) {
+		return ""
+	}
+	return "stun:" + forwarding.UDP.String()
+}
+
+// trackOutsider keeps a connection for CloseOutsiders until it ends.
+func (e *Endpoint) trackOutsider(pc *pion.PeerConnection) {
+	e.outsiders.Store(pc, nil)
+	pc.OnICEConnectionStateChange(func(state pion.ICEConnectionState) {
+		switch state {
+		case pion.ICEConnectionStateConnected:
+			e.router().NoteConnection()
+		case pion.ICEConnectionStateClosed:
+			e.outsiders.Delete(pc)
+		}
+	})
+}
+
+// CloseOutsiders ends the connections of the clients on the Internet. A router keeps passing their
+// packets after it has released the port.
+func (e *Endpoint) CloseOutsiders() {
+	for pc := range e.outsiders.Range {
+		_ = pc.(*pion.PeerConnection).Close()
+	}
+}
