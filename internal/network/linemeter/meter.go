@@ -1,0 +1,157 @@
+// Package linemeter measures a node's Internet line from the TCP connections of outside viewers. It
+// sends nothing itself.
+//
+// A slow viewer delays only its own data, but a full line delays everyone's. While data waits for
+// most viewers at once, the sum of their delivery rates is therefore the line's speed. A keyframe or
+// a newcomer's backlog causes such a moment well before the line is full on average.
+package linemeter
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"shoal/internal/sys/retry"
+)
+
+const (
+	// The time between two samples grows with the number of sockets, which bounds the CPU cost.
+	minInterval       = 100 * time.Millisecond
+	maxInterval       = time.Second
+	intervalPerSocket = time.Millisecond
+	// Warmup is how long a new connection's bytes are left out of Reading.Delivered. They are a page
+	// or a backlog, which do not recur.
+	Warmup = 2 * time.Second
+)
+
+// Reading is the state of the line.
+type Reading struct {
+	// Speed is what the line carries to viewers, in bit/s of TCP payload. It is 0 if it is unknown.
+	Speed int64
+	// Delivered is the total number of bytes that outside viewers have acknowledged.
+	Delivered int64
+	// Congested reports that most outside viewers are falling behind.
+	Congested bool
+}
+
+// Meter watches connections. It is safe for concurrent use.
+type Meter struct {
+	isOwn func(netip.Addr) bool
+	wake  chan struct{}
+
+	mu      sync.Mutex
+	added   []*socket
+	links   map[netip.Prefix]bool // the IPv6 networks on which the node has accepted connections
+	reading Reading
+
+	// Owned by Run.
+	sockets   []*socket
+	estimator estimator
+}
+
+// New returns a Meter. Call Run to keep it up to date. isOwn reports whether a public address is the
+// line's own, from which some routers make local viewers appear to come.
+func New(isOwn func(netip.Addr) bool) *Meter {
+	return &Meter{
+		isOwn: isOwn,
+		wake:  make(chan struct{}, 1),
+		links: map[netip.Prefix]bool{},
+	}
+}
+
+// IsOutside reports whether traffic to an address crosses the line.
+func (m *Meter) IsOutside(addr netip.Addr) bool {
+	addr = addr.Unmap()
+	if !addr.IsGlobalUnicast() || addr.IsPrivate() || m.isOwn(addr) {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return !m.links[networkOf(addr)]
+}
+
+// networkOf returns an IPv4 address itself, or the /64 of an IPv6 address.
+func networkOf(addr netip.Addr) netip.Prefix {
+	addr = addr.Unmap().WithZone("")
+	return netip.PrefixFrom(addr, min(64, addr.BitLen())).Masked()
+}
+
+// Watch measures an accepted connection until it is closed, if its peer is outside.
+func (m *Meter) Watch(c *net.TCPConn) {
+	local := networkOf(c.LocalAddr().(*net.TCPAddr).AddrPort().Addr())
+	peer := c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr()
+	if local.Addr().Is6() || local == networkOf(peer) {
+		m.mu.Lock()
+		m.links[local] = true
+		m.mu.Unlock()
+	}
+	if !m.IsOutside(peer) {
+		return
+	}
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return // the connection is closed already
+	}
+	m.mu.Lock()
+	m.added = append(m.added, &socket{raw: raw, network: networkOf(peer), openedAt: time.Now()})
+	m.mu.Unlock()
+	retry.Wake(m.wake)
+}
+
+// Reading returns the latest sample.
+func (m *Meter) Reading() Reading {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.reading
+}
+
+// Run samples the connections until ctx ends. It sleeps while there are none.
+func (m *Meter) Run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		if len(m.sockets) == 0 {
+			select {
+			case <-m.wake:
+			case <-ctx.Done():
+			}
+		}
+		m.sample(time.Now())
+		interval := time.Duration(len(m.sockets)) * intervalPerSocket
+		_ = retry.Sleep(ctx, min(max(interval, minInterval), maxInterval)) // the loop checks ctx
+	}
+	return nil
+}
+
+func (m *Meter) sample(now time.Time) {
+	m.mu.Lock()
+	m.sockets = append(m.sockets, m.added...)
+	m.added = nil
+	m.mu.Unlock()
+
+	var total, settled int64
+	viewers := map[netip.Prefix]condition{}
+	m.sockets = slices.DeleteFunc(m.sockets, func(s *socket) bool {
+		info, ok := readInfo(s.raw)
+		if !ok {
+			return true
+		}
+		delivered, c := s.update(info, now)
+		total += delivered
+		if now.Sub(s.openedAt) > Warmup {
+			settled += delivered
+		}
+		if c != idle {
+			viewers[s.network] = max(viewers[s.network], c)
+		}
+		return false
+	})
+	m.estimator.add(now, total, commonCondition(viewers))
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.reading.Speed = m.estimator.speed()
+	m.reading.Congested = m.estimator.isCongested(now)
+	m.reading.Delivered += settled
+}
