@@ -2,11 +2,13 @@ package relay
 
 import (
 	"net/http"
+	"net/netip"
 	"net/url"
 	"sync/atomic"
 	"time"
 
 	"shoal/internal/live"
+	"shoal/internal/media"
 	"shoal/internal/network/httpd"
 )
 
@@ -22,11 +24,25 @@ var ErrFull = &httpd.Error{
 // could just as well request media playlists directly.
 const resumeKey = "resume"
 
+// shareKey is a query parameter with which a newcomer agrees to share peer to peer. Like resumeKey,
+// it is not verified.
+const shareKey = "share"
+
+// Newcomer describes a viewer who starts to watch.
+type Newcomer struct {
+	Video   media.LiveID
+	BitRate int64      // in bit/s
+	From    netip.Addr // the zero value if it is unknown
+	Shares  bool       // set by AdmitNewcomer from the query
+}
+
 // Capacity is a node's admission control. It checks new viewers against the node's memory, uplink
 // and CPU budgets. The zero value admits everyone.
 type Capacity struct {
 	// Reserve reports whether there is room for a viewer who needs bitRate bit/s.
 	Reserve func(bitRate int64) bool
+	// ReserveFor, if set, is used instead of Reserve.
+	ReserveFor func(Newcomer) bool
 	// Sent counts the bytes sent by outputs that bypass package httpd. That package has its own
 	// counter.
 	Sent *atomic.Int64
@@ -40,13 +56,27 @@ type Capacity struct {
 // it once, when a viewer that has access starts to watch. A query with the "resume" parameter,
 // which marks a viewer who is already watching, is always admitted.
 func (c Capacity) Admit(query string, bitRate int64) error {
-	if c.Reserve == nil {
+	return c.AdmitNewcomer(query, Newcomer{BitRate: bitRate})
+}
+
+// AdmitNewcomer is like Admit, for a viewer of whom more is known.
+func (c Capacity) AdmitNewcomer(query string, n Newcomer) error {
+	if c.Reserve == nil && c.ReserveFor == nil {
 		return nil
 	}
-	if q, _ := url.ParseQuery(query); q.Has(resumeKey) || c.Reserve(bitRate) {
+	q, _ := url.ParseQuery(query)
+	n.Shares = q.Has(shareKey)
+	if q.Has(resumeKey) || c.reserve(n) {
 		return nil
 	}
 	return ErrFull
+}
+
+func (c Capacity) reserve(n Newcomer) bool {
+	if c.ReserveFor != nil {
+		return c.ReserveFor(n)
+	}
+	return c.Reserve(n.BitRate)
 }
 
 // AdmitLive calls Admit with the bit rate of a stream's main quality.

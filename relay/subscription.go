@@ -93,7 +93,7 @@ func (s *Source) Admit(ctx context.Context, r Request, bitRateOf func(*live.Stre
 			return nil, err
 		}
 	}
-	if err := s.Capacity.Admit(r.Query, bitRate); err != nil {
+	if err := s.Capacity.AdmitNewcomer(r.Query, Newcomer{Video: r.Stream, BitRate: bitRate, From: r.From}); err != nil {
 		return nil, err
 	}
 	if p, ok := s.Lives.(Preloader); ok {

@@ -22,6 +22,7 @@ func (a *API) adminOperations() []api.Operation {
 
 func (a *API) getSettings(c *call, _ *None, _ *None) (shape.Settings, error) {
 	s, err := a.catalog.Settings(c.Context())
+	s.Sharing = a.sharing.Mode(c.Context())
 	return settingsOf(&s), err
 }
 
@@ -61,7 +62,7 @@ func (a *API) putSettings(c *call, _ *None, b *shape.Settings) (shape.Settings, 
 	settings.Users = catalog.UserDefaults{Quota: b.Users.Quota, DailyQuota: b.Users.DailyQuota}
 	settings.Follows = catalog.FollowRules{Approve: b.Follows.Approve, Back: b.Follows.Back}
 	settings.Sharing = catalog.Sharing(b.Sharing)
-	if err := a.catalog.UpdateSettings(c.Context(), settings); err != nil {
+	if err := a.sharing.UpdateSettings(c.Context(), settings); err != nil {
 		return shape.Settings{}, err
 	}
 	return settingsOf(&settings), nil
@@ -90,6 +91,7 @@ func (a *API) putSetUp(c *call, _ *None, b *shape.SetUp) (None, error) {
 			return None{}, err
 		}
 	}
+	settings.Sharing = a.sharing.Mode(c.Context())
 	if b.Sharing != nil {
 		settings.Sharing = catalog.Sharing(*b.Sharing)
 	}
@@ -97,7 +99,7 @@ func (a *API) putSetUp(c *call, _ *None, b *shape.SetUp) (None, error) {
 		settings.Live.MaxLives, settings.Live.MaxUser = catalog.Unlimited, catalog.Unlimited
 	}
 	settings.Name, settings.Short, settings.Replays.Allowed, settings.SetUp = b.InstanceName, b.Short, b.Replays, true
-	return None{}, a.catalog.UpdateSettings(c.Context(), settings)
+	return None{}, a.sharing.UpdateSettings(c.Context(), settings)
 }
 
 // setUpFirstChannel creates the admin's channel during setup, and makes it the default channel. If

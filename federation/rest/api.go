@@ -16,6 +16,7 @@ import (
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/offline"
+	"shoal/internal/catalog/sharing"
 	"shoal/internal/live/audience"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
@@ -40,6 +41,8 @@ type API struct {
 	liveCaptions captionLanguages // nil without UseLiveCaptions
 	grants       *grants.Registry // has no kinds without UseGrants
 	awaitCut     cutFinder        // nil without UseCuts
+	line         LineFunc         // nil without UseLine
+	sharing      *sharing.Store
 
 	passwordHashSlots *api.Slots // limits concurrent hashing of video passwords
 	signupLimiter     addressLimiter
@@ -67,6 +70,7 @@ var Prefixes = []string{"/api/v1/", "/lazy-static/"}
 func New(o Options) (*API, error) {
 	a := &API{
 		Options: o, catalog: o.Catalog, auth: o.Auth, audience: o.Audience, log: o.Log,
+		sharing:           sharing.New(o.Catalog, o.SiteConfig),
 		grants:            &grants.Registry{},
 		sessionEnds:       memo.New[string, time.Time](cachedSessionEnds),
 		passwordHashSlots: api.NewSlots(passwordSlots, "The server is busy processing other video passwords. Try again in a moment."),

@@ -5,6 +5,7 @@ import (
 
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
+	"shoal/internal/catalog"
 	"shoal/internal/media"
 )
 
@@ -18,32 +19,71 @@ type Mesh interface {
 	STUN(r *http.Request) string
 }
 
-// meshOffer returns the details for joining the viewer mesh of c.Video. It returns nil if the
-// caller cannot join.
-func (c *call) meshOffer() *shape.Mesh {
-	if c.api.Mesh == nil || !c.Video.IsLive || c.Video.Remote != nil {
-		return nil
-	}
-	path, preferred := c.api.Mesh.Offer(c.Request, media.LiveID(c.Video.UUID))
-	if path == "" {
-		return nil
-	}
-	return &shape.Mesh{URL: path, Preferred: preferred}
+// LineAccess describes what the node's budgets and its Internet line mean for a viewer of a video.
+type LineAccess struct {
+	Full bool // there is no room for the viewer as a newcomer
+	// Automatic is true if viewers share only after they have been asked.
+	Automatic bool
+	// Filling is true if the video's outside viewers are asked, and HasPeers if some are sharing.
+	Filling, HasPeers bool
+	Ask               bool // this viewer is asked
+	FullForSharers    bool // there is no room even if the viewer agrees
 }
 
-// swarmOffer is like meshOffer, for a replay or an upload. Viewers share such videos through a
-// tracker, under the same conditions as a live stream.
-func (c *call) swarmOffer() *shape.Swarm {
+// LineFunc returns the LineAccess of a request's sender, who may have no address.
+type LineFunc func(*http.Request, *catalog.Video) LineAccess
+
+// UseLine sets the function that decides about room and sharing. It replaces Options.Full.
+func (a *API) UseLine(f LineFunc) { a.line = f }
+
+func (c *call) lineAccess() LineAccess {
+	switch a := c.api; {
+	case c.Video.Remote != nil:
+	case a.line != nil:
+		return a.line(c.Request, &c.Video)
+	case a.Full != nil:
+		return LineAccess{Full: a.Full(&c.Video)}
+	}
+	return LineAccess{}
+}
+
+// state returns the value of shape.Live.Line.
+func (l LineAccess) state() string {
+	switch {
+	case l.HasPeers:
+		return "sharing"
+	case l.Filling:
+		return "filling"
+	}
+	return ""
+}
+
+// sharingOffers tells the caller how to share c.Video: a live stream in the mesh, and a replay or an
+// upload through the tracker. Both are nil if the caller may not share it.
+func (c *call) sharingOffers() (*shape.Mesh, *shape.Swarm) {
 	v := &c.Video
-	if c.api.Mesh == nil || v.IsLive || v.Remote != nil || links.Playlist(v) == "" {
-		return nil
+	if c.api.Mesh == nil || v.Remote != nil {
+		return nil, nil
 	}
+	line := c.lineAccess()
 	path, preferred := c.api.Mesh.Offer(c.Request, media.LiveID(v.UUID))
-	if path == "" {
-		return nil
+	if path == "" || line.Automatic && !line.Ask {
+		return nil, nil
 	}
-	return &shape.Swarm{
-		ID: c.absolute(links.Playlist(v)) + links.FederatedQuery(v), TrackerURL: links.Tracker, HashesURL: links.Hashes(v),
-		STUN: c.api.Mesh.STUN(c.Request), Preferred: preferred,
+	preferred = preferred && !line.Ask
+	switch {
+	case v.IsLive:
+		return &shape.Mesh{URL: path, Preferred: preferred, Ask: line.Ask, Full: line.FullForSharers, Prefill: line.Ask}, nil
+	case links.Playlist(v) == "":
+		return nil, nil
+	}
+	return nil, &shape.Swarm{
+		ID:         c.absolute(links.Playlist(v)) + links.FederatedQuery(v),
+		TrackerURL: links.Tracker,
+		HashesURL:  links.Hashes(v),
+		STUN:       c.api.Mesh.STUN(c.Request),
+		Preferred:  preferred,
+		Ask:        line.Ask,
+		Full:       line.FullForSharers,
 	}
 }

@@ -34,8 +34,8 @@ func (a *API) getNode(c *call, _ *None, _ *None) (shape.Node, error) {
 	if a.Flows != nil {
 		reply.Host = c.Origin.Host
 	}
-	if settings.Sharing != catalog.SharingOff {
-		reply.Sharing = string(settings.Sharing)
+	if mode := a.sharing.Mode(c.Context()); mode != catalog.SharingOff {
+		reply.Sharing = string(mode)
 	}
 	for _, e := range a.Encoders {
 		reply.Encoder = append(reply.Encoder, shape.Encoder{Live: string(e.Live), Key: e.Key})
@@ -122,7 +122,7 @@ func (a *API) getPlayback(c *call, q *shownQuery, _ *None) (shape.Live, error) {
 	}
 	c.refreshIfStale()
 	reply, err := c.renderPlayback(q.Preview)
-	reply.Mesh, reply.Swarm = c.meshOffer(), c.swarmOffer()
+	reply.Mesh, reply.Swarm = c.sharingOffers()
 	if a.cdn != nil && !q.Preview && c.Video.Remote == nil && !auth.NeedsToken(&c.Video) {
 		reply.CDN = a.cdn.URLFor(c.Request)
 	}
@@ -145,7 +145,8 @@ func (c *call) renderPlayback(preview bool) (shape.Live, error) {
 	reply.Discussion = c.discussion()
 	c.addDownloads(&reply, &c.Video)
 	reply.Credit, reply.Languages = c.credit(reply.State), c.hasLanguages()
-	reply.Full = a.Full != nil && c.Video.Remote == nil && a.Full(&c.Video)
+	line := c.lineAccess()
+	reply.Full, reply.Line = line.Full, line.state()
 	if err == nil && !preview {
 		reply.Rooms, err = c.rooms()
 	}

@@ -15,7 +15,7 @@ var readOnlyOperations = []string{
 	"getMe", "getMyQuota", "getMyRating", "listMyVideos", "listMyComments", "listNotifications",
 	"listSubscriptions", "listSubscriptionVideos", "getSubscription",
 	// Streams and stations.
-	"getStudio", "listStreamStatuses", "listStudioProblems", "listLiveSessions", "getLine",
+	"getStudio", "listStreamStatuses", "listStudioProblems", "listLiveSessions", "getLine", "getLineUse",
 	"getOnAir", "listTracks",
 	// Reports and recordings.
 	"getAudience", "getSummary", "getEventReport", "exportEventReport", "listPlays", "exportPlayLog",

@@ -18,7 +18,6 @@ import (
 	"shoal/internal/network/listen"
 	"shoal/internal/network/nodes"
 	"shoal/internal/storage/replica"
-	"shoal/relay"
 	"shoal/relay/moq"
 	"shoal/relay/vod"
 	"shoal/relay/whep"
@@ -42,7 +41,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 		RTMPAddr: n.addrPort("rtmp").Addr(), RTMPPort: int(n.port("rtmp")), RTMPSPort: int(n.port("rtmps")),
 		Endpoints: func() []rest.Endpoint { return n.endpoints },
 
-		Audience: n.audience, Full: n.isFullFor, Mesh: n.mesh, WHEP: n.whepEndpoint, MoQ: n.moqEndpoint,
+		Audience: n.audience, Mesh: n.mesh, WHEP: n.whepEndpoint, MoQ: n.moqEndpoint,
 		Delivery: func(id media.LiveID) nodes.Delivery { return n.statusBoard.Delivery(string(id), n.delivery(id)) },
 	}
 	for _, l := range n.cfg.Lives {
@@ -80,6 +79,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	api.UseCuts(n.controller.AwaitCut)
 	api.UseTalks(n.newGuestTalks())
 	api.UseGrants(n.grants)
+	api.UseLine(n.lineAccess)
 	api.UseListeners(rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: n.cfg.TLS.LocalCA})
 	for _, prefix := range rest.Prefixes {
 		n.mux.Handle(prefix, n.backups.SyncBeforeReply(api))
@@ -133,17 +133,6 @@ func nodeAddresses(board *nodes.Board) func() []rest.NodeAddresses {
 		}
 		return all
 	}
-}
-
-// isFullFor reports whether the node lacks the capacity for one more viewer of v.
-func (n *outputs) isFullFor(v *catalog.Video) bool {
-	if s := n.capacity.Status(); s.UplinkBudget == 0 {
-		return s.Full // without an uplink limit, the video's bit rate is not needed
-	}
-	if stream, ok := n.hub.Stream(v.LiveID()); ok && v.IsLive {
-		return !n.capacity.CanAdmitViewer(relay.BitRate(stream))
-	}
-	return !n.capacity.CanAdmitViewer(n.replays.BitRate(v.UUID))
 }
 
 // whepEndpoint returns the path for playing a stream over WebRTC. If WebRTC playback is

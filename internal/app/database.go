@@ -22,6 +22,7 @@ import (
 	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/redate"
+	"shoal/internal/catalog/sharing"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/catalog/streamconfig"
@@ -46,6 +47,7 @@ type database struct {
 	webhooks     *webhooks.Store
 	settings     *streamconfig.Store // per-stream settings
 	siteConfig   *siteconfig.Store   // instance-wide settings
+	sharing      *sharing.Store
 	review       *grants.Review
 	stations     *stations.Store
 	tracks       *tracks.Store
@@ -102,6 +104,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	n.cluster, n.catalog = db, n.offline.Catalog
 	n.avatars, n.plugins, n.webhooks = avatars.New(db, db), plugins.New(db, db), webhooks.New(db, db)
 	n.settings, n.siteConfig = streamconfig.New(n.queue, n.queue), siteconfig.New(db, db)
+	n.sharing = sharing.New(n.catalog, n.siteConfig)
 	n.review = new(grants.Review)
 	n.stations = stations.New(n.queue, n.queue)
 	n.tracks = tracks.New(db, db)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/sharing"
 	"shoal/internal/network/rendezvous"
 	"shoal/relay/mesh"
 	"shoal/tracker/socket"
@@ -13,7 +14,7 @@ import (
 // attachP2P serves the WebSocket tracker and the mesh, which let viewers share media peer to peer.
 // The instance's sharing setting determines which viewers may do so.
 func (n *services) attachP2P() (*mesh.Server, error) {
-	modes := map[catalog.Sharing]socket.Mode{catalog.SharingLocal: socket.Local, catalog.SharingOn: socket.On}
+	modes := map[catalog.Sharing]socket.Mode{catalog.SharingLocal: socket.Local, catalog.SharingOn: socket.On, sharing.Auto: socket.On}
 	tracker, err := socket.New(socket.Options{
 		Self: n.agent.ID(), Mode: func() socket.Mode { return modes[n.sharingSetting()] }, Home: n.trackerNode, Network: n.agent, Metrics: n.metrics,
 	})
@@ -21,15 +22,17 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 		return nil, err
 	}
 	n.agent.Handle(socket.Service, tracker.Handle)
-	n.mux.Handle(socket.Path, tracker)
+	n.mux.Handle(socket.Path, n.line.guard(tracker))
 	n.serve(untilCanceled("tracker", tracker.Run))
 
-	scopes := map[catalog.Sharing]mesh.Scope{catalog.SharingLocal: mesh.SameNetwork, catalog.SharingOn: mesh.Everybody}
+	scopes := map[catalog.Sharing]mesh.Scope{catalog.SharingLocal: mesh.SameNetwork, catalog.SharingOn: mesh.Everybody, sharing.Auto: mesh.Everybody}
 	server := mesh.New(mesh.Options{
 		Source: &n.source, Scope: func() mesh.Scope { return scopes[n.sharingSetting()] }, Busy: n.statusBoard.Overloaded,
 		STUN: n.webrtc.STUNURI, PartHoldBack: n.cfg.HLS.PartHoldBack, Metrics: n.metrics,
 	})
-	n.mux.Handle(mesh.Pattern, server)
+	n.mux.Handle(mesh.Pattern, n.line.guard(server))
+	n.line.mesh, n.line.tracker = server, tracker
+	n.mount(n.line)
 	n.serve(onStop("mesh", server.Close))
 	return server, nil
 }
@@ -38,11 +41,7 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 func (n *database) sharingSetting() catalog.Sharing {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	s, err := n.catalog.Settings(ctx)
-	if err != nil {
-		return catalog.SharingOff
-	}
-	return s.Sharing
+	return n.sharing.Mode(ctx)
 }
 
 // trackerNode returns the node that runs the P2P tracker for the whole cluster. Nodes that see the

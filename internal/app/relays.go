@@ -7,6 +7,7 @@ import (
 
 	setupfile "shoal/firmware/provision"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/sharing"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/network/listen"
@@ -89,7 +90,7 @@ func (n *database) relayObstacle() string {
 	switch {
 	case n.agent.Standalone():
 		return "standalone"
-	case n.sharingSetting() != catalog.SharingOn:
+	case n.sharingSetting() != catalog.SharingOn && n.sharingSetting() != sharing.Auto:
 		return "sharing"
 	case n.webrtc == nil:
 		return "stun"

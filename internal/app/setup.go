@@ -106,6 +106,10 @@ func (n *database) createDefaults(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	err = n.sharing.SetDefault(ctx)
+	if err != nil { // the node must start even on a full disk, or beside an older release
+		n.log.Warn("failed to set the default sharing mode", "error", err)
+	}
 	if err := n.assignStreamIDs(ctx); err != nil {
 		return err
 	}

@@ -50,6 +50,7 @@ import (
 type streams struct {
 	*storage
 	capacity        *capacity.Limiter
+	line            *linePolicy
 	audience        *audience.Audience // counts viewers
 	titles          *titles.Store      // current track titles
 	captions        *livecaptions.Service
@@ -111,7 +112,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	n.talkStarter = talks.NewStarter(talks.StarterOptions{Store: n.register.Talks, Lives: n.lives, Holds: n.talkHolds})
 	n.source = relay.Source{
 		Lives: n.hub, Gate: lookup.Gate{Library: n.library},
-		Capacity: relay.Capacity{Reserve: n.capacity.AdmitViewer, Sent: &n.capacity.Sent, ReserveCPU: n.capacity.ReserveCPU},
+		Capacity: relay.Capacity{ReserveFor: n.line.admit, Sent: &n.capacity.Sent, ReserveCPU: n.capacity.ReserveCPU},
 		OnViewer: func(r relay.Request) (release func()) {
 			return n.audience.Join(string(n.languages.Store.Parent(r.Stream)), audience.ParseTransport(r.Transport), r.From)
 		},
@@ -159,8 +160,10 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 // buildBroadcasts builds n.lives together with the limiter, the titles and the relay. They are
 // built together because n.lives depends on all three, and each of them calls n.lives at run time.
 func (n *streams) buildBroadcasts(languageStore *languages.Store) {
+	n.line = n.newLinePolicy()
 	n.capacity = capacity.New(capacity.Options{
 		Memory: n.cfg.Limits.MemoryBytes(), Uplink: capacity.UplinkBudget(n.cfg.Limits.Uplink, n.siteConfig),
+		Line: n.line.sample,
 		Shed: func(id media.LiveID) bool { return n.lives.Shed(id) },
 		Hub:  n.hub, Window: n.cfg.Live, Log: n.log, Metrics: n.metrics,
 	})

@@ -26,5 +26,9 @@ func (s *Server) refusesNewViewer(req *Request, a *Answer) bool {
 	}
 	id, _, _ := splitPath(req.Path)
 	stream, ok := s.hub.Stream(id)
-	return ok && s.capacity.AdmitLive(req.Query, stream) != nil
+	if !ok {
+		return false
+	}
+	viewer := relay.Newcomer{Video: id, BitRate: relay.BitRate(stream), From: req.From}
+	return s.capacity.AdmitNewcomer(req.Query, viewer) != nil
 }

@@ -14,7 +14,7 @@ func (s *Server) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.RawRe
 		return false
 	}
 	a := s.Answer(ctx, &Request{
-		Method: h.Method, Path: h.Path, Query: h.Query, AcceptEncoding: h.AcceptEncoding, Range: h.Range,
+		Method: h.Method, Path: h.Path, Query: h.Query, AcceptEncoding: h.AcceptEncoding, Range: h.Range, From: h.From,
 	})
 	if a.tryArchive {
 		return false

@@ -2,15 +2,17 @@ package hls
 
 import (
 	"net/http"
+	"net/netip"
 
 	"shoal/internal/network/httpd"
 )
 
 // ServeHTTP serves requests under Prefix from memory, or passes them to the archive.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
 	req := Request{
 		Method: r.Method, Path: r.URL.Path, Query: r.URL.RawQuery,
-		AcceptEncoding: headerValue(r.Header, "Accept-Encoding"), Secure: r.TLS != nil,
+		AcceptEncoding: headerValue(r.Header, "Accept-Encoding"), Secure: r.TLS != nil, From: from.Addr(),
 	}
 	if len(r.Header["If-Range"]) == 0 {
 		req.Range = headerValue(r.Header, "Range")

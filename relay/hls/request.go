@@ -3,6 +3,7 @@ package hls
 import (
 	"math"
 	"net/http"
+	"net/netip"
 	"strings"
 
 	"shoal/internal/live/m3u8"
@@ -35,7 +36,8 @@ type Request struct {
 	// 13.1.5).
 	AcceptEncoding string
 	Range          string
-	Secure         bool // received over TLS
+	Secure         bool       // received over TLS
+	From           netip.Addr // the client; the zero value if it is unknown
 }
 
 // target is a parsed request whose resource has not been looked up yet.

@@ -41,6 +41,7 @@ type client struct {
 	// A new report is capped at feed.announcedBytes minus creditedBytes.
 	creditedBytes int64
 	lastUsedAt    time.Time // for a relay, when it last had children
+	cannotUpload  bool      // its latest report offered no slots
 }
 
 func newClient(sw *swarm, conn socket, loc location, stunURI string) *client {

@@ -25,6 +25,7 @@ type swarm struct {
 	tasks          chan func()
 	savedBitrate   atomic.Int64
 	unservedCopies atomic.Int64 // see Need.Copies
+	census         atomic.Pointer[Census]
 
 	// The remaining fields are owned by the goroutine that calls run.
 	started    time.Time
@@ -66,6 +67,7 @@ func (sw *swarm) run() {
 			sw.refresh()
 			sw.sendRoutes()
 			sw.reviewRelays()
+			sw.takeCensus()
 		case <-measureTick:
 			sw.savedBitrate.Store(sw.savedBytes * 8 / int64(rateInterval/time.Second))
 			sw.savedBytes = 0
@@ -148,6 +150,7 @@ func (sw *swarm) handle(c *client, r wire.Request) {
 	case sw.clients[c.id] == nil: // the swarm stopped while the peer was joining
 	case r.Report != nil:
 		planner.Report(c.id, *r.Report)
+		c.cannotUpload = r.Report.Slots == 0
 		saved := min(int64(r.Report.Received), sw.feed.announcedBytes-c.creditedBytes)
 		c.creditedBytes += saved
 		sw.savedBytes += saved

@@ -3,6 +3,7 @@ package vod
 import (
 	"context"
 	"net/http"
+	"net/netip"
 	"strings"
 
 	"shoal/internal/media"
@@ -33,16 +34,20 @@ func (s *Server) BitRate(uuid string) int64 {
 // admitNewViewer returns relay.ErrFull for a request that starts playback or a download on a full
 // node. A request forwarded by another node has already been admitted by that node.
 func (s *Server) admitNewViewer(r *http.Request, res *resource) error {
-	if s.capacity.Reserve == nil || r.Method != http.MethodGet || forward.IsForwarded(r) {
+	if r.Method != http.MethodGet || forward.IsForwarded(r) {
 		return nil
 	}
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	viewer := relay.Newcomer{Video: media.LiveID(res.uuid), From: from.Addr()}
 	ranges := r.Header.Get("Range")
 	switch fromStart := ranges == "" || strings.HasPrefix(ranges, "bytes=0-"); {
 	case res.kind == masterKind, res.kind == downloadKind && fromStart:
-		return s.capacity.Admit(r.URL.RawQuery, s.BitRate(res.uuid))
+		viewer.BitRate = s.BitRate(res.uuid)
+		return s.capacity.AdmitNewcomer(r.URL.RawQuery, viewer)
 	case res.kind == rewindMasterKind:
 		if stream, ok := s.hub.Stream(media.LiveID(res.uuid)); ok {
-			return s.capacity.AdmitLive(r.URL.RawQuery, stream)
+			viewer.BitRate = relay.BitRate(stream)
+			return s.capacity.AdmitNewcomer(r.URL.RawQuery, viewer)
 		}
 	}
 	return nil

@@ -100,7 +100,7 @@ func New(o Options) (*Server, error) {
 	s.forwarded = f.Counter("shoal_tracker_passed_total", "WebRTC offers and answers relayed between viewers.")
 	s.refused = f.Counter("shoal_tracker_refused_total", "Connections and messages rejected as invalid or over a limit.")
 	f.GaugeFunc("shoal_tracker_sockets", "Players connected to this node's tracker.",
-		func() float64 { return float64(s.clientCount()) })
+		func() float64 { return float64(s.Sockets()) })
 	f.GaugeFunc("shoal_tracker_peers", "Peers in all swarms hosted on this node.", func() float64 {
 		s.swarmsMu.Lock()
 		defer s.swarmsMu.Unlock()
@@ -110,7 +110,8 @@ func New(o Options) (*Server, error) {
 	return s, f.Err()
 }
 
-func (s *Server) clientCount() int {
+// Sockets returns the number of players connected to this node.
+func (s *Server) Sockets() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.clients)
@@ -127,7 +128,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case s.Mode() == Off:
 		httpd.WriteError(w, errDisabled)
 		return
-	case s.clientCount() >= maxSockets:
+	case s.Sockets() >= maxSockets:
 		s.refused.Inc()
 		httpd.WriteError(w, errTooManyPlayers)
 		return

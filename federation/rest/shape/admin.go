@@ -14,7 +14,7 @@ type Settings struct {
 	Replays     ReplayLimits   `json:"replays" rule:"required"`
 	Users       UserSettings   `json:"users" rule:"required"`
 	Follows     FollowSettings `json:"follows" rule:"required"`
-	Sharing     string         `json:"sharing" rule:"required" enum:"off,local,on" doc:"Peer-to-peer sharing between viewers: disabled, within the same network, or between all viewers."`
+	Sharing     string         `json:"sharing" rule:"required" enum:"off,local,on,auto" doc:"Peer-to-peer sharing between viewers: disabled, within the same network, between all viewers, or between those who agree once the Internet line is filling."`
 }
 
 // FollowSettings control how follow requests from remote instances are handled.

@@ -17,7 +17,7 @@ type Node struct {
 	SetUp    bool      `json:"setUp" doc:"Whether the initial setup is complete."`
 	Avatar   string    `json:"avatar,omitempty" doc:"Path of the instance's avatar."`
 	Banner   string    `json:"banner,omitempty" doc:"Path of the instance's banner."`
-	Sharing  string    `json:"sharing,omitempty" enum:"local,on" doc:"Scope of peer-to-peer sharing: the same network or all viewers. Peers can see each other's IP addresses."`
+	Sharing  string    `json:"sharing,omitempty" enum:"local,on,auto" doc:"Scope of peer-to-peer sharing: the same network, all viewers, or those who agree once the Internet line is filling. Peers can see each other's IP addresses."`
 	Encoder  []Encoder `json:"encoder,omitempty" doc:"Encoder settings, including stream keys. Present only in demo mode."`
 	Host     string    `json:"host,omitempty" doc:"The instance's federation hostname; absent if federation is disabled."`
 	Hosts    []string  `json:"hosts,omitempty" doc:"Addresses at which other devices can reach the server. Present only for requests from the server itself."`
@@ -62,6 +62,7 @@ type Live struct {
 	Viewers      int        `json:"viewers"`
 	Views        int64      `json:"views"`
 	Full         bool       `json:"full,omitempty" doc:"Whether this node has no room for another viewer. Not set in lists."`
+	Line         string     `json:"line,omitempty" enum:"filling,sharing" doc:"Set while viewers on the Internet are asked to share: sharing once some do. When it changes, so may mesh, swarm and full."`
 	Uploaded     bool       `json:"uploaded,omitempty" doc:"Whether the video was uploaded rather than streamed. Not set in lists."`
 	Host         string     `json:"host,omitempty" doc:"Origin hostname of a remote video. Its playlists are absolute URLs on that instance."`
 	URL          string     `json:"url,omitempty" doc:"URL of a remote video's page on its origin instance."`
@@ -152,6 +153,9 @@ type Download struct {
 type Mesh struct {
 	URL       string `json:"url" doc:"Path of the mesh WebSocket. Append a slash and the rendition."`
 	Preferred bool   `json:"preferred" doc:"Whether to join unless the viewer has chosen otherwise."`
+	Ask       bool   `json:"ask,omitempty" doc:"The line is filling. Ask the viewer, and join only after they agree."`
+	Full      bool   `json:"full,omitempty" doc:"There is no room even for a newcomer who agrees. Otherwise such a newcomer adds share=1 to the playlist's URL."`
+	Prefill   bool   `json:"prefill,omitempty" doc:"Fill the buffer from peers instead of the node."`
 }
 
 // Swarm describes how viewers share a replay peer to peer, using the p2p-media-loader library.
@@ -161,6 +165,8 @@ type Swarm struct {
 	HashesURL  string `json:"hashesUrl" doc:"Path of the segments' SHA-256 hashes."`
 	STUN       string `json:"stun,omitempty" doc:"URI of the node's STUN server."`
 	Preferred  bool   `json:"preferred" doc:"Whether to join unless the viewer has chosen otherwise."`
+	Ask        bool   `json:"ask,omitempty" doc:"The line is filling. Ask the viewer, and join only after they agree."`
+	Full       bool   `json:"full,omitempty" doc:"There is no room even for a newcomer who agrees. Otherwise such a newcomer adds share=1 to the playlist's URL."`
 }
 
 // ChannelRef is the summary of a channel or account.
@@ -278,7 +284,7 @@ type SetUp struct {
 	Channel      *SetUpChannel `json:"channel"`
 	Password     *string       `json:"password" rule:"min=6,max=255" doc:"A new password for the administrator who runs the setup."`
 	Replays      bool          `json:"replays" doc:"Whether to save replays of live streams."`
-	Sharing      *string       `json:"sharing" enum:"off,local,on" doc:"Peer-to-peer sharing between viewers. Unchanged if omitted."`
+	Sharing      *string       `json:"sharing" enum:"off,local,on,auto" doc:"Peer-to-peer sharing between viewers. Unchanged if omitted."`
 	Events       bool          `json:"events" doc:"Remove the limits on simultaneous streams, so that only the node's capacity limits an event's rooms."`
 }
 

@@ -13,19 +13,21 @@ const uplinkSetting = "uplink"
 // Uplink is the instance-wide setting for a node's upload bandwidth budget. It applies to each node
 // that has no budget in its configuration file.
 type Uplink struct {
-	BitRate int64 `json:"bitRate" rule:"required,min=100000,max=1000000000000" doc:"In bit/s."`
+	BitRate      int64 `json:"bitRate" rule:"required,min=100000,max=1000000000000" doc:"In bit/s."`
+	InternetOnly bool  `json:"internetOnly,omitempty" doc:"The bit rate is the speed of the Internet line. Viewers on the local network are neither counted nor refused."`
 }
 
 // Report describes one node's budgets and their use.
 type Report struct {
-	Node             string  `json:"node" doc:"The node's name; empty outside a cluster."`
-	Full             bool    `json:"full" doc:"Whether new viewers are refused."`
-	MemoryBudget     int64   `json:"memoryBudget" doc:"In bytes."`
-	MemoryUsed       int64   `json:"memoryUsed" doc:"In bytes."`
-	UplinkBudget     int64   `json:"uplinkBudget" doc:"In bit/s; 0 if there is none."`
-	UplinkUsed       int64   `json:"uplinkUsed" doc:"In bit/s, over the last 10 seconds."`
-	UplinkConfigured bool    `json:"uplinkConfigured" doc:"Whether the node's configuration overrides the instance's setting."`
-	Window           float64 `json:"window" doc:"The longest live window that the memory budget allows, in seconds."`
+	Node             string     `json:"node" doc:"The node's name; empty outside a cluster."`
+	Full             bool       `json:"full" doc:"Whether new viewers are refused."`
+	MemoryBudget     int64      `json:"memoryBudget" doc:"In bytes."`
+	MemoryUsed       int64      `json:"memoryUsed" doc:"In bytes."`
+	UplinkBudget     int64      `json:"uplinkBudget" doc:"In bit/s; 0 if there is none."`
+	UplinkUsed       int64      `json:"uplinkUsed" doc:"In bit/s, over the last 10 seconds."`
+	UplinkConfigured bool       `json:"uplinkConfigured" doc:"Whether the node's configuration overrides the instance's setting."`
+	Window           float64    `json:"window" doc:"The longest live window that the memory budget allows, in seconds."`
+	Line             LineStatus `json:"line" doc:"The node's Internet line."`
 }
 
 // UplinkBudget implements Options.Uplink. A positive budget from the node's configuration takes
@@ -36,10 +38,22 @@ func UplinkBudget(configured int64, settings *siteconfig.Store) func(context.Con
 		if configured > 0 {
 			return configured
 		}
-		if u, _ := stored(ctx); u != nil { // a failed read must not refuse viewers
+		if u, _ := stored(ctx); u != nil && !u.InternetOnly { // a failed read must not refuse viewers
 			return u.BitRate
 		}
 		return 0
+	}
+}
+
+// LineSpeed is like UplinkBudget, for LineSample.Entered.
+func LineSpeed(configured int64, settings *siteconfig.Store) func(context.Context) int64 {
+	stored := siteconfig.Cached[Uplink](settings, uplinkSetting)
+	return func(ctx context.Context) int64 {
+		u, _ := stored(ctx) // a failed read must not refuse viewers
+		if configured > 0 || u == nil || !u.InternetOnly {
+			return 0
+		}
+		return u.BitRate
 	}
 }
 
@@ -61,7 +75,7 @@ func (r Routes) Operations() []api.Operation {
 			s := r.Limiter.Status()
 			return Report{
 				Node: r.NodeName(), Full: s.Full, Window: s.Window.Seconds(), MemoryBudget: s.MemoryBudget, MemoryUsed: s.MemoryUsed,
-				UplinkBudget: s.UplinkBudget, UplinkUsed: s.UplinkUsed, UplinkConfigured: r.UplinkConfigured,
+				UplinkBudget: s.UplinkBudget, UplinkUsed: s.UplinkUsed, UplinkConfigured: r.UplinkConfigured, Line: s.Line,
 			}, nil
 		},
 	}.Operations()...)

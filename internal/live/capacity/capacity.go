@@ -31,6 +31,9 @@ type Options struct {
 	Memory int64 // budget in bytes
 	// Uplink returns the budget in bit/s, or 0 for none. It is called once a second.
 	Uplink func(context.Context) int64
+	// Line, if set, returns the state of the Internet line. It is called once a second, with the most
+	// that one viewer needs in bit/s.
+	Line func(ctx context.Context, viewerBitRate int64) LineSample
 	// InUse returns the bytes of memory in use. The default measures the process.
 	InUse func() int64
 	// Shed disconnects a stream's source, or returns false if the stream has no source on this
@@ -49,8 +52,10 @@ type Status struct {
 	UplinkBudget, UplinkUsed int64 // the budget is 0 if there is none
 	// Window is the longest that a live window may currently be.
 	Window time.Duration
-	// Full reports that a viewer of the stream with the highest bit rate would be refused.
+	// Full reports that a viewer of the stream with the highest bit rate would be refused, even on
+	// the local network.
 	Full bool
+	Line LineStatus
 }
 
 // Limiter decides whether a node has room. It is safe for concurrent use.
@@ -68,6 +73,7 @@ type Limiter struct {
 	status     Status
 	maxBitRate int64 // highest bit rate among the live streams
 	uplink     rateMeter
+	line       line
 	cpu        cpuBudget
 	starting   map[media.LiveID]time.Time // admitted streams, which may not be in the hub yet
 
@@ -83,7 +89,9 @@ func New(o Options) *Limiter {
 		o: o, warnLimiter: rate.Sometimes{Interval: time.Minute}, starting: map[media.LiveID]time.Time{},
 		firstSeen: map[media.LiveID]time.Time{}, shedStreams: map[media.LiveID]shedStream{},
 		status: Status{MemoryBudget: o.Memory, Window: o.Window.Window}, cpu: newCPUBudget(),
+		uplink: rateMeter{span: meterSamples}, line: newLine(),
 	}
+	l.downloads.meter.span = meterSamples
 	l.downloads.pacer = rate.NewLimiter(rate.Inf, downloadBurstBytes)
 	l.registerMetrics()
 	return l
@@ -109,6 +117,7 @@ func (l *Limiter) sample(ctx context.Context) {
 	}
 	l.shrinkUnused(overBudget)
 	l.o.Hub.LimitWindows(window)
+	line := l.readLine(ctx)
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -123,6 +132,17 @@ func (l *Limiter) sample(ctx context.Context) {
 	l.status.MemoryUsed, l.status.Window = used, window
 	l.status.UplinkBudget, l.status.UplinkUsed = uplink, l.uplink.rate
 	l.updateDownloadRate()
+	l.sampleLine(line, now)
+}
+
+func (l *Limiter) readLine(ctx context.Context) LineSample {
+	if l.o.Line == nil {
+		return LineSample{}
+	}
+	l.mu.Lock()
+	bitRate := l.viewerBitRate()
+	l.mu.Unlock()
+	return l.o.Line(ctx, bitRate)
 }
 
 // Status returns the latest sample.
@@ -130,24 +150,29 @@ func (l *Limiter) Status() Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.status
-	s.Full = l.exhaustedBudget(l.maxBitRate) != ""
+	s.Full = l.exhaustedBudget(Viewer{BitRate: l.maxBitRate}) != ""
+	s.Line = l.lineStatus()
 	return s
 }
 
-// CanAdmitViewer reports whether AdmitViewer would admit a viewer now. It reserves nothing.
-func (l *Limiter) CanAdmitViewer(bitRate int64) bool {
+// IsFullFor reports whether a newcomer should wait instead of calling AdmitViewer. The line is not
+// full before it is filling, because only a refusal shows that more viewers want to watch.
+func (l *Limiter) IsFullFor(v Viewer) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.exhaustedBudget(bitRate) == ""
+	budget := l.exhaustedBudget(v)
+	return budget != "" && (budget != "line" || l.line.filling)
 }
 
-// AdmitViewer reports whether there is room for a new viewer with the given bit rate in bit/s. If
-// so, it reserves that bandwidth.
-func (l *Limiter) AdmitViewer(bitRate int64) bool {
+// AdmitViewer reports whether there is room for a new viewer. If so, it reserves that bandwidth.
+func (l *Limiter) AdmitViewer(v Viewer) bool {
 	l.mu.Lock()
-	budget := l.exhaustedBudget(bitRate)
-	if budget == "" {
-		l.uplink.reserve(bitRate)
+	budget := l.exhaustedBudget(v)
+	switch budget {
+	case "":
+		l.reserve(v)
+	case "line":
+		l.startFilling(time.Now())
 	}
 	l.mu.Unlock()
 	if budget != "" {
@@ -156,13 +181,26 @@ func (l *Limiter) AdmitViewer(bitRate int64) bool {
 	return budget == ""
 }
 
-// exhaustedBudget names the budget that has no room for bitRate, or returns "". The caller holds
+// reserve sets a viewer's bandwidth aside until it shows in the meters. The caller holds mu.
+func (l *Limiter) reserve(v Viewer) {
+	l.uplink.reserve(v.cost())
+	if v.Outside {
+		l.line.sustained.reserve(v.cost())
+		l.line.bitRate = v.BitRate
+	}
+}
+
+// exhaustedBudget names the budget that has no room for a viewer, or returns "". The caller holds
 // mu.
-func (l *Limiter) exhaustedBudget(bitRate int64) string {
+func (l *Limiter) exhaustedBudget(v Viewer) string {
 	switch s := &l.status; {
 	case s.MemoryUsed >= s.MemoryBudget/100*fullPercent:
 		return "memory"
-	case s.UplinkBudget > 0 && l.committedRate()+bitRate > s.UplinkBudget:
+	case l.isLimitedByLine(v):
+		if !l.fitsLine(v) {
+			return "line"
+		}
+	case s.UplinkBudget > 0 && l.committedRate()+v.BitRate > s.UplinkBudget:
 		return "uplink"
 	}
 	return ""

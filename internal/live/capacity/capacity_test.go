@@ -226,7 +226,7 @@ func TestFullMemory(t *testing.T) {
 			room  bool
 		}{{79 * mb, true}, {80 * mb, false}, {50 * mb, true}} {
 			n.inUse = tt.inUse
-			if n.run(1); n.AdmitViewer(mbit) != tt.room || n.AdmitStream("new") != tt.room || n.Status().Full == tt.room {
+			if n.run(1); n.AdmitViewer(Viewer{BitRate: mbit}) != tt.room || n.AdmitStream("new") != tt.room || n.Status().Full == tt.room {
 				t.Errorf("%d MB in use: want room = %v", tt.inUse/mb, tt.room)
 			}
 		}
@@ -240,7 +240,7 @@ func TestUplinkAdmitsWhatFits(t *testing.T) {
 			n.publish("stage", 2*mbit)
 			for range 90 {
 				for range perSecond {
-					if n.AdmitViewer(2 * mbit) {
+					if n.AdmitViewer(Viewer{BitRate: 2 * mbit}) {
 						n.sending += 2 * mbit
 					}
 				}
@@ -250,7 +250,7 @@ func TestUplinkAdmitsWhatFits(t *testing.T) {
 				t.Errorf("%d arrivals a second: sending %d Mbit/s, %+v", perSecond, n.sending/mbit, n.Status())
 			}
 			n.sending -= 2 * mbit
-			if n.run(meterSamples); !n.AdmitViewer(2*mbit) || n.AdmitViewer(2*mbit) {
+			if n.run(meterSamples); !n.AdmitViewer(Viewer{BitRate: 2 * mbit}) || n.AdmitViewer(Viewer{BitRate: 2 * mbit}) {
 				t.Error("one viewer left, so exactly one must fit")
 			}
 		})

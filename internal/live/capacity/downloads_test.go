@@ -46,7 +46,7 @@ func TestDownloadYieldsToViewers(t *testing.T) {
 			n.sending = step.viewers * mbit
 			n.run(25)
 			download := (n.Status().UplinkUsed - n.sending + mbit/2) / mbit
-			if hasRoom := n.CanAdmitViewer(2 * mbit); download != step.download || hasRoom != step.hasRoom {
+			if hasRoom := !n.IsFullFor(Viewer{BitRate: 2 * mbit}); download != step.download || hasRoom != step.hasRoom {
 				t.Errorf("the download gets %d Mbit/s, room for a viewer: %v; want %+v", download, hasRoom, step)
 			}
 		}

@@ -6,12 +6,15 @@ import "time"
 // players fetch each segment in a burst.
 const meterSamples = 10
 
-// rateMeter measures the outgoing bit rate over the last meterSamples samples.
+// rateMeter measures the outgoing bit rate over the last span samples.
 //
 // A new viewer's traffic takes that many samples to show fully in the average, and a crowd can
 // arrive much faster. Each admitted viewer therefore reserves its bit rate, and the reservation
 // fades as the average takes over.
 type rateMeter struct {
+	span int // at most meterSamples
+	lag  int // samples for which a new viewer's traffic is not counted; at most meterSamples-span
+
 	rate     int64
 	samples  [meterSamples + 1]sample // newest first
 	reserved [meterSamples + 1]int64  // reserved bit rates, indexed by their age in samples
@@ -32,7 +35,7 @@ func (m *rateMeter) sample(bytes int64, now time.Time) {
 	copy(m.samples[1:], m.samples[:])
 	copy(m.reserved[1:], m.reserved[:])
 	m.samples[0], m.reserved[0] = sample{bytes, now}, 0
-	oldest := m.samples[meterSamples]
+	oldest := m.samples[m.span]
 	m.rate = int64(float64(bytes-oldest.bytes) * 8 / now.Sub(oldest.at).Seconds())
 }
 
@@ -43,7 +46,8 @@ func (m *rateMeter) reserve(bitRate int64) { m.reserved[0] += bitRate }
 func (m *rateMeter) expectedRate() int64 {
 	total := m.rate
 	for age, bitRate := range m.reserved {
-		total += bitRate * int64(meterSamples-age) / meterSamples
+		missing := min(max(0, m.span+m.lag-age), m.span) // samples without the viewer
+		total += bitRate * int64(missing) / int64(m.span)
 	}
 	return total
 }

@@ -14,7 +14,7 @@ func (l *Limiter) registerMetrics() {
 	gauge("shoal_capacity_window_seconds", "Longest live window that the memory budget allows.", func(s Status) float64 { return s.Window.Seconds() })
 	gauge("shoal_capacity_full", "1 while new viewers are refused.", func(s Status) float64 { return obs.OneIf(s.Full) })
 	l.refused = f.CounterVec("shoal_capacity_refused_total", "Viewers and streams refused, by the budget that was exhausted.", "what", "budget")
-	for _, labels := range [][]string{{"viewer", "memory"}, {"viewer", "uplink"}, {"stream", "memory"}} {
+	for _, labels := range [][]string{{"viewer", "memory"}, {"viewer", "uplink"}, {"viewer", "line"}, {"stream", "memory"}} {
 		l.refused.WithLabelValues(labels...)
 	}
 }

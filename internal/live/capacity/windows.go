@@ -129,7 +129,7 @@ func (l *Limiter) reserveStream(id media.LiveID, usage hubUsage) bool {
 			return false
 		}
 	}
-	if l.exhaustedBudget(0) == "memory" {
+	if l.exhaustedBudget(Viewer{}) == "memory" {
 		return false
 	}
 	l.starting[id] = time.Now()

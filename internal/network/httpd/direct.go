@@ -3,6 +3,7 @@ package httpd
 import (
 	"context"
 	"net"
+	"net/netip"
 )
 
 // Direct is a fast path for the most frequent requests, live playlists and parts. It bypasses
@@ -27,7 +28,8 @@ type Head struct {
 	Path           string
 	Query          string
 	AcceptEncoding string
-	Range          string // empty if the request has an If-Range header
+	Range          string     // empty if the request has an If-Range header
+	From           netip.Addr // the peer, which may be a proxy
 }
 
 // RawResponse is a response in wire format.

@@ -295,6 +295,9 @@ func (c *fastConn) respond(r *plainRequest) (handled bool, err error) {
 	f.metrics.inFlight.Inc()
 	defer f.metrics.inFlight.Dec()
 	raw.Status, raw.Fields, raw.Body, raw.Size = 0, raw.Fields[:0], raw.Body[:0], 0
+	if peer, ok := c.Conn.RemoteAddr().(*net.TCPAddr); ok {
+		r.From = peer.AddrPort().Addr()
+	}
 	if !c.route.AnswerDirect(f.ctx, &r.Head, raw) {
 		clear(raw.Body)
 		return false, nil

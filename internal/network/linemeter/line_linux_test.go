@@ -32,7 +32,7 @@ type audience struct {
 
 func newAudience(t *testing.T, bitRate int, lineRate int64) *audience {
 	a := &audience{
-		Meter:   New(func(netip.Addr) bool { return false }),
+		Meter:   New(func(netip.Addr) (outside, known bool) { return false, false }),
 		t:       t,
 		ctx:     t.Context(),
 		network: testnet.NewInternet(t, 1),

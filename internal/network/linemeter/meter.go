@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"shoal/internal/sys/retry"
@@ -22,7 +23,7 @@ const (
 	minInterval       = 100 * time.Millisecond
 	maxInterval       = time.Second
 	intervalPerSocket = time.Millisecond
-	// Warmup is how long a new connection's bytes are left out of Reading.Delivered. They are a page
+	// Warmup is how long a new connection's bytes are left out of Reading.Sustained. They are a page
 	// or a backlog, which do not recur.
 	Warmup = 2 * time.Second
 )
@@ -33,18 +34,21 @@ type Reading struct {
 	Speed int64
 	// Delivered is the total number of bytes that outside viewers have acknowledged.
 	Delivered int64
+	// Sustained is the part of Delivered that is not due to downloads or new connections.
+	Sustained int64
 	// Congested reports that most outside viewers are falling behind.
 	Congested bool
 }
 
 // Meter watches connections. It is safe for concurrent use.
 type Meter struct {
-	isOwn func(netip.Addr) bool
-	wake  chan struct{}
+	locate        Locator
+	viewerBitRate atomic.Int64
+	wake          chan struct{}
 
 	mu      sync.Mutex
 	added   []*socket
-	links   map[netip.Prefix]bool // the IPv6 networks on which the node has accepted connections
+	links   map[netip.Prefix]bool // the node's own networks, as seen in accepted connections
 	reading Reading
 
 	// Owned by Run.
@@ -52,20 +56,25 @@ type Meter struct {
 	estimator estimator
 }
 
-// New returns a Meter. Call Run to keep it up to date. isOwn reports whether a public address is the
-// line's own, from which some routers make local viewers appear to come.
-func New(isOwn func(netip.Addr) bool) *Meter {
+// Locator reports whether a client is outside, if it knows the router better than the address tells.
+type Locator func(netip.Addr) (outside, known bool)
+
+// New returns a Meter. Call Run to keep it up to date.
+func New(locate Locator) *Meter {
 	return &Meter{
-		isOwn: isOwn,
-		wake:  make(chan struct{}, 1),
-		links: map[netip.Prefix]bool{},
+		locate: locate,
+		wake:   make(chan struct{}, 1),
+		links:  map[netip.Prefix]bool{},
 	}
 }
 
 // IsOutside reports whether traffic to an address crosses the line.
 func (m *Meter) IsOutside(addr netip.Addr) bool {
 	addr = addr.Unmap()
-	if !addr.IsGlobalUnicast() || addr.IsPrivate() || m.isOwn(addr) {
+	if outside, known := m.locate(addr); known {
+		return outside
+	}
+	if !addr.IsGlobalUnicast() || addr.IsPrivate() {
 		return false
 	}
 	m.mu.Lock()
@@ -79,16 +88,29 @@ func networkOf(addr netip.Addr) netip.Prefix {
 	return netip.PrefixFrom(addr, min(64, addr.BitLen())).Masked()
 }
 
+// viewerOf returns a key that is the same for connections that may share a slow link of their own.
+// A private address belongs to a router that hides its clients, so each connection counts there.
+func viewerOf(peer netip.AddrPort) netip.AddrPort {
+	if peer.Addr().Unmap().IsPrivate() {
+		return peer
+	}
+	return netip.AddrPortFrom(networkOf(peer.Addr()).Addr(), 0)
+}
+
+// SetViewerBitRate sets the most that one viewer needs, in bit/s. Beyond it, a connection is taken
+// for a download. With 0, none is.
+func (m *Meter) SetViewerBitRate(bitRate int64) { m.viewerBitRate.Store(bitRate) }
+
 // Watch measures an accepted connection until it is closed, if its peer is outside.
 func (m *Meter) Watch(c *net.TCPConn) {
 	local := networkOf(c.LocalAddr().(*net.TCPAddr).AddrPort().Addr())
-	peer := c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr()
-	if local.Addr().Is6() || local == networkOf(peer) {
+	peer := c.RemoteAddr().(*net.TCPAddr).AddrPort()
+	if local.Addr().Is6() || local == networkOf(peer.Addr()) {
 		m.mu.Lock()
 		m.links[local] = true
 		m.mu.Unlock()
 	}
-	if !m.IsOutside(peer) {
+	if !m.IsOutside(peer.Addr()) {
 		return
 	}
 	raw, err := c.SyscallConn()
@@ -96,7 +118,7 @@ func (m *Meter) Watch(c *net.TCPConn) {
 		return // the connection is closed already
 	}
 	m.mu.Lock()
-	m.added = append(m.added, &socket{raw: raw, network: networkOf(peer), openedAt: time.Now()})
+	m.added = append(m.added, &socket{raw: raw, viewer: viewerOf(peer), openedAt: time.Now()})
 	m.mu.Unlock()
 	retry.Wake(m.wake)
 }
@@ -130,8 +152,8 @@ func (m *Meter) sample(now time.Time) {
 	m.added = nil
 	m.mu.Unlock()
 
-	var total, settled int64
-	viewers := map[netip.Prefix]condition{}
+	var total, sustained int64
+	viewers := map[netip.AddrPort]condition{}
 	m.sockets = slices.DeleteFunc(m.sockets, func(s *socket) bool {
 		info, ok := readInfo(s.raw)
 		if !ok {
@@ -139,11 +161,9 @@ func (m *Meter) sample(now time.Time) {
 		}
 		delivered, c := s.update(info, now)
 		total += delivered
-		if now.Sub(s.openedAt) > Warmup {
-			settled += delivered
-		}
+		sustained += s.sustain(delivered, m.viewerBitRate.Load(), now)
 		if c != idle {
-			viewers[s.network] = max(viewers[s.network], c)
+			viewers[s.viewer] = max(viewers[s.viewer], c)
 		}
 		return false
 	})
@@ -153,5 +173,6 @@ func (m *Meter) sample(now time.Time) {
 	defer m.mu.Unlock()
 	m.reading.Speed = m.estimator.speed()
 	m.reading.Congested = m.estimator.isCongested(now)
-	m.reading.Delivered += settled
+	m.reading.Delivered += total
+	m.reading.Sustained += sustained
 }

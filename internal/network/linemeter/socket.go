@@ -19,6 +19,10 @@ const (
 	// maxMarks bounds a connection's history. Older marks are enough to tell that it is behind.
 	maxMarks = 32
 
+	// A connection counts for at most allowance times a viewer's bit rate, averaged over maxCredit.
+	allowance = 1.25
+	maxCredit = 4 * time.Second
+
 	// minViewers is the number of networks that must agree, because two slow viewers are common.
 	minViewers = 3
 )
@@ -48,8 +52,11 @@ type mark struct {
 
 type socket struct {
 	raw      syscall.RawConn
-	network  netip.Prefix
+	viewer   netip.AddrPort // see viewerOf
 	openedAt time.Time
+
+	sampledAt time.Time
+	credit    float64 // bytes that may still count as sustained
 
 	delivered   int64
 	deliveredAt time.Time
@@ -84,18 +91,37 @@ func (s *socket) update(i info, now time.Time) (delivered int64, c condition) {
 	return delivered, flowing
 }
 
-// commonCondition returns the worst condition that three quarters of the viewers have reached.
-func commonCondition(viewers map[netip.Prefix]condition) condition {
+// sustain returns the part of some delivered bytes that a viewer with the given bit rate needs. A
+// download takes whatever is free, but yields to a newcomer.
+func (s *socket) sustain(bytes, bitRate int64, now time.Time) int64 {
+	elapsed := now.Sub(s.sampledAt)
+	s.sampledAt = now
+	switch {
+	case now.Sub(s.openedAt) <= Warmup:
+		return 0
+	case bitRate == 0:
+		return bytes
+	}
+	allowedRate := allowance * float64(bitRate) / 8
+	s.credit = min(s.credit+allowedRate*elapsed.Seconds(), allowedRate*maxCredit.Seconds())
+	bytes = min(bytes, int64(s.credit))
+	s.credit -= float64(bytes)
+	return bytes
+}
+
+// commonCondition returns queued if the data of three quarters of the viewers is waiting. It returns
+// behind if a quarter are also behind, because TCP shares a full line unevenly.
+func commonCondition(viewers map[netip.AddrPort]condition) condition {
 	var counts [behind + 1]int
 	for _, c := range viewers {
 		counts[c]++
 	}
-	affected := 0
-	for c := behind; c > flowing; c-- {
-		affected += counts[c]
-		if affected >= minViewers && 4*affected >= 3*len(viewers) {
-			return c
-		}
+	waiting := counts[queued] + counts[behind]
+	switch {
+	case waiting < minViewers || 4*waiting < 3*len(viewers):
+		return flowing
+	case counts[behind] < 2 || 4*counts[behind] < len(viewers):
+		return queued
 	}
-	return flowing
+	return behind
 }

@@ -55,7 +55,8 @@ type TCP struct {
 	pool  pool
 	held  chan *conn // see Divert
 
-	filter atomic.Pointer[func(netip.Addr) bool] // see Refuse
+	filter  atomic.Pointer[func(netip.Addr) bool] // see Refuse
+	observe atomic.Pointer[func(*net.TCPConn)]    // see Observe
 
 	open                       prometheus.Gauge
 	accepted, refused, evicted prometheus.Counter
@@ -127,9 +128,15 @@ func (l *TCP) accept() (*conn, error) {
 			_ = accepted.Close()
 			continue
 		}
+		if observe := l.observe.Load(); observe != nil {
+			(*observe)(accepted.TCPConn)
+		}
 		return accepted, nil
 	}
 }
+
+// Observe makes the listener call f with each connection that it accepts. f must not block.
+func (l *TCP) Observe(f func(*net.TCPConn)) { l.observe.Store(&f) }
 
 // EvictIdle makes the listener close an idle connection to make room for a new connection. This
 // happens when the listener is at its limit, or when the connecting client already has perClient

@@ -1,0 +1,169 @@
+package capacity
+
+import (
+	"time"
+
+	"shoal/internal/network/linemeter"
+)
+
+const (
+	// lineSamples is shorter than meterSamples, so that the room that sharing makes is used soon.
+	lineSamples = 4
+	// Push viewers may use pushPercent of the line. The rest is for keyframes and pages.
+	pushPercent = 95
+	// The line is filling after it has been that full for fillDelay, which outlasts a page's download.
+	fillDelay = 6 * time.Second
+	// It is calm again once push would have needed less than calmPercent for calmDelay.
+	calmPercent = 70
+	calmDelay   = 30 * time.Second
+	// A viewer who is fed by others needs 1/fedDivisor of a copy, for signaling and repairs.
+	fedDivisor = 8
+)
+
+// Sharing describes whether a newcomer passes the video on, and receives it, peer to peer.
+type Sharing uint8
+
+// The kinds of newcomers.
+const (
+	CannotShare Sharing = iota
+	MayShare            // has not agreed, and must leave room for those who do
+	Seeds               // has agreed, and needs a copy from the node
+	IsFed               // has agreed, and other viewers can supply the stream
+)
+
+// Viewer describes a newcomer.
+type Viewer struct {
+	BitRate int64 // of the video, in bit/s
+	Outside bool  // is reached through the Internet line
+	Sharing Sharing
+}
+
+// cost returns the bit rate that the viewer takes from the node.
+func (v Viewer) cost() int64 {
+	if v.Sharing == IsFed {
+		return v.BitRate / fedDivisor
+	}
+	return v.BitRate
+}
+
+// LineSample is what is known about the node's Internet line. Rates are in bit/s.
+type LineSample struct {
+	linemeter.Reading
+	// Automatic is true if viewers are asked to share when the line is filling. Otherwise the
+	// measured speed refuses nobody.
+	Automatic bool
+	Entered   int64 // the speed according to the owner, or 0
+	Sharers   int   // viewers who are sharing
+}
+
+// LineStatus describes the node's Internet line.
+type LineStatus struct {
+	Speed     int64 `json:"speed" doc:"In bit/s; 0 if it is unknown."`
+	Measured  bool  `json:"measured" doc:"Whether the speed was measured rather than entered."`
+	Used      int64 `json:"used" doc:"In bit/s."`
+	Filling   bool  `json:"filling" doc:"Whether the line is too slow to send each viewer a copy."`
+	Congested bool  `json:"congested" doc:"Whether viewers on the Internet are falling behind."`
+}
+
+// line is the part of the uplink budget that concerns outside viewers. It is guarded by Limiter.mu.
+type line struct {
+	LineSample
+	all       rateMeter
+	sustained rateMeter
+	bitRate   int64 // of the latest outside newcomer's video
+
+	filling  bool
+	roomAt   time.Time // when the line last had room
+	neededAt time.Time // when sharing was last needed
+}
+
+func newLine() line {
+	return line{
+		all:       rateMeter{span: lineSamples},
+		sustained: rateMeter{span: lineSamples, lag: int(linemeter.Warmup / sampleInterval)},
+	}
+}
+
+// lineUsage returns the line's speed, which may be 0, and the part of it that a newcomer cannot have.
+func (l *Limiter) lineUsage() (speed, committed int64) {
+	switch {
+	case l.line.Entered > 0:
+		return l.line.Entered, l.line.sustained.expectedRate()
+	case l.status.UplinkBudget > 0:
+		return l.status.UplinkBudget, l.committedRate()
+	}
+	return l.line.Speed, l.line.sustained.expectedRate()
+}
+
+// isLimitedByLine reports whether the line decides about a newcomer, instead of the uplink budget.
+func (l *Limiter) isLimitedByLine(v Viewer) bool {
+	return v.Outside && (l.line.Automatic || l.line.Entered > 0)
+}
+
+// fitsLine reports whether a newcomer can be served without harm to the other viewers.
+func (l *Limiter) fitsLine(v Viewer) bool {
+	speed, committed := l.lineUsage()
+	needed := committed + v.cost()
+	switch {
+	case l.line.Congested:
+		return false
+	case speed == 0:
+		return true
+	case v.Sharing >= Seeds:
+		return needed <= speed
+	case v.Sharing == MayShare && l.line.filling:
+		needed += v.BitRate // the copy that feeds the mesh
+	}
+	return needed <= speed/100*pushPercent
+}
+
+// sampleLine records a sample, and decides whether the line is filling.
+func (l *Limiter) sampleLine(s LineSample, now time.Time) {
+	l.line.LineSample = s
+	l.line.all.sample(s.Delivered, now)
+	l.line.sustained.sample(s.Sustained, now)
+
+	speed, committed := l.lineUsage()
+	if speed == 0 || committed <= speed/100*pushPercent || l.line.roomAt.IsZero() {
+		l.line.roomAt = now
+	}
+	withoutSharing := max(committed, int64(s.Sharers)*l.viewerBitRate())
+	switch {
+	case s.Congested, now.Sub(l.line.roomAt) >= fillDelay:
+		l.line.filling = true
+		l.line.neededAt = now
+	case speed > 0 && withoutSharing >= speed/100*calmPercent:
+		l.line.neededAt = now
+	case now.Sub(l.line.neededAt) >= calmDelay:
+		l.line.filling = false
+	}
+}
+
+// startFilling is called when a newcomer has been refused.
+func (l *Limiter) startFilling(now time.Time) {
+	if !l.line.filling {
+		l.line.filling = true
+		l.line.neededAt = now
+	}
+}
+
+// viewerBitRate returns the most that one outside viewer is expected to need.
+func (l *Limiter) viewerBitRate() int64 { return max(l.maxBitRate, l.line.bitRate) }
+
+func (l *Limiter) lineStatus() LineStatus {
+	speed, _ := l.lineUsage()
+	s := LineStatus{
+		Speed:     speed,
+		Used:      l.line.all.rate,
+		Filling:   l.line.filling,
+		Congested: l.line.Congested,
+	}
+	switch {
+	case l.line.Entered > 0:
+	case l.status.UplinkBudget > 0:
+		s.Used = l.uplink.rate
+	default:
+		s.Measured = speed > 0
+	}
+	return s
+}

@@ -1,0 +1,132 @@
+package capacity
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+var (
+	hallViewer    = Viewer{BitRate: mbit}
+	privateViewer = Viewer{BitRate: mbit, Outside: true}
+	pushViewer    = Viewer{BitRate: mbit, Outside: true, Sharing: MayShare}
+	seedViewer    = Viewer{BitRate: mbit, Outside: true, Sharing: Seeds}
+	fedViewer     = Viewer{BitRate: mbit, Outside: true, Sharing: IsFed}
+)
+
+// testLine is a node whose measured line carries a little over five viewers.
+type testLine struct {
+	*testNode
+	state LineSample
+}
+
+func newTestLine(t *testing.T, uplink int64) *testLine {
+	n := &testLine{testNode: newTestNode(t, 1000*mb, uplink)}
+	n.state.Automatic = true
+	n.state.Speed = 5_100_000
+	n.o.Line = func(context.Context, int64) LineSample { return n.state }
+	n.carry(0, 1)
+	return n
+}
+
+// carry sends copies of the stream to outside viewers for some seconds.
+func (n *testLine) carry(copies float64, seconds int) {
+	bytes := int64(copies * mbit / 8)
+	for range seconds {
+		time.Sleep(time.Second)
+		n.state.Delivered += bytes
+		n.state.Sustained += bytes
+		n.Sent.Add(bytes)
+		n.sample(n.t.Context())
+	}
+}
+
+func (n *testLine) wantFilling(want bool, when string) {
+	n.t.Helper()
+	if got := n.Status().Line.Filling; got != want {
+		n.t.Fatalf("%s: filling = %t, want %t", when, got, want)
+	}
+}
+
+func (n *testLine) wantRoom(when string, want map[Viewer]bool) {
+	n.t.Helper()
+	for v, hasRoom := range want {
+		if n.IsFullFor(v) == hasRoom {
+			n.t.Errorf("%s: room for %+v = %t, want %t", when, v, !hasRoom, hasRoom)
+		}
+	}
+}
+
+func TestLineFillsAndCalms(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newTestLine(t, 0)
+		for viewers := range 4 {
+			if !n.AdmitViewer(pushViewer) {
+				t.Fatalf("refused after %d viewers", viewers)
+			}
+		}
+		n.carry(0, 2) // the connections are new
+		n.carry(4, 60)
+		n.wantFilling(false, "with four viewers")
+		n.wantRoom("before a refusal", map[Viewer]bool{pushViewer: true})
+
+		if n.AdmitViewer(pushViewer) {
+			t.Fatal("a fifth push viewer was admitted")
+		}
+		n.wantFilling(true, "after a refusal")
+		n.wantRoom("with four copies", map[Viewer]bool{pushViewer: false, privateViewer: false, seedViewer: true, hallViewer: true})
+		n.carry(4.5, 10)
+		n.wantRoom("with 4.5 copies", map[Viewer]bool{seedViewer: false, fedViewer: true})
+		n.carry(3, 5)
+		n.wantRoom("with three copies", map[Viewer]bool{pushViewer: false, privateViewer: true, seedViewer: true})
+
+		n.state.Sharers = 50
+		n.carry(1.5, 120)
+		n.wantFilling(true, "while fifty share")
+		n.wantRoom("while fifty share", map[Viewer]bool{pushViewer: true})
+		n.state.Sharers = 3
+		n.carry(1.5, 20)
+		n.wantFilling(true, "just after most have left")
+		n.carry(1.5, 15)
+		n.wantFilling(false, "with three viewers")
+	})
+}
+
+func TestCongestedLine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newTestLine(t, 0)
+		n.state.Congested = true
+		n.carry(1, 1)
+		n.wantFilling(true, "congested")
+		n.wantRoom("congested", map[Viewer]bool{privateViewer: false, fedViewer: false, hallViewer: true})
+		if n.Status().Full {
+			t.Error("the node is full for the hall")
+		}
+		n.state.Automatic = false
+		n.carry(5, 10)
+		n.wantRoom("with another sharing mode", map[Viewer]bool{privateViewer: true})
+	})
+}
+
+func TestEnteredSpeed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newTestLine(t, 0)
+		n.state.Entered = 10 * mbit
+		for range 100 {
+			n.AdmitViewer(hallViewer)
+		}
+		n.carry(8, 20)
+		n.wantFilling(false, "at 80% of the entered speed")
+		n.carry(10, 12)
+		n.wantFilling(true, "at the entered speed")
+		n.wantRoom("at the entered speed", map[Viewer]bool{privateViewer: false, hallViewer: true})
+
+		n = newTestLine(t, 3*mbit)
+		n.carry(2.5, 20)
+		if n.AdmitViewer(pushViewer) {
+			t.Error("a viewer was admitted beyond the uplink budget")
+		}
+		n.wantRoom("near the uplink budget", map[Viewer]bool{fedViewer: true, hallViewer: false})
+	})
+}
