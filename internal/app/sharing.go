@@ -39,7 +39,9 @@ type linePolicy struct {
 
 func (n *streams) newLinePolicy() *linePolicy {
 	p := &linePolicy{streams: n, entered: capacity.LineSpeed(n.cfg.Limits.Uplink, n.siteConfig), isOnInternet: hasPublicIPv4()}
-	p.meter = linemeter.New(func(netip.Addr) (outside, known bool) { return false, false })
+	p.meter = linemeter.New(func(client netip.Addr) (outside, known bool) {
+		return n.internet.IsOutsideAddr(client), n.internet.IsOpen()
+	})
 	n.http.plain.Observe(p.meter.Watch)
 	if n.http.secure != nil {
 		n.http.secure.Observe(p.meter.Watch)
@@ -65,6 +67,9 @@ func (p *linePolicy) isAutomatic() bool { return p.sharingSetting() == sharing.A
 func (p *linePolicy) stunReachable() bool {
 	if p.webrtc == nil {
 		return false
+	}
+	if p.internet.IsOpen() {
+		return p.internet.STUN().Forwarded
 	}
 	return p.isOnInternet || len(p.webrtc.Advertised()) > 0
 }
