@@ -40,6 +40,7 @@ type client struct {
 	// the bytes announced before the peer joined, plus the bytes accepted from its reports so far.
 	// A new report is capped at feed.announcedBytes minus creditedBytes.
 	creditedBytes int64
+	reportedAt    time.Time
 	lastUsedAt    time.Time // for a relay, when it last had children
 	cannotUpload  bool      // its latest report offered no slots
 }

@@ -111,6 +111,9 @@ func (f *fixture) read(conn *websocket.Conn) (u wire.Update) {
 func (f *fixture) wantClosed(conn *websocket.Conn, reason string) {
 	f.t.Helper()
 	_, data, err := conn.ReadMessage()
+	if string(data) == `{"route":[{},{},{}]}` { // a peer's first route
+		_, data, err = conn.ReadMessage()
+	}
 	if closed, ok := errors.AsType[*websocket.CloseError](err); !ok || !strings.Contains(closed.Text, reason) {
 		f.t.Errorf("got %s, %v; want a close frame with %q", data, err, reason)
 	}
@@ -174,6 +177,9 @@ func TestOneDescriptionPerAssignedLink(t *testing.T) {
 	signal := func(n int) {
 		_ = parent.WriteJSON(wire.Request{Signal: &wire.Signal{Peer: 2, SDP: fmt.Sprint("v=0\nm=application ", n)}})
 	}
+	if u := f.read(child); u.Route == nil || u.Route[0].Parent != 0 {
+		t.Fatalf("got %+v, want a first route without parents", u)
+	}
 	signal(1)
 	_ = parent.WriteJSON(wire.Request{Report: &wire.Report{Slots: 3}})
 	if u := f.read(child); u.Route == nil || u.Route[0].Parent != 1 {
@@ -187,6 +193,24 @@ func TestOneDescriptionPerAssignedLink(t *testing.T) {
 	}
 	if u := f.read(child); u.Route == nil || u.Route[0].Parent != 0 {
 		t.Fatalf("got %+v, want a route without parents", u)
+	}
+}
+
+func TestSilentParentLosesItsChildren(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, 0)
+	parent, child := f.join(), f.join()
+	f.read(child) // the first route
+	_ = parent.WriteJSON(wire.Request{Report: &wire.Report{Slots: 3}})
+	for _, want := range []wire.PeerID{1, 0} {
+		if u := f.read(child); u.Route == nil || u.Route[0].Parent != want {
+			t.Fatalf("got %+v, want parent %d", u, want)
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.peerCount != 2 {
+		t.Errorf("%d peers, want the silent parent to be connected still", f.peerCount)
 	}
 }
 

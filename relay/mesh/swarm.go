@@ -12,8 +12,12 @@ import (
 	"shoal/relay/mesh/wire"
 )
 
-// rateInterval is the period over which the saved bit rate is averaged.
-const rateInterval = 4 * time.Second
+const (
+	// rateInterval is the period over which the saved bit rate is averaged.
+	rateInterval = 4 * time.Second
+	// reportTimeout is how long a viewer's slots stay valid. Peers report every two seconds.
+	reportTimeout = 5 * time.Second
+)
 
 // swarm holds the peers of one rendition.
 type swarm struct {
@@ -65,6 +69,7 @@ func (sw *swarm) run() {
 			sw.refresh()
 		case <-planTick:
 			sw.refresh()
+			sw.expireSlots()
 			sw.sendRoutes()
 			sw.reviewRelays()
 			sw.takeCensus()
@@ -91,6 +96,17 @@ func (sw *swarm) refresh() {
 		message := encode(update)
 		for _, c := range sw.clients {
 			c.send(message)
+		}
+	}
+}
+
+// expireSlots takes the children from viewers who have stopped reporting. Such a viewer has probably
+// lost its line, and each new child would wait for it in vain until its socket times out.
+func (sw *swarm) expireSlots() {
+	now := time.Now()
+	for _, c := range sw.clients {
+		if !c.isRelay && now.Sub(c.reportedAt) > reportTimeout {
+			sw.planners[c.network].Report(c.id, wire.Report{})
 		}
 	}
 }
@@ -149,6 +165,7 @@ func (sw *swarm) handle(c *client, r wire.Request) {
 	switch planner := sw.planners[c.network]; {
 	case sw.clients[c.id] == nil: // the swarm stopped while the peer was joining
 	case r.Report != nil:
+		c.reportedAt = time.Now()
 		planner.Report(c.id, *r.Report)
 		c.cannotUpload = r.Report.Slots == 0
 		saved := min(int64(r.Report.Received), sw.feed.announcedBytes-c.creditedBytes)

@@ -43,6 +43,10 @@ type Push struct {
 	Wait bool
 	// OnFrame, if set, is called for each video frame that ReadMarks finds.
 	OnFrame func(stamp.Mark)
+	// OnData, if set, is called with everything that arrives. It must not keep the slice.
+	OnData func([]byte)
+	// Dial, if set, opens the WebSocket's connection.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 	mu           sync.Mutex
 	catalog      []byte
@@ -116,6 +120,9 @@ func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []by
 func (p *Push) Write(data []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.OnData != nil {
+		p.OnData(data)
+	}
 	if p.catalogReady != nil {
 		p.catalog = append(p.catalog, data...)
 		if len(p.live) == 0 && bytes.Contains(p.catalog, []byte(`"state":"live"`)) {
@@ -168,6 +175,7 @@ func (p *Push) readSocket(ctx context.Context, addr string, secure bool) error {
 func (p *Push) readWebSocket(ctx context.Context, subscribe func(sendFunc)) error {
 	const bufferSize = 32 << 10
 	d := websocket.Dialer{Subprotocols: []string{"qmux-01.moq-lite-05"}, TLSClientConfig: p.TLS, ReadBufferSize: bufferSize}
+	d.NetDialContext = p.Dial
 	ws, _, err := d.DialContext(ctx, p.URL, nil) //nolint:bodyclose // the body is in memory
 	if err != nil {
 		return err

@@ -35,6 +35,8 @@ type Options struct {
 	Playlist string
 	// Upload allows sending parts to other peers.
 	Upload bool
+	// AwaitParents skips the parts that are announced before other peers can supply them.
+	AwaitParents bool
 	// OnPart receives each verified part once, not necessarily in order. The sender's ID is zero if
 	// the part came from the node. OnPart must not block or modify data.
 	OnPart func(part wire.Part, data []byte, from wire.PeerID)
@@ -99,6 +101,9 @@ func run(ctx context.Context, node upstream, o Options, relay RelayOptions) erro
 	}
 	p.scheduler = scheduler.New(host)
 	p.scheduler.AllowUpload(o.Upload)
+	if o.AwaitParents {
+		p.scheduler.AwaitParents()
+	}
 	p.workers.Go(p.read)
 	p.loop()
 

@@ -18,6 +18,7 @@ const (
 type link struct {
 	id            wire.PeerID
 	createdAt     time.Duration
+	heardAt       time.Duration // when the last frame arrived
 	open          bool
 	strikes       int // consecutive parts that this parent has failed to push
 	wastedFrames  int
@@ -86,6 +87,7 @@ func (s *Scheduler) Receive(now time.Duration, from wire.PeerID, message []byte)
 	if l == nil {
 		return
 	}
+	l.heardAt = now
 	f, err := wire.ParseFrame(message)
 	if err != nil {
 		s.drop(l, wire.Malformed)

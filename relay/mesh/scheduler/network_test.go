@@ -199,6 +199,8 @@ func (p *simPeer) leave() {
 	timeout := time.Duration(p.id%2) * 20 * time.Second
 	if p.relay != nil {
 		timeout = 6 * time.Second // the idle timeout of its QUIC connection
+	} else {
+		p.after(5*time.Second, func() { p.planner.Report(p.id, wire.Report{}) }) // its slots expire
 	}
 	p.after(timeout, func() { p.planner.Leave(p.id) })
 }

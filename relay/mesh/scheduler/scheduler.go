@@ -33,6 +33,7 @@ const (
 
 	retentionPeriod = 4 * time.Second
 	connectTimeout  = 8 * time.Second
+	joinTimeout     = 4 * time.Second // see AwaitParents
 	reportInterval  = 2 * time.Second
 
 	never time.Duration = math.MaxInt64
@@ -66,6 +67,8 @@ type Scheduler struct {
 	links         []*link
 	linkIDs       []wire.PeerID // IDs of links, for fast search; a relay scans hundreds per frame
 	route         wire.Route
+	hasRoute      bool
+	joining       bool // see AwaitParents
 	banned        map[wire.PeerID]wire.Reason
 	upload        upload
 	receivedBytes int
@@ -78,6 +81,7 @@ type part struct {
 	announcedAt time.Duration
 	fetchAt     time.Duration // when to fetch it from the node if it is still missing
 	fetching    bool
+	skipped     bool  // announced while the peer was joining; accepted, but never requested
 	pullingFrom *link // the neighbor that has yet to answer a Pull for the part
 	parent      *link // the neighbor that is expected to push the part
 }
@@ -89,6 +93,21 @@ func New(host Host) *Scheduler {
 
 // AllowUpload sets whether parts may be sent to other peers. The default is false.
 func (s *Scheduler) AllowUpload(allow bool) { s.upload.allowed = allow }
+
+// AwaitParents makes a new peer skip the parts that are announced before the links to its parents are
+// open, instead of fetching them from the node. The peer starts later, but its arrival costs the
+// node no media. The wait ends after joinTimeout.
+func (s *Scheduler) AwaitParents() { s.joining = true }
+
+// hasParents reports whether the peer has a route, and an open link to each parent in it.
+func (s *Scheduler) hasParents() bool {
+	for _, position := range s.route {
+		if l := s.link(position.Parent); position.Parent != 0 && (l == nil || !l.open) {
+			return false
+		}
+	}
+	return s.hasRoute
+}
 
 // LimitSlots marks the peer as a relay and sets its maximum number of slots, in place of
 // wire.MaxSlots. A slot is one child in one tree. The relay offers all of its slots for as long as
@@ -103,7 +122,7 @@ func (s *Scheduler) LimitSlots(n int) {
 
 // SetRoute applies a route from the node, opening and closing links to match it.
 func (s *Scheduler) SetRoute(now time.Duration, route wire.Route) {
-	s.route = route
+	s.route, s.hasRoute = route, true
 	neighbors := route.Neighbors()
 	for _, l := range slices.Clone(s.links) {
 		if _, kept := slices.BinarySearch(neighbors, l.id); !kept {
@@ -124,11 +143,13 @@ func (s *Scheduler) SetRoute(now time.Duration, route wire.Route) {
 func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
 	s.parts, s.nextSeq = append(s.parts, part{Part: announced, announcedAt: now, fetchAt: now}), announced.Seq+1
 	p := &s.parts[len(s.parts)-1]
+	s.joining = s.joining && now < joinTimeout && !s.hasParents()
+	p.skipped = s.joining
 	position := s.position(p)
 	if position.Parent != 0 && slices.ContainsFunc(s.links, func(l *link) bool { return l.open }) {
 		p.fetchAt += fetchDelay + time.Duration(position.Depth)*hopDelay
 	}
-	if l := s.link(position.Parent); l != nil && l.open {
+	if l := s.link(position.Parent); l != nil && l.open && !p.skipped {
 		p.parent = l
 	}
 	if s.earlyParts > 0 {
@@ -191,7 +212,7 @@ func (s *Scheduler) checkParts(now time.Duration) {
 // dueAt returns when repair or checkParent may next have something to do.
 func (p *part) dueAt() time.Duration {
 	switch {
-	case p.data == nil && !p.fetching:
+	case p.data == nil && !p.fetching && !p.skipped:
 		return p.fetchAt - pullLead
 	case p.parent != nil:
 		return p.fetchAt + pushGrace
@@ -209,7 +230,10 @@ func (s *Scheduler) report(now time.Duration) {
 			s.drop(l, wire.Unreachable)
 		}
 		for i := range l.transfers {
-			if t := &l.transfers[i]; now-t.sentAt > s.upload.ackTimeout() {
+			// A child that has fallen silent has probably lost its line, which says nothing
+			// about this peer's uplink.
+			t := &l.transfers[i]
+			if l.heardAt-t.sentAt > s.upload.ackTimeout() {
 				s.upload.sample(now, t)
 			}
 		}
@@ -225,7 +249,7 @@ func (s *Scheduler) report(now time.Duration) {
 // repair requests an overdue part from one neighbor at a time, and finally from the node.
 func (s *Scheduler) repair(now time.Duration, p *part) {
 	switch {
-	case p.data != nil || p.fetching:
+	case p.data != nil || p.fetching || p.skipped:
 	case now >= p.fetchAt:
 		s.Hurry(p.Seq)
 	case now >= p.fetchAt-pullLead && (p.pullingFrom == nil || !p.pullingFrom.open):

@@ -93,6 +93,8 @@ func apply(t *testing.T, s *Scheduler, input string) {
 		s.Opened(wire.PeerID(a))
 	case "close":
 		s.Closed(wire.PeerID(a))
+	case "await":
+		s.AwaitParents()
 	case "metered":
 		s.AllowUpload(false)
 	case "announce":

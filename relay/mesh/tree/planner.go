@@ -51,6 +51,7 @@ type member struct {
 	drops        map[wire.PeerID]drop
 	vertices     [wire.Trees]vertex
 	route        wire.Route // as last returned by Plan
+	hasRoute     bool
 }
 
 // drop records that a link to another peer was closed.
@@ -127,7 +128,7 @@ func (p *Planner) Drop(now time.Duration, reporter, other wire.PeerID) bool {
 	return true
 }
 
-// Plan repairs and improves the trees, and returns the routes that have changed.
+// Plan repairs and improves the trees, and returns the routes that are new or have changed.
 func (p *Planner) Plan(now time.Duration) []Change {
 	p.members = slices.DeleteFunc(p.members, func(m *member) bool { return m.hasLeft })
 	for _, m := range p.members {
@@ -142,7 +143,8 @@ func (p *Planner) Plan(now time.Duration) []Change {
 	}
 	var changes []Change
 	for _, m := range p.members {
-		if m.updateRoute() {
+		if changed := m.updateRoute(); changed || !m.hasRoute {
+			m.hasRoute = true
 			changes = append(changes, Change{m.id, m.route})
 		}
 	}

@@ -75,7 +75,7 @@ export interface Live {
   /** Set if any player plugin is enabled. */
   plugins?: boolean;
   /** Set if this viewer may share the stream. preferred applies until the viewer chooses. */
-  mesh?: { url: string; preferred: boolean };
+  mesh?: { url: string; preferred: boolean; prefill?: boolean };
   /** Where a caching proxy serves the HLS files of a public video. */
   cdn?: string;
   /** Like mesh, for a replay or an upload. */

@@ -20,6 +20,7 @@ export class Transfer {
 
 export class Link {
   open = false;
+  heardAt = 0;
   strikes = 0;
   wasted = 0;
   readonly transfers = new Map<number, Transfer>();

@@ -3,17 +3,18 @@ import { type TestContext, test } from "node:test";
 import { setImmediate as settle } from "node:timers/promises";
 import { Servers } from "../player/recovery/servers.ts";
 import { Mesh } from "./loader.ts";
-import { hash } from "./wire.ts";
+import { hash, type Position } from "./wire.ts";
 
 const origin = "http://shoal.test";
 const bytes = (text: string) => new TextEncoder().encode(text);
 const partName = (seq: number) => `main-1-${seq >> 1}.${seq & 1}.mp4`;
 
 /** A lone viewer of a stream with two parts per segment. Each part's content is its name. */
-async function viewer(t: TestContext) {
+async function viewer(t: TestContext, start = true) {
   const requests: string[] = [];
   const sockets: Socket[] = [];
-  const state = { now: 0, seq: 0, lines: [] as string[], network: Promise.resolve() };
+  const route = undefined as Position[] | undefined;
+  const state = { now: 0, seq: 0, lines: [] as string[], network: Promise.resolve(), route };
   class Socket {
     closed = false;
     slots = -1;
@@ -67,9 +68,14 @@ async function viewer(t: TestContext) {
       const seq = state.seq++;
       const name = partName(seq);
       state.now += 200;
-      state.lines.push(`#EXT-X-PART:URI="${name}"`, ...(seq & 1 ? [`main-1-${seq >> 1}.mp4`] : []));
+      const independent = seq & 1 ? "" : ",INDEPENDENT=YES";
+      state.lines.push(
+        `#EXT-X-PART:DURATION=0.6,URI="${name}"${independent}`,
+        ...(seq & 1 ? [`main-1-${seq >> 1}.mp4`] : []),
+      );
       const update = {
         welcome: { id: 1 },
+        route: state.route,
         parts: [{ seq, name, hash: hash(bytes(name)) }],
         playlist: state.lines.slice(Math.max(0, (seq >> 1) - 2) * 3),
       };
@@ -77,9 +83,9 @@ async function viewer(t: TestContext) {
       await settle();
     }
   };
-  await load("main.m3u8");
+  if (start) await load("main.m3u8");
   requests.length = 0;
-  return { requests, sockets, state, load, publish };
+  return { mesh, requests, sockets, state, load, publish };
 }
 
 test("a player that has fallen behind gets segments from stored parts", async (t) => {
@@ -147,4 +153,18 @@ test("a player that loads no media leaves the swarm until it does", async (t) =>
   assert.deepEqual(await closed(), [true]);
   await load(partName(39));
   assert.deepEqual(await closed(), [true, false]);
+});
+
+test("a prefilled player starts at a keyframe that was announced after it joined", async (t) => {
+  const { mesh, requests, state, load, publish } = await viewer(t, false);
+  const ready = t.mock.fn();
+  void mesh.prefill(`${origin}/main.m3u8`).then(ready);
+  await publish(3);
+  state.route = [{}, {}, {}];
+  await publish(4);
+  assert.equal(ready.mock.callCount(), 0);
+  await publish(1);
+  assert.equal(ready.mock.callCount(), 1);
+  assert.equal((await load(partName(4))).text, partName(4));
+  assert.deepEqual(requests, [3, 4, 5, 6, 7].map(partName));
 });

@@ -24,6 +24,8 @@ const urgent = 0.4;
 const partTimeout = 3000;
 /** Between two attempts to join; up to twice as long at random. In ms. */
 const rejoinDelay = 5000;
+/** The longest wait for a buffer from peers, which a long keyframe interval would exceed. In ms. */
+const prefillTimeout = 8000;
 
 type Answer = { data: string | ArrayBuffer } | "wait" | "http";
 
@@ -50,6 +52,30 @@ export class Mesh implements Peers {
       pLoader: loaderClass<PlaylistLoaderContext>(this.waiting, (context) => this.playlist(context)),
       fLoader: loaderClass<FragmentLoaderContext>(this.waiting, (context, waited) => this.media(context, waited)),
     };
+  }
+
+  /**
+   * Joins the swarm of a media playlist, and resolves once playback can start from the parts that have arrived since.
+   * A player that starts at once takes several seconds of media from the node, which a full line cannot spare.
+   */
+  prefill(playlistUrl: string): Promise<void> {
+    const session = this.join(playlistUrl);
+    if (!session) return Promise.resolve();
+    session.scheduler.awaitParents();
+    this.pace.prefilling = true;
+    return new Promise((resolve) => {
+      const poll = () => {
+        const playable = session.playlist.playable((name) => session.parts.isAvailable(name));
+        if (playable <= this.holdBack && !session.closed && session.now() < prefillTimeout) return;
+        this.waiting.delete(poll);
+        resolve();
+      };
+      this.waiting.add(poll);
+    });
+  }
+
+  attach(): void {
+    this.pace.prefilling = false;
   }
 
   loaded(bytes: number): void {

@@ -60,6 +60,7 @@ function apply(s: Scheduler, input: string): void {
     routes: () => s.setRoute(now, JSON.parse(first)),
     open: () => s.opened(a),
     close: () => s.closed(a),
+    await: () => s.awaitParents(),
     metered: () => s.allowUpload(false),
     announce: () => s.announce(now, { seq: a, name: "", hash: hash(content(a)) }),
     fetched: () => s.fetched(now, a, content(a)),

@@ -9,6 +9,8 @@ const maxIgnored = 30;
 export class Pace {
   /** The player is short of CPU or bandwidth, and will skip much of the stream. */
   lagging = false;
+  /** The buffer is being filled for a player that has not started. */
+  prefilling = false;
   private backlog = 0;
   private ignored = 0;
 
@@ -18,6 +20,7 @@ export class Pace {
   }
 
   announced(): void {
+    if (this.prefilling) return;
     this.ignored++;
     if (this.backlog < maxBacklog) this.backlog++;
     else this.lagging = true;

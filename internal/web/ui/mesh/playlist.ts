@@ -42,6 +42,18 @@ export class Playlist {
     for (const name of [...this.segments.keys()].slice(0, -keptSegments)) this.segments.delete(name);
   }
 
+  /** Returns how many seconds before the end playback can start, given which parts are available. */
+  playable(isAvailable: (name: string) => boolean): number {
+    let length = 0;
+    let playable = 0;
+    for (const line of this.lines.filter((l) => l.startsWith("#EXT-X-PART:")).reverse()) {
+      if (!isAvailable(/URI="(.*?)"/.exec(line)?.[1] ?? "")) break;
+      length += Number(/DURATION=([\d.]+)/.exec(line)?.[1]);
+      if (line.includes("INDEPENDENT=YES")) playable = length;
+    }
+    return playable;
+  }
+
   fresh(now: number): boolean {
     return now - this.updated < maxAge;
   }

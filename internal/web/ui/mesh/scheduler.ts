@@ -15,6 +15,7 @@ const pushGrace = 300;
 const maxStrikes = 3;
 const retention = 4000;
 const connectTimeout = 8000;
+const joinTimeout = 4000;
 const reportInterval = 2000;
 const maxEarly = 16;
 const maxWasted = 200;
@@ -36,6 +37,8 @@ interface PartState extends Part {
   announced: number;
   fetchAt: number;
   fetching?: boolean;
+  /** Announced while the peer was joining. It is accepted, but never requested. */
+  skipped?: boolean;
   /** Has not answered a pull yet. */
   pulling?: Link;
   /** Is expected to push the part. */
@@ -43,6 +46,8 @@ interface PartState extends Part {
 }
 
 export class Scheduler {
+  /** The last part was skipped; see awaitParents. */
+  joining = false;
   private route: Position[] = [];
   private readonly links = new Map<number, Link>();
   private readonly parts = new Map<number, PartState>();
@@ -67,6 +72,15 @@ export class Scheduler {
     this.upload.allowed = allow;
   }
 
+  /** Skips the parts that are announced before the links to the parents are open, instead of fetching them. */
+  awaitParents(): void {
+    this.joining = true;
+  }
+
+  private hasParents(): boolean {
+    return this.route.length > 0 && this.route.every(({ parent }) => !parent || this.links.get(parent)?.open);
+  }
+
   setRoute(now: number, route: Position[]): void {
     this.route = route;
     const neighbors = new Set(
@@ -84,10 +98,11 @@ export class Scheduler {
   }
 
   announce(now: number, announced: Part): void {
-    const part: PartState = { ...announced, announced: now, fetchAt: now };
+    this.joining &&= now < joinTimeout && !this.hasParents();
+    const part: PartState = { ...announced, announced: now, fetchAt: now, skipped: this.joining };
     const { parent, depth } = this.position(part);
     if (!this.isRoot(part.seq % trees)) part.fetchAt += fetchDelay + depth * hopDelay;
-    if (this.links.get(parent)?.open) part.parent = this.links.get(parent);
+    if (this.links.get(parent)?.open && !part.skipped) part.parent = this.links.get(parent);
     this.parts.set(part.seq, part);
     this.next = part.seq + 1;
     for (const link of this.links.values()) this.verify(now, link, part); // a push can overtake its announcement
@@ -120,6 +135,7 @@ export class Scheduler {
   receive(now: number, from: number, message: Bytes): void {
     const link = this.links.get(from);
     if (!link) return;
+    link.heardAt = now;
     const frame = parseFrame(message);
     if (!frame) this.drop(link, "malformed");
     else if (!this.handle(now, link, frame) && ++link.wasted > maxWasted) this.drop(link, "flood");
@@ -142,8 +158,9 @@ export class Scheduler {
     for (const link of this.links.values()) {
       link.wasted = 0;
       if (!link.open && now - link.created >= connectTimeout) this.drop(link, "unreachable");
+      // A child that has fallen silent says nothing about this peer's uplink.
       for (const transfer of link.transfers.values())
-        if (now - (transfer.sentAt ?? now) > ackTimeout) this.upload.sample(now, transfer);
+        if (link.heardAt - (transfer.sentAt ?? now) > ackTimeout) this.upload.sample(now, transfer);
     }
     const used = this.route.flatMap(({ children = [] }) => children).length;
     this.host.request({ report: { slots: this.upload.adjust(now, used), received: this.received } });
@@ -181,7 +198,7 @@ export class Scheduler {
 
   /** Requests an overdue part from one neighbor at a time, and finally from the node. */
   private repair(now: number, part: PartState): void {
-    if (part.data || part.fetching) return;
+    if (part.data || part.fetching || part.skipped) return;
     if (now >= part.fetchAt) this.hurry(part.seq);
     else if (now >= part.fetchAt - pullLead && !part.pulling?.open) {
       const { children } = this.position(part);

@@ -119,9 +119,10 @@ export class Session implements Host {
       if (pushed) Object.assign(entry, { data: pushed, download: "ended" });
       this.pace.announced();
       this.scheduler.announce(now, part);
+      if (this.scheduler.joining) entry.expected = false;
       this.downloaded(entry); // the player may have been first
     }
-    const last = this.welcome.push ? parts.at(-1) : undefined;
+    const last = this.welcome.push && !this.scheduler.joining ? parts.at(-1) : undefined;
     const push =
       last && this.push.request(now, last.seq + 1, (tree) => !this.pace.lagging && this.scheduler.isRoot(tree));
     if (push) this.request({ push });

@@ -32,6 +32,12 @@ export class PartStore {
     return this.entries.has(name);
   }
 
+  /** Returns whether a part is stored or on its way. */
+  isAvailable(name: string): boolean {
+    const entry = this.entries.get(name);
+    return !!entry && (!!entry.data || !!entry.expected || entry.download === "started");
+  }
+
   entry(name: string): Entry {
     const entry = this.entries.get(name) ?? { name };
     this.entries.set(name, entry);

@@ -214,7 +214,9 @@ export class HlsSource implements Source {
     // While video pauses there is no keyframe to jump to, so catch up within the buffer only.
     const keyless = details.partList?.every((p) => !p.independent) && delay < this.hls.config.maxBufferLength;
     const unbuffered = keyless ? delay - (this.hls.mainForwardBufferInfo?.len ?? 0) : 0;
-    const least = Math.max(holdBack, this.mesh?.holdBack ?? 0, this.wish.venue?.hlsHoldBack ?? this.wish.holdBack ?? 0, unbuffered);
+    // The mesh announces each part at once, so its viewers need less than the playlist's three long audio parts.
+    const base = this.mesh?.holdBack ? Math.max(this.mesh.holdBack, holdBack - step / 2) : holdBack;
+    const least = Math.max(base, this.wish.venue?.hlsHoldBack ?? this.wish.holdBack ?? 0, unbuffered);
     return { delay, holdBack: least, slack: least - step - reserve };
   }
 

@@ -104,19 +104,11 @@ export const transports: Transport[] = [
     name: "mesh",
     supports: ({ player, live, mode }) =>
       mode.kind === "live" && !player.tiled && player.sharing.wanted(live) && hasMediaSource(),
-    async load() {
-      const [{ HlsSource }, { Mesh }] = await Promise.all([loadHls(), import("../../mesh/loader.ts")]);
+    async load({ player, live }) {
+      const [{ HlsSource }, { takeMesh }] = await Promise.all([loadHls(), prepareMesh(player, live)]);
       if (!HlsSource.supported) return undefined;
-      return ({ player, player: { video, sharing }, live, url, mode }, listener) =>
-        new HlsSource(
-          video,
-          url,
-          mode,
-          listener,
-          player.wish(),
-          player.servers,
-          new Mesh(live.mesh?.url ?? "", video, sharing.traffic, player.servers),
-        );
+      return ({ url, mode }, listener) =>
+        new HlsSource(player.video, url, mode, listener, player.wish(), player.servers, takeMesh(player, live));
     },
   },
   push("webtransport"),
@@ -163,6 +155,16 @@ export let hlsLoaded = false;
 async function loadHls() {
   const module = await import("../hls/hls.ts");
   hlsLoaded = true;
+  return module;
+}
+
+/**
+ * Loads the mesh's code and, if the server's line is short, a first buffer from other viewers. A viewer who is already
+ * watching continues meanwhile.
+ */
+export async function prepareMesh(player: PlayerContext, live: Live) {
+  const module = await import("../../mesh/start.ts");
+  await Promise.all([loadHls(), live.mesh?.prefill && module.prefill(player, live)]);
   return module;
 }
 
