@@ -102,7 +102,7 @@ func run(ctx context.Context, node upstream, o Options, relay RelayOptions) erro
 	p.scheduler = scheduler.New(host)
 	p.scheduler.AllowUpload(o.Upload)
 	if o.AwaitParents {
-		p.scheduler.AwaitParents()
+		p.scheduler.AwaitParents(p.now())
 	}
 	p.workers.Go(p.read)
 	p.loop()

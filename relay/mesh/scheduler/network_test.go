@@ -169,7 +169,7 @@ type simPeer struct {
 	relay      *machine // nil for a viewer
 	playAt     time.Duration
 	playhead   int
-	buffer     [8]uint64 // one bit for each part of the longest simulation
+	buffer     [20]uint64 // one bit for each part of the longest simulation
 	behavior   behavior
 	delay      time.Duration // one way, to the node; between peers it is the sum
 	uplink     int64         // bit/s
@@ -178,7 +178,22 @@ type simPeer struct {
 	scheduler  Scheduler
 }
 
+// join adds a viewer who starts at once, with media from the node.
 func (n *network) join(b behavior) {
+	n.add(b)
+	n.nodeBytes += joinSize
+}
+
+// joinFromPeers adds a viewer who waits for its parents.
+func (n *network) joinFromPeers(b behavior) *simPeer {
+	p := n.add(b)
+	p.scheduler.AwaitParents(n.now)
+	p.playhead += int(joinTimeout / partDuration)
+	p.playAt += joinTimeout
+	return p
+}
+
+func (n *network) add(b behavior) *simPeer {
 	uplinks := []int64{1e6, 5e6, 10e6, 20e6, 50e6}
 	p := &simPeer{
 		network: n, id: wire.PeerID(len(n.peers) + 1), behavior: b, playhead: len(n.parts),
@@ -189,7 +204,7 @@ func (n *network) join(b behavior) {
 	p.scheduler.AllowUpload(b != downloadOnly)
 	n.peers = append(n.peers, p)
 	n.planner.Join(p.id, "")
-	n.nodeBytes += joinSize
+	return p
 }
 
 // leave removes the peer. Relays and every other viewer vanish silently, so the node has to time them

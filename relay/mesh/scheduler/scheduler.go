@@ -68,7 +68,7 @@ type Scheduler struct {
 	linkIDs       []wire.PeerID // IDs of links, for fast search; a relay scans hundreds per frame
 	route         wire.Route
 	hasRoute      bool
-	joining       bool // see AwaitParents
+	joiningUntil  time.Duration // see AwaitParents
 	banned        map[wire.PeerID]wire.Reason
 	upload        upload
 	receivedBytes int
@@ -97,7 +97,7 @@ func (s *Scheduler) AllowUpload(allow bool) { s.upload.allowed = allow }
 // AwaitParents makes a new peer skip the parts that are announced before the links to its parents are
 // open, instead of fetching them from the node. The peer starts later, but its arrival costs the
 // node no media. The wait ends after joinTimeout.
-func (s *Scheduler) AwaitParents() { s.joining = true }
+func (s *Scheduler) AwaitParents(now time.Duration) { s.joiningUntil = now + joinTimeout }
 
 // hasParents reports whether the peer has a route, and an open link to each parent in it.
 func (s *Scheduler) hasParents() bool {
@@ -143,8 +143,10 @@ func (s *Scheduler) SetRoute(now time.Duration, route wire.Route) {
 func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
 	s.parts, s.nextSeq = append(s.parts, part{Part: announced, announcedAt: now, fetchAt: now}), announced.Seq+1
 	p := &s.parts[len(s.parts)-1]
-	s.joining = s.joining && now < joinTimeout && !s.hasParents()
-	p.skipped = s.joining
+	if now < s.joiningUntil && s.hasParents() {
+		s.joiningUntil = 0
+	}
+	p.skipped = now < s.joiningUntil
 	position := s.position(p)
 	if position.Parent != 0 && slices.ContainsFunc(s.links, func(l *link) bool { return l.open }) {
 		p.fetchAt += fetchDelay + time.Duration(position.Depth)*hopDelay

@@ -94,7 +94,7 @@ func apply(t *testing.T, s *Scheduler, input string) {
 	case "close":
 		s.Closed(wire.PeerID(a))
 	case "await":
-		s.AwaitParents()
+		s.AwaitParents(now)
 	case "metered":
 		s.AllowUpload(false)
 	case "announce":
