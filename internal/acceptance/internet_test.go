@@ -17,7 +17,7 @@ import (
 
 // TestInternetJourney opens a new board from the browser, certifies its hall, and closes it again.
 func TestInternetJourney(t *testing.T) {
-	parallelHeavy(t, 30*time.Second)
+	parallelHeavy(t, 110*time.Second) // the hall's proof takes 80 s
 	h := newHomeLine(t, usualLifetime)
 	h.startUPnP("enable_natpmp=yes")
 	h.router.RewriteSources(t)

@@ -29,6 +29,15 @@ const (
 // ErrRejected means that repeating the request will not help.
 var ErrRejected = errors.New("the DNS service rejected the name or its credentials")
 
+// ErrRefused means that the service accepts the credentials but not the request, such as an address
+// in a range that it blocks.
+var ErrRefused = errors.New("the DNS service refused the request")
+
+// NeedsAttention reports whether an error is unlikely to end without the owner's help.
+func NeedsAttention(err error) bool {
+	return errors.Is(err, ErrRejected) || errors.Is(err, ErrRefused) || errors.Is(err, ErrMismatch)
+}
+
 // Account gives access to a name. Exactly one of Token and UpdateURL is set, and it is a secret.
 type Account struct {
 	Name      string `json:"name,omitempty"`
@@ -38,13 +47,15 @@ type Account struct {
 
 // Client changes an account's records. It is safe for concurrent use.
 type Client struct {
-	account Account
-	http    *http.Client
+	account    Account
+	http       *http.Client
+	resolver   resolver // the network's
+	resolverAt func(server string) resolver
 }
 
 // New returns a client that connects only to public addresses.
 func New(a Account) *Client {
-	return &Client{account: a, http: &http.Client{
+	return &Client{account: a, resolver: net.DefaultResolver, resolverAt: resolverAt, http: &http.Client{
 		Transport:     &http.Transport{DialContext: dialIPv4, DisableKeepAlives: true, MaxResponseHeaderBytes: maxReplyLength},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Timeout:       requestTimeout,
@@ -114,6 +125,8 @@ func (c *Client) send(ctx context.Context, method, target, token string, body []
 	switch status := res.StatusCode; {
 	case status == http.StatusUnauthorized, status == http.StatusForbidden, status == http.StatusNotFound:
 		return nil, fmt.Errorf("%w (status %d)", ErrRejected, status)
+	case status == http.StatusBadRequest:
+		return nil, fmt.Errorf("%w (%s)", ErrRefused, refusalReason(req.URL, res.Body))
 	case status >= http.StatusMultipleChoices:
 		seconds, _ := strconv.ParseUint(res.Header.Get("Retry-After"), 10, 16) // at most 18 hours
 		return nil, fmt.Errorf("%s: %w", req.URL.Host, &fetch.StatusError{Status: status, RetryAfter: time.Duration(seconds) * time.Second})

@@ -1,11 +1,12 @@
 package dyndns
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
+	"io"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -14,20 +15,25 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/network/fetch"
 	"shoal/internal/sys/retry"
 )
 
 const (
-	desecDomainsURL = "https://desec.io/api/v1/domains/"
-	desecUpdateURL  = "https://update.dedyn.io/"
+	desecAPIHost    = "desec.io"
+	desecUpdateHost = "update.dedyn.io"
+	desecDomainsURL = "https://" + desecAPIHost + "/api/v1/domains/"
+	desecUpdateURL  = "https://" + desecUpdateHost + "/"
 	desecEchoURL    = "https://checkipv4.dedyn.io/"
 
 	propagationTimeout  = 2 * time.Minute
 	propagationInterval = 2 * time.Second
+	// replicationDelay is how long a record may take to reach all of deSEC's sites. A node can ask
+	// only the nearest ones, but a certificate authority asks from several regions. A site that has
+	// missed a change catches up within a minute.
+	replicationDelay = 80 * time.Second
 )
 
-var desecNameServers = []string{"ns1.desec.io:53", "ns2.desec.org:53"}
+var desecNameServers = []string{"ns1.desec.io", "ns2.desec.org"}
 
 // ObservedAddress returns the address from which the Internet sees this machine. It needs no
 // deSEC account.
@@ -73,8 +79,8 @@ func (c *Client) findZone(ctx context.Context) (zone, error) {
 	return zones[0], nil
 }
 
-// SetTXT sets the TXT record of a subdomain at deSEC, and waits until it is served. An empty value
-// deletes the record.
+// SetTXT sets the TXT record of a subdomain at deSEC, and waits until it is served everywhere. An
+// empty value deletes the record.
 func (c *Client) SetTXT(ctx context.Context, name, value string) error {
 	z, err := c.findZone(ctx)
 	if err != nil {
@@ -94,36 +100,55 @@ func (c *Client) SetTXT(ctx context.Context, name, value string) error {
 		return err
 	}
 	_, err = c.send(ctx, http.MethodPut, desecDomainsURL+url.PathEscape(z.Name)+"/rrsets/", c.account.Token, body)
-	if err == nil && value != "" {
-		awaitRecord(ctx, (*net.Resolver).LookupTXT, name, value)
+	if err != nil || value == "" {
+		return err
 	}
-	return err
+	replicated := time.Now().Add(replicationDelay)
+	c.awaitRecord(ctx, func(ctx context.Context, r resolver) bool {
+		values, _ := r.LookupTXT(ctx, name+".")
+		return slices.Contains(values, value)
+	})
+	return retry.Sleep(ctx, time.Until(replicated))
 }
 
-// AwaitAddress waits until deSEC serves a published address. With an update URL it returns at once.
+// AwaitAddress waits until deSEC serves a published address. With an update URL it returns at once,
+// because Follow has already waited.
 func (c *Client) AwaitAddress(ctx context.Context, host string, addr netip.Addr) {
-	if c.account.Token != "" {
-		awaitRecord(ctx, (*net.Resolver).LookupHost, host, addr.String())
+	if c.account.Token == "" {
+		return
 	}
+	c.awaitRecord(ctx, func(ctx context.Context, r resolver) bool {
+		found, _ := addressesAt(ctx, r, host+".")
+		return slices.Contains(found, addr)
+	})
 }
 
 // awaitRecord asks deSEC's servers directly, because a resolver would cache a negative answer. It
 // gives up silently, because some networks block such queries.
-func awaitRecord(ctx context.Context, lookup func(*net.Resolver, context.Context, string) ([]string, error), name, want string) {
+func (c *Client) awaitRecord(ctx context.Context, isServed func(context.Context, resolver) bool) {
 	ctx, cancel := context.WithTimeout(ctx, propagationTimeout)
 	defer cancel()
 	for _, server := range desecNameServers {
-		resolver := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-			return fetch.Dialer(false).DialContext(ctx, network+"4", server)
-		}}
 		for range retry.Poll(ctx, propagationInterval) {
 			// The resolver observes only deadlines, so this one also bounds a cancellation.
 			queryCtx, cancel := context.WithTimeout(ctx, propagationInterval)
-			values, _ := lookup(resolver, queryCtx, name+".")
+			served := isServed(queryCtx, c.resolverAt(server))
 			cancel()
-			if slices.Contains(values, want) {
+			if served {
 				break
 			}
 		}
 	}
+}
+
+// refusalReason returns the explanation in a reply with status 400 if it is from deSEC. Another
+// service might repeat the credentials in it.
+func refusalReason(target *url.URL, body io.Reader) string {
+	const maxReasonLength = 200
+	var reason []byte
+	if target.Host == desecAPIHost || target.Host == desecUpdateHost {
+		reason, _ = io.ReadAll(io.LimitReader(body, maxReasonLength))
+	}
+	words := strings.Fields(strings.ToValidUTF8(string(reason), ""))
+	return cmp.Or(strings.Join(words, " "), "status 400")
 }

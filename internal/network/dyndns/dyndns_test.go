@@ -35,6 +35,7 @@ func (h handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 func urlClient(h handlerTransport) *Client {
 	c := New(Account{Name: "mill.example", UpdateURL: "https://mill:" + secret + "@dns.example/update?myip={ip}&token=" + secret})
 	c.http.Transport = h
+	c.useDNS(fakeDNS{}, fakeDNS{})
 	return c
 }
 

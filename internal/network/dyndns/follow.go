@@ -19,6 +19,12 @@ const (
 	// minRetryDelay is short, because a board may start before its network and clock.
 	minRetryDelay      = 5 * time.Second
 	rejectedRetryDelay = 24 * time.Hour
+
+	// An update that has no effect within confirmTimeout is reported, and repeated after
+	// resendInterval.
+	confirmTimeout  = time.Minute
+	confirmInterval = 5 * time.Second
+	resendInterval  = time.Hour
 )
 
 // Record is the last update of a name.
@@ -27,35 +33,97 @@ type Record struct {
 	Updated time.Time  `json:"updated,omitzero"`
 }
 
+func (r Record) isRecent(addr netip.Addr, maxAge time.Duration) bool {
+	return r.Address == addr && time.Since(r.Updated).Abs() < maxAge
+}
+
 // Follow keeps host pointed at the result of the address function until ctx ends. After each check
 // it yields the last update, and an error if that may be out of date.
 func (c *Client) Follow(ctx context.Context, host string, last Record, address func(context.Context) (netip.Addr, error)) iter.Seq2[Record, error] {
-	verified := false
-	check := func() error {
-		addr, err := address(ctx)
-		if err == nil && !verified {
-			err = c.Verify(ctx)
-			verified = err == nil
-		}
-		isCurrent := addr == last.Address && time.Since(last.Updated).Abs() < refreshInterval
-		if err != nil || isCurrent {
-			return err
-		}
-		if err := c.Publish(ctx, host, addr); err != nil {
-			return err
-		}
-		last = Record{Address: addr, Updated: time.Now()}
-		return nil
-	}
+	f := &follower{client: c, host: host, address: address, last: last}
 	return func(yield func(Record, error) bool) {
 		backoff := retry.Backoff{Min: minRetryDelay, Max: checkInterval}
 		for {
-			err := check()
-			if ctx.Err() != nil || !yield(last, err) || retry.Sleep(ctx, nextDelay(err, &backoff)) != nil {
+			err := f.check(ctx)
+			if ctx.Err() != nil || !yield(f.last, err) || retry.Sleep(ctx, nextDelay(err, &backoff)) != nil {
 				return
 			}
 		}
 	}
+}
+
+// follower is the state of Follow between its checks.
+type follower struct {
+	client  *Client
+	host    string
+	address func(context.Context) (netip.Addr, error)
+
+	verified  bool   // the credentials
+	last      Record // the last update that is known to have worked
+	confirmed bool   // a look-up has shown the latest update
+	sent      Record // the last update that the service has answered
+	refusal   error  // its ErrRefused, if any
+}
+
+func (f *follower) check(ctx context.Context) error {
+	addr, err := f.address(ctx)
+	if err == nil && !f.verified {
+		err = f.client.Verify(ctx)
+		f.verified = err == nil
+	}
+	if err != nil {
+		return err
+	}
+	if f.last.isRecent(addr, refreshInterval) && f.confirm(ctx, addr) == nil {
+		return nil
+	}
+	switch {
+	case f.refusal != nil && f.sent.isRecent(addr, rejectedRetryDelay):
+		return f.refusal
+	case f.sent.isRecent(addr, resendInterval):
+		err = f.confirm(ctx, addr)
+	default:
+		err = f.update(ctx, addr)
+	}
+	if err == nil {
+		f.last = f.sent
+	}
+	return err
+}
+
+// update sends an address, and waits until the name has it.
+func (f *follower) update(ctx context.Context, addr netip.Addr) error {
+	err := f.client.Publish(ctx, f.host, addr)
+	if err != nil && !errors.Is(err, ErrRefused) {
+		return err
+	}
+	f.sent, f.refusal = Record{Address: addr, Updated: time.Now()}, err
+	if err != nil {
+		return err
+	}
+	// The service may apply this update late, so the previous address would have to be sent again.
+	f.last.Updated, f.confirmed = time.Time{}, false
+	for range retry.Poll(ctx, confirmInterval) {
+		err = f.confirm(ctx, addr)
+		if err == nil || time.Since(f.sent.Updated) >= confirmTimeout {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// confirm returns ErrMismatch if the name is known not to have the address. It trusts deSEC, which
+// reports every failure.
+func (f *follower) confirm(ctx context.Context, addr netip.Addr) error {
+	if f.confirmed || f.client.account.Token != "" {
+		return nil
+	}
+	err := f.client.checkName(ctx, f.host, addr)
+	f.confirmed = err == nil
+	if errors.Is(err, errNoAnswer) {
+		return nil
+	}
+	return err
 }
 
 func nextDelay(err error, backoff *retry.Backoff) time.Duration {

@@ -210,7 +210,7 @@ func (s *Service) Failures() (all []Failure) {
 	check := func(n *managedName, host string) {
 		addressErr, certErr, valid := n.addressError(), n.certificateError(host), n.hasCertificate(host)
 		isMissing := !valid && addressErr != nil && n.manager.Load() != nil
-		if certErr != nil || isMissing || errors.Is(addressErr, dyndns.ErrRejected) {
+		if certErr != nil || isMissing || dyndns.NeedsAttention(addressErr) {
 			all = append(all, Failure{Host: host, Err: errors.Join(certErr, addressErr), StillValid: valid})
 		}
 	}

@@ -38,6 +38,8 @@ type NameState struct {
 	Address          string     `json:"address" doc:"The last published address."`
 	AddressError     string     `json:"addressError"`
 	Rejected         bool       `json:"rejected" doc:"The DNS service rejects the credentials."`
+	Refused          bool       `json:"refused" doc:"The DNS service refuses the address."`
+	Mismatch         bool       `json:"mismatch" doc:"The name does not have the address that was sent."`
 	Valid            bool       `json:"valid" doc:"The name has an unexpired certificate."`
 	Expires          *time.Time `json:"expires,omitempty"`
 	CertificateError string     `json:"certificateError"`
@@ -103,6 +105,7 @@ func (n *managedName) state(host string, on bool, record dyndns.Record) NameStat
 	st := NameState{Name: host, On: on, Address: addrText(record.Address)}
 	if err := n.addressError(); err != nil {
 		st.AddressError, st.Rejected = err.Error(), errors.Is(err, dyndns.ErrRejected)
+		st.Refused, st.Mismatch = errors.Is(err, dyndns.ErrRefused), errors.Is(err, dyndns.ErrMismatch)
 	}
 	if m := n.manager.Load(); m != nil && on {
 		st.Valid, st.Expires = m.HasCertificate(host), optionalTime(m.Expiry(host))

@@ -19,11 +19,15 @@ export function lineState({ line }: Internet): Lines {
   return [address !== "" && words("p", "internet.line.address", { address }), words("p", `internet.line.${kind}`)];
 }
 
-function addressState({ name, address, addressError, rejected }: Name): Lines {
-  if (addressError !== "") {
-    const key = rejected ? "error.dns_token_rejected" : "error.dns_unreachable";
-    return [words("p", key, undefined, "outcome bad"), detail(addressError)];
-  }
+function addressAdvice({ rejected, refused, mismatch }: Name): Key {
+  if (rejected) return "error.dns_token_rejected";
+  if (refused) return "internet.name.refused";
+  return mismatch ? "internet.name.mismatch" : "error.dns_unreachable";
+}
+
+function addressState(state: Name): Lines {
+  const { name, address, addressError } = state;
+  if (addressError !== "") return [words("p", addressAdvice(state), undefined, "outcome bad"), detail(addressError)];
   return [address !== "" && words("p", "internet.name.points", { name, address })];
 }
 
