@@ -24,6 +24,9 @@ func (l hlsListeners) Counts(id media.LiveID) bool {
 
 // Reloaded tells players apart by their address and name, because HLS has no sessions.
 func (l hlsListeners) Reloaded(id media.LiveID, r *http.Request) {
+	if audience.IsRelay(r.UserAgent()) {
+		return
+	}
 	from := api.RemoteAddr(r)
 	l.audience.Watch(audience.Heartbeat{
 		Video:   string(id),

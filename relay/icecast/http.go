@@ -14,6 +14,7 @@ import (
 	"unicode"
 
 	"shoal/internal/catalog/stations"
+	"shoal/internal/live/audience"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
@@ -71,7 +72,8 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
 	// Cloning the query lets the rest of the request line be freed.
 	request := relay.Request{Stream: id, Query: strings.Clone(r.URL.RawQuery), Transport: Transport, From: from.Addr()}
-	if r.URL.Query().Has("heartbeat") { // Shoal's player is counted by its requests to the REST API
+	// Shoal's player is counted by its requests to the REST API, and a relay is not a listener.
+	if r.URL.Query().Has("heartbeat") || audience.IsRelay(r.UserAgent()) {
 		request.Transport = ""
 	}
 	if err := s.opts.Source.Authorize(request); err != nil {

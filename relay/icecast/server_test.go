@@ -424,6 +424,34 @@ func TestRangeProbeIsNoListener(t *testing.T) {
 	})
 }
 
+func TestRelayIsNoListener(t *testing.T) {
+	for userAgent, want := range map[string]bool{
+		"Icecast 2.4.4":                         false,
+		"Icecast 2.4.0-kh22":                    false,
+		"SHOUTcast/2.6":                         false,
+		"Liquidsoap/2.2.5 (Unix; OCaml 4.14.1)": false,
+		"Shoal/pull":                            false,
+		"VLC/3.0.21 LibVLC/3.0.21":              true,
+		"IcecastPlayer/1.0":                     true,
+		"Radio/2 (for Icecast and SHOUTcast)":   true,
+		"":                                      true,
+	} {
+		withStation(t, DefaultConfig(), func(s *station) {
+			s.send(defaultMP3, 8*time.Second)
+			var counted atomic.Bool
+			s.server.opts.Source.OnViewer = func(relay.Request) func() {
+				counted.Store(true)
+				return func() {}
+			}
+			r := s.listen(streamURL, "User-Agent", userAgent)
+			s.send(defaultMP3, 2*time.Second)
+			if first, last := r.span(t); counted.Load() != want || last <= first {
+				t.Errorf("%q: counted is %t, and it got frames %d to %d", userAgent, counted.Load(), first, last)
+			}
+		})
+	}
+}
+
 // flusher is a response that cannot be hijacked, as in HTTP/2.
 type flusher struct {
 	*httptest.ResponseRecorder
