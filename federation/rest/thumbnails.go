@@ -91,7 +91,7 @@ func (a *API) thumbnailHandler(preview bool) func(*call, *None, *None) (api.Raw,
 
 // posterQuery is the query for setting a thumbnail.
 type posterQuery struct {
-	Auto bool `json:"auto" default:"false" doc:"Marks an automatically captured frame. It is ignored if the video has a thumbnail or is a stream that is not public."`
+	Auto bool `json:"auto" default:"false" doc:"Marks an automatic choice, such as a captured frame. It is ignored if the video has a thumbnail or is a stream that is not public."`
 }
 
 func (a *API) putPoster(c *call, q *posterQuery, b *api.ImageBody) (shape.Poster, error) {
@@ -106,6 +106,10 @@ func (a *API) putPoster(c *call, q *posterQuery, b *api.ImageBody) (shape.Poster
 	version, err := c.storeThumbnail(c.Video.UUID, *b, "", q.Auto)
 	if err != nil {
 		return shape.Poster{}, err
+	}
+	// An upload may have got its embedded cover meanwhile.
+	if v, err := a.catalog.Video(c.Context(), c.Video.UUID); q.Auto && err == nil && v.Poster != 0 {
+		return shape.Poster{Poster: links.Thumbnail(&v, true)}, nil
 	}
 	v, err := a.catalog.UpdateVideo(c.Context(), c.Video.UUID, catalog.VideoChange{Poster: &version})
 	if err != nil {

@@ -49,16 +49,19 @@ func TestImportSpreadsheet(t *testing.T) {
 	me.get("/shoal/lives/" + room.uuid + "/talks").expect(object{"talks.0.start": "2031-04-03T12:00:00Z"})
 }
 
-// TestImportPlaylist uploads a folder with a playlist from Windows twice.
+// TestImportPlaylist uploads a folder with a playlist from Windows and a cover twice.
 func TestImportPlaylist(t *testing.T) {
 	t.Parallel()
 	s := ownSite(t) // the tracks would hold up other tests' uploads
 	me := s.newUser(roleUser)
 	files := `['Music/Album/.AppleDouble/Alpha.mp3', 'Attributes'],
 		['Music/Morning.m3u', '#EXTM3U\r\nAlbum\\Charlie.mp3\r\n<i>Lost</i>.mp3\r\nAlbum\\Alpha.mp3\r\n']`
-	song := bytesInJS(clips.Encode(t, "-f lavfi -i sine=d=3 -ac 2 song.mp3"))
-	for _, name := range []string{"Alpha", "Charlie"} {
-		files += fmt.Sprintf(", ['Music/Album/%s.mp3', %s]", name, song)
+	for name, args := range map[string]string{
+		"Alpha.mp3":   "-f lavfi -i sine=d=3 -ac 2 song.mp3",
+		"Charlie.mp3": "-f lavfi -i sine=d=3 -f lavfi -i color=blue:s=64x64,trim=end_frame=1 -map 0 -map 1 -c:v mjpeg -ac 2 song.mp3",
+		"Folder.jpg":  "-f lavfi -i color=red:s=64x64 -frames:v 1 cover.jpg",
+	} {
+		files += fmt.Sprintf(", ['Music/Album/%s', %s]", name, bytesInJS(clips.Encode(t, args)))
 	}
 	p := s.openAs(me, browser.Emulation{Width: 390, Height: 900, Phone: true})
 	for range 2 {
@@ -70,5 +73,20 @@ func TestImportPlaylist(t *testing.T) {
 	}
 	auditPage(t, p, "import-playlist")
 	playlist := me.get("/accounts/" + me.name + "/video-playlists?search=Morning").text("data.0.uuid")
-	me.get("/video-playlists/" + playlist + "/videos").expect(object{"total": 2, "data.0.video.name": "Charlie", "data.1.video.name": "Alpha"})
+	tracks := me.get("/video-playlists/" + playlist + "/videos")
+	tracks.expect(object{"total": 2, "data.0.video.name": "Charlie", "data.1.video.name": "Alpha"})
+
+	// A track's own cover takes precedence over the folder's.
+	p.Wait(3*waitTimeout, contains("#batch-status", "Ready: 2."))
+	for i, want := range []string{"0,0,1", "1,0,0"} {
+		cover := me.get("/videos/" + tracks.text(fmt.Sprintf("data.%d.video.uuid", i))).text("previewPath")
+		got := browser.Eval[string](p, `fetch(`+quote(cover)+`).then(r => r.blob()).then(createImageBitmap).then(image => {
+			const pen = new OffscreenCanvas(1, 1).getContext('2d');
+			pen.drawImage(image, -image.width / 2, -image.height / 2);
+			return [...pen.getImageData(0, 0, 1, 1).data.slice(0, 3)].map(value => Math.round(value / 255)).join();
+		})`)
+		if got != want {
+			t.Errorf("the cover of track %d has the color %s, want %s", i, got, want)
+		}
+	}
 }

@@ -206,13 +206,14 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	return g.assign(ctx, uuid, images)
 }
 
-// SetDefault makes an image the thumbnail of a video, unless the video already has one.
+// SetDefault makes an image the thumbnail of a video, unless a user has chosen one. It replaces an
+// automatic thumbnail, such as the cover of a track's folder.
 func (g *Gallery) SetDefault(ctx context.Context, uuid string, image io.Reader) error {
 	set, err := poster.FromImage(image)
 	if err != nil {
 		return err
 	}
-	if v, err := g.catalog.Video(ctx, uuid); err != nil || v.Poster != 0 {
+	if v, err := g.catalog.Video(ctx, uuid); err != nil || v.Poster != 0 && !g.isAutomatic(&v) {
 		return err
 	}
 	return g.assign(ctx, uuid, set)

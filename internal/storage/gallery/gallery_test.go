@@ -9,6 +9,8 @@ import (
 	"log/slog"
 	"os/exec"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -139,6 +141,33 @@ func TestUploadedThumbnailIsKept(t *testing.T) {
 	}
 	if err := g.generate(t.Context(), id); err != nil || s.video.Poster != chosen {
 		t.Errorf("the uploaded thumbnail %d was replaced by %d: %v", chosen, s.video.Poster, err)
+	}
+}
+
+func TestDefaultReplacesOnlyAutomaticThumbnail(t *testing.T) {
+	card, err := poster.Card("cover", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, automatic := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &fakeCatalog{video: catalog.Video{UUID: id}}
+			g := newGallery(t, s)
+			put := g.Put
+			if automatic {
+				put = g.PutFrame
+			}
+			first, err := put(id, bytes.NewReader(card.Miniature))
+			if err != nil {
+				t.Fatal(err)
+			}
+			s.video.Poster = first
+			time.Sleep(time.Second) // a version is a time
+			err = g.SetDefault(t.Context(), id, bytes.NewReader(card.Miniature))
+			if replaced := s.video.Poster != first; err != nil || replaced != automatic {
+				t.Errorf("automatic is %t: replaced is %t, error %v", automatic, replaced, err)
+			}
+		})
 	}
 }
 

@@ -27,12 +27,23 @@ func markUploaded(set poster.Set) poster.Set {
 // IsUploaded reports whether a user chose a video's thumbnail. It returns false for a captured
 // frame, and also if the thumbnail's origin is unknown.
 func (g *Gallery) IsUploaded(v *catalog.Video) bool {
+	marked, err := g.hasUploadMark(v)
+	return err == nil && marked
+}
+
+// isAutomatic reports whether a video's thumbnail is known not to be a user's choice.
+func (g *Gallery) isAutomatic(v *catalog.Video) bool {
+	marked, err := g.hasUploadMark(v)
+	return err == nil && !marked
+}
+
+func (g *Gallery) hasUploadMark(v *catalog.Video) (bool, error) {
 	path, err := g.store.Poster(v.UUID, v.Poster, blob.Thumbnail)
 	if err != nil {
-		return false
+		return false, err
 	}
 	b, err := os.ReadFile(path)
-	return err == nil && bytes.HasSuffix(b, []byte(uploadMark))
+	return bytes.HasSuffix(b, []byte(uploadMark)), err
 }
 
 // PutFrame is like Put, for a frame that a browser captured from the stream.

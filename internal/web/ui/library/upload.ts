@@ -6,8 +6,9 @@ import { explain } from "../failure.ts";
 import { hush, say, t } from "../i18n.ts";
 import { playlistNamed, uploadAll } from "../upload/batch.ts";
 import "../words/library.ts";
+import { coverSender } from "./covers.ts";
 import type { FirstMusic } from "./first-music.ts";
-import { audioExtensions, filesOfKind, playlistExtensions, playlistName } from "./folder.ts";
+import { audioExtensions, filesOfKind, imageExtensions, playlistExtensions, playlistName } from "./folder.ts";
 
 export function showUploadForm(shown: boolean): void {
   find("#library-upload").hidden = !shown;
@@ -48,14 +49,15 @@ export async function startUploads(me: Me, onReady: () => void): Promise<void> {
         onReady();
         void firstMusic?.start(name);
       };
-      await uploadAll(files, details, playlist, onTrack, async (uuids, stop) => {
+      const onAllSent = async (uuids: Map<File, string | undefined>, stop: AbortSignal) => {
         if (playlists.length > 0) {
           const { importPlaylists } = await import("./playlists.ts");
           await importPlaylists(me.username, playlists, uuids, stop);
           onReady();
         }
         await firstMusic?.startWhenReady(name, uuids.values(), stop);
-      });
+      };
+      await uploadAll(files, details, playlist, { onReady: onTrack, onFileSent: coverSender(chosen), onAllSent });
     } catch (error) {
       const { key, args } = explain(error);
       say(outcome, key, args);
@@ -72,7 +74,8 @@ export async function startUploads(me: Me, onReady: () => void): Promise<void> {
     });
   }
 
-  find<HTMLInputElement>("#upload-file").accept = [...audioExtensions, ...playlistExtensions].join(",");
+  const extensions = [...audioExtensions, ...playlistExtensions, ...imageExtensions];
+  find<HTMLInputElement>("#upload-file").accept = extensions.join(",");
   connect(find("#choose-files"), find<HTMLInputElement>("#upload-file"));
   connect(find("#choose-folder"), find<HTMLInputElement>("#upload-folder"));
   toggle.hidden = false;

@@ -96,17 +96,21 @@ export async function playlistNamed(user: string, displayName: string): Promise<
 /** Stops the previous batch from writing its status. */
 let latestBatch: Row[] | undefined;
 
-/**
- * Resolves when all files are sent. Their processing is shown until it ends. With onReady, the page
- * lists the finished files itself. Unless the batch is stopped, onSent gets the files' UUIDs before
- * the page says that it can be closed.
- */
+interface Hooks {
+  /** Called for each processed file. With it, the page lists the finished files itself. */
+  onReady?: () => void;
+  /** Called for each file that is on the node, also if an earlier batch has sent it. */
+  onFileSent?: (file: File, uuid: string) => Promise<void>;
+  /** Unless the batch is stopped, gets the files' UUIDs before the page says that it can be closed. */
+  onAllSent?: (uuids: Map<File, string | undefined>, stop: AbortSignal) => Promise<void>;
+}
+
+/** Resolves when all files are sent. Their processing is shown until it ends. */
 export async function uploadAll(
   files: File[],
   details: UploadDetails,
   playlist: number | undefined,
-  onReady?: () => void,
-  onSent?: (uuids: Map<File, string | undefined>, stop: AbortSignal) => Promise<void>,
+  { onReady, onFileSent, onAllSent }: Hooks = {},
 ): Promise<void> {
   const rows: Row[] = []; // only of the files whose turn has come, because a folder may have thousands
   const stop = new AbortController();
@@ -145,6 +149,7 @@ export async function uploadAll(
     find("#batch-files").append(row.element);
     try {
       await sendOnce(row, details, playlist, stop.signal);
+      if (row.uuid) await onFileSent?.(file, row.uuid);
     } catch (error) {
       row.fail(explain(error));
       find("#batch-files").append(row.element);
@@ -153,7 +158,7 @@ export async function uploadAll(
     }
     summarize();
   }
-  if (!stop.signal.aborted) await onSent?.(new Map(rows.map((row) => [row.file, row.uuid])), stop.signal);
+  if (!stop.signal.aborted) await onAllSent?.(new Map(rows.map((row) => [row.file, row.uuid])), stop.signal);
   sending = false;
   find("#batch-stop").hidden = true;
   find("#batch-done").hidden = stop.signal.aborted || !rows.some((row) => row.uuid);
