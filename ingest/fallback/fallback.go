@@ -131,26 +131,44 @@ func (p *Player) play(ctx context.Context, item *item, out *sender, interrupted 
 			out.format, out.audioOnly, out.gain = stationFormat(f), true, gain
 		}
 	}
-	audible := &audioRange{start: item.Choice.Start, stop: item.Choice.Stop}
-	segments := p.readFragments(ctx, item, media.Main, &audible.position)
+	before := out.end
+	mustStop := func() bool { return out.end > before && interrupted() }
+	announce := func() {
+		if !started {
+			started = true
+			p.reportStarted(item.Playing, item.setting.sourceID())
+		}
+	}
+	for _, s := range spansOf(item.Choice.Track, item.pauses, item.Choice.Offset) {
+		if err := p.playSpan(ctx, item, s, out, announce, mustStop); err != nil {
+			return started, err
+		}
+	}
+	return started, nil
+}
+
+// playSpan sends one stretch of an item. It calls announce before it sends the first segment.
+func (p *Player) playSpan(ctx context.Context, item *item, s span, out *sender, announce func(), interrupted func() bool) error {
+	audible := &audioRange{span: s}
+	segments := p.readFragments(ctx, item, s, media.Main, &audible.position)
 	if out.audioOnly {
-		segments = p.readFragments(ctx, item, media.AudioOnly, &audible.position)
+		segments = p.readFragments(ctx, item, s, media.AudioOnly, &audible.position)
 		if ffmpeg.Check() == nil {
 			segments = convertAudio(ctx, p.Sandbox, segments, out.format, out.gain)
 		}
 	}
-	before := out.end
+	started := false
 	for f, err := range markLast(segments) {
 		if err != nil {
-			return started, err
+			return err
 		}
 		parts, err := parseSegment(f.Data) // parse first, so that a damaged track is not announced
 		if err != nil {
-			return started, err
+			return err
 		}
 		if f.StartsRun {
 			if err := out.begin(ctx, f.Init); err != nil {
-				return started, err
+				return err
 			}
 		}
 		if !started {
@@ -158,7 +176,7 @@ func (p *Player) play(ctx context.Context, item *item, out *sender, interrupted 
 			if out.audioOnly && audible.start == 0 {
 				out.dropLeadIn(parts)
 			}
-			p.reportStarted(item.Playing, item.setting.sourceID())
+			announce()
 		}
 		if f.last && out.audioOnly {
 			out.dropLeadOut(parts)
@@ -166,16 +184,16 @@ func (p *Player) play(ctx context.Context, item *item, out *sender, interrupted 
 		if out.audioOnly {
 			audible.cut(parts, out.tracks)
 		}
-		if err := out.send(ctx, parts, func() bool { return out.end > before && interrupted() }); err != nil {
-			return started, err
+		if err := out.send(ctx, parts, interrupted); err != nil {
+			return err
 		}
 	}
-	return started, nil
+	return nil
 }
 
-// readFragments yields an item's segments from the first keyframe in its range. Before the first
+// readFragments yields an item's segments from the first keyframe in a span. Before the first
 // one, it sets *skipped to the duration of those that it has left out.
-func (p *Player) readFragments(ctx context.Context, item *item, rendition media.RenditionID, skipped *time.Duration) fragments {
+func (p *Player) readFragments(ctx context.Context, item *item, s span, rendition media.RenditionID, skipped *time.Duration) fragments {
 	return func(yield func(recording.Fragment, error) bool) {
 		var position time.Duration
 		started := false
@@ -185,12 +203,12 @@ func (p *Player) readFragments(ctx context.Context, item *item, rendition media.
 					yield(f, err)
 					return
 				}
-				if item.Choice.Stop > 0 && position >= item.Choice.Stop {
+				if s.stop > 0 && position >= s.stop {
 					return
 				}
-				// Skip segments until the range has begun and a segment starts with a keyframe.
+				// Skip segments until the span has begun and a segment starts with a keyframe.
 				position += f.Duration
-				if !started && (position <= item.Choice.Start+item.Choice.Offset || !f.Independent) {
+				if !started && (position <= s.start || !f.Independent) {
 					*skipped = position
 					continue
 				}

@@ -11,6 +11,7 @@ import (
 	"shoal/ingest/internal/playout"
 	"shoal/ingest/internal/rotation"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/tracks"
 )
 
 const (
@@ -31,6 +32,7 @@ type item struct {
 	playout.Playing
 	setting Setting
 	video   catalog.Video
+	pauses  []tracks.Pause
 	show    string // the Program.Show that it is a part of, if any
 }
 
@@ -77,6 +79,7 @@ func (p *Player) lookUp(ctx context.Context, it *item) (err error) {
 		return err
 	}
 	it.Choice.Track = withoutSilence(it.Choice.Track, it.video.Duration, silence)
+	it.pauses = silence.Pauses
 	it.Track, err = p.Library.Tracks.Get(ctx, it.video.ID)
 	return err
 }

@@ -2,6 +2,7 @@ package fallback
 
 import (
 	"cmp"
+	"math"
 	"time"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
@@ -13,27 +14,59 @@ import (
 	"shoal/internal/media/mpegaudio"
 )
 
-// withoutSilence narrows a track's range to the part that has sound, if there is one. The duration
-// is that of the whole video.
+// withoutSilence narrows a track's range to the part that has sound, if there is one, and takes
+// the pauses off its length. The duration is that of the whole video.
 func withoutSilence(t rotation.Track, duration time.Duration, silence tracks.Silence) rotation.Track {
 	start := max(t.Start, silence.Leading)
 	stop := min(cmp.Or(t.Stop, duration), duration-silence.Trailing)
-	if silence == (tracks.Silence{}) || stop <= start {
+	if silence.IsZero() || stop <= start {
 		return t
 	}
 	t.Start = start
-	t.Length = stop - start
 	if silence.Trailing > 0 {
 		t.Stop = stop
+	}
+	t.Length = 0
+	for _, s := range spansOf(t, silence.Pauses, 0) {
+		t.Length += min(cmp.Or(s.stop, stop), stop) - s.start
 	}
 	return t
 }
 
+// span is a stretch of a video that is played in one piece. A stop of 0 is the video's end.
+type span struct{ start, stop time.Duration }
+
+// spansOf divides a track's range at its pauses, and leaves out the time that has been played. It
+// returns at least one span, so a range that lies within a pause is played as it is.
+func spansOf(t rotation.Track, pauses []tracks.Pause, played time.Duration) (spans []span) {
+	start, stop := t.Start, cmp.Or(t.Stop, math.MaxInt64)
+	for _, p := range pauses {
+		if p.Stop <= start || p.Start >= stop {
+			continue
+		}
+		if p.Start > start {
+			spans = append(spans, span{start: start, stop: p.Start})
+		}
+		start = p.Stop
+	}
+	if start < stop {
+		spans = append(spans, span{start: start, stop: t.Stop})
+	} else if len(spans) == 0 {
+		spans = []span{{start: t.Start, stop: t.Stop}}
+	}
+	for len(spans) > 1 && played >= spans[0].stop-spans[0].start {
+		played -= spans[0].stop - spans[0].start
+		spans = spans[1:]
+	}
+	spans[0].start += played
+	return spans
+}
+
 // audioRange cuts audio to the frame, where reading alone can only choose whole segments.
 type audioRange struct {
-	start, stop time.Duration // a stop of 0 is the video's end
-	position    time.Duration // of the next frame in the video
-	splice      mpegaudio.Splice
+	span
+	position time.Duration // of the next frame in the video
+	splice   mpegaudio.Splice
 }
 
 // cut removes the frames outside the range from a segment, and the chunks that become empty.

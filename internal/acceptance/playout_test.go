@@ -81,6 +81,26 @@ func TestStationJoins(t *testing.T) {
 	}
 }
 
+// TestStationSkipsLongPause plays a hidden track, with and without conversion.
+func TestStationSkipsLongPause(t *testing.T) {
+	parallel(t, 20*time.Second)
+	h := newSite(t, node.Options{})
+	flac := encodeFile(t, "hidden.flac", nil, "-f lavfi -i aevalsrc='0.17*(sin(2*PI*500*t)*lt(t,2)+sin(2*PI*1000*t)*gt(t,67))':s=8000:d=69")
+	var listeners []*radioCapture
+	for _, codec := range []string{"mp3", "aac"} {
+		uuid, _ := h.loopOnStation(codec, flac, true, "")
+		listener, _ := captureRadio(h, h.node.URL("/listen/"+uuid), "")
+		listeners = append(listeners, listener)
+	}
+	for _, listener := range listeners {
+		// A round takes 6 s, and the listener may have joined anywhere in it.
+		h.waitFor("two rounds", func() bool { return audioLength(listener.bytes(t)) > 13*time.Second })
+		if tones := fmt.Sprint(decodeTones(t, listener.bytes(t))); !strings.Contains(tones, "500 1000 500") {
+			t.Errorf("heard %s, want both parts of the track in turn", tones)
+		}
+	}
+}
+
 func TestScheduledRelay(t *testing.T) {
 	parallel(t, time.Minute)
 	tone := encodeFile(t, "relayed.mp3", nil, "-f lavfi -i sine=1000:r=44100:d=1 -ac 2 -b:a 128k -write_xing 0 -id3v2_version 0")

@@ -62,6 +62,7 @@ func commands(version string) *state.Registry {
 	playlists.Register(reg)
 	tracks.Register(reg)
 	tracks.RegisterSilence(reg)
+	tracks.RegisterPauses(reg)
 	podcasts.Register(reg)
 	trim.Register(reg)
 	trim.RegisterCuts(reg)

@@ -7,8 +7,14 @@ import (
 	"shoal/cluster/state"
 )
 
-// Silence is how much can be left out at each end of a track. It is zero unless it was measured.
-type Silence struct{ Leading, Trailing time.Duration }
+// Silence is how much can be left out of a track. It is zero unless it was measured.
+type Silence struct {
+	Leading, Trailing time.Duration
+	Pauses            []Pause // in order
+}
+
+// IsZero reports whether nothing can be left out.
+func (s Silence) IsZero() bool { return s.Leading == 0 && s.Trailing == 0 && len(s.Pauses) == 0 }
 
 // RegisterSilence adds the table and the command for Silence. The catalog must be registered first.
 func RegisterSilence(reg *state.Registry) {
@@ -43,6 +49,9 @@ func (c setSilence) Apply(tx *state.Tx) (any, error) {
 // SetSilence stores an upload's silence. It returns state.ErrNotYet until all nodes are upgraded.
 func (s *Store) SetSilence(ctx context.Context, video string, silence Silence) error {
 	_, err := s.proposer.Propose(ctx, setSilence{Video: video, Leading: int64(silence.Leading), Trailing: int64(silence.Trailing)})
+	if err == nil && len(silence.Pauses) > 0 {
+		_, err = s.proposer.Propose(ctx, setPauses{Video: video, Pauses: silence.Pauses})
+	}
 	return err
 }
 
@@ -50,10 +59,15 @@ func (s *Store) SetSilence(ctx context.Context, video string, silence Silence) e
 // recording. The silence of the old ends would cut sound off the new ones.
 const isMeasured = `s.video_id = v.id AND v.duration >= (SELECT sum(duration) FROM recording WHERE video_id = s.video_id)`
 
-// Silence returns the silence at the ends of a video.
+// Silence returns the silence of a video.
 func (s *Store) Silence(ctx context.Context, video int64) (silence Silence, err error) {
 	scan := func(r state.Row) error { return r.Scan(&silence.Leading, &silence.Trailing) }
 	err = state.TableReader(s.reader, "silence").Read(ctx, func(q state.Querier) error {
+		pauses, err := readPauses(ctx, q, `s.video_id = ?`, video)
+		if err != nil {
+			return err
+		}
+		silence.Pauses = pauses[video]
 		return state.Each(ctx, q, "silence", scan, `SELECT leading, trailing FROM video v JOIN silence s ON `+isMeasured+` WHERE v.id = ?`, video)
 	})
 	return silence, err

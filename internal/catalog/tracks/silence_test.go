@@ -2,6 +2,7 @@ package tracks
 
 import (
 	"errors"
+	"reflect"
 	"testing"
 	"time"
 
@@ -40,7 +41,7 @@ func expectSilence(t *testing.T, s *Store, want map[int64]Silence) {
 		t.Fatalf("got %+v, %v; want two entries", entries, err)
 	}
 	for _, e := range entries {
-		if got, err := s.Silence(t.Context(), e.Video); err != nil || got != want[e.Video] || e.Silence != got {
+		if got, err := s.Silence(t.Context(), e.Video); err != nil || !reflect.DeepEqual(got, want[e.Video]) || !reflect.DeepEqual(e.Silence, got) {
 			t.Errorf("video %d: got %+v and %+v, %v; want %+v", e.Video, got, e.Silence, err, want[e.Video])
 		}
 	}
@@ -50,6 +51,33 @@ func expectSilence(t *testing.T, s *Store, want map[int64]Silence) {
 func TestSilenceOfTrimmedTrack(t *testing.T) {
 	db := fsmtest.New(t, registerSilence)
 	silenceScript(t, db)
+	exec(t, db, `UPDATE video SET duration = 5000000000 WHERE id = 1`)
+	expectSilence(t, New(db, db), nil)
+}
+
+func registerPauses(reg *state.Registry) {
+	registerSilence(reg)
+	RegisterPauses(reg)
+}
+
+func TestCorpusOfPauses(t *testing.T) {
+	fsmtest.Corpus(t, "testdata/pauses", *update, registerPauses, fsmtest.Script{Name: "pauses-1", Run: pausesScript})
+}
+
+func pausesScript(t *testing.T, db *fsmtest.State) {
+	s := seed(t, db)
+	replaced := Silence{Pauses: []Pause{{Start: time.Second, Stop: 9 * time.Second}}}
+	silence := Silence{Pauses: []Pause{{Start: 2 * time.Second, Stop: 3 * time.Second}, {Start: 5 * time.Second, Stop: 7 * time.Second}}}
+	err := errors.Join(s.SetSilence(t.Context(), "v1", replaced), s.SetSilence(t.Context(), "v1", silence), s.SetSilence(t.Context(), "deleted", silence))
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectSilence(t, s, map[int64]Silence{1: silence})
+}
+
+func TestPausesOfTrimmedTrack(t *testing.T) {
+	db := fsmtest.New(t, registerPauses)
+	pausesScript(t, db)
 	exec(t, db, `UPDATE video SET duration = 5000000000 WHERE id = 1`)
 	expectSilence(t, New(db, db), nil)
 }

@@ -144,9 +144,10 @@ func (s *Store) Playlist(ctx context.Context, playlist int64) (all []Entry, err 
 	var e Entry
 	var name string
 	var privacy, duration, start, stop, leading, trailing int64 // named types would be scanned by reflection
+	var pauses map[int64][]Pause
 	visit := func(r state.Row) error {
 		err := r.Scan(&e.Video, &e.UUID, &e.Account, &privacy, &e.Artist, &name, &duration, &start, &stop, &leading, &trailing)
-		e.Silence = Silence{Leading: time.Duration(leading), Trailing: time.Duration(trailing)}
+		e.Silence = Silence{Leading: time.Duration(leading), Trailing: time.Duration(trailing), Pauses: pauses[e.Video]}
 		e.Privacy, e.Artist = catalog.Privacy(privacy), Tags{Artist: e.Artist}.orName(name).Artist
 		e.Duration, e.Start, e.Stop = time.Duration(duration), time.Duration(start)*time.Second, time.Duration(stop)*time.Second
 		all = append(all, e)
@@ -158,6 +159,10 @@ func (s *Store) Playlist(ctx context.Context, playlist int64) (all []Entry, err 
 			return err
 		}
 		joinSilence, err := silenceJoin(ctx, q)
+		if err != nil {
+			return err
+		}
+		pauses, err = readPauses(ctx, q, `v.id IN (SELECT video FROM playlist_video WHERE playlist = ?)`, playlist)
 		if err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -77,7 +78,7 @@ func TestUntaggedTracks(t *testing.T) {
 				{2, "v2", 1, catalog.Private, "Élodie", 8 * time.Second, time.Second, 4 * time.Second, Silence{}},
 				{1, "v1", 1, catalog.Private, "Trio", 9 * time.Second, 0, 0, Silence{}},
 			}
-			if got, err := s.Playlist(t.Context(), 1); err != nil || !slices.Equal(got, want) {
+			if got, err := s.Playlist(t.Context(), 1); err != nil || !reflect.DeepEqual(got, want) {
 				t.Errorf("Playlist = %+v, %v", got, err)
 			}
 			exec(t, db, `UPDATE video SET privacy = 1 WHERE id = 3; INSERT INTO untracked_session (session) VALUES ('v2')`) // recovered

@@ -29,6 +29,12 @@ const (
 	// frames before it.
 	leadingMarginBlocks  = 2
 	trailingMarginBlocks = 1
+
+	// A pause inside a track is shortened from minPause on, which is longer than a pause between
+	// movements and shorter than dead air. pauseMargin stays on each side.
+	minPause    = 15 * time.Second
+	pauseMargin = time.Second
+	maxPauses   = 50
 )
 
 // measurement is the result of the loudness pass.
@@ -55,7 +61,7 @@ func (u *Uploads) saveLoudness(ctx context.Context, file *os.File, format string
 		return err
 	}
 	silence := m.silence()
-	if silence == (tracks.Silence{}) || u.OnSilence == nil {
+	if silence.IsZero() || u.OnSilence == nil {
 		return nil
 	}
 	return u.OnSilence(ctx, video, silence)
@@ -83,7 +89,7 @@ func parseLoudness(r io.Reader) (measurement, error) {
 	return m, lines.Err()
 }
 
-// silence returns how much of each end can be left out.
+// silence returns how much can be left out.
 func (m measurement) silence() (s tracks.Silence) {
 	threshold := float32(min(silenceLoudness, m.loudness-silenceDepth))
 	isAudible := func(loudness float32) bool { return loudness > threshold }
@@ -102,6 +108,18 @@ func (m measurement) silence() (s tracks.Silence) {
 	if silentWindows := len(m.momentary) - 1 - last; silentWindows > 0 {
 		silentBlocks := silentWindows + windowBlocks - 1
 		s.Trailing = time.Duration(silentBlocks-trailingMarginBlocks) * blockDuration
+	}
+	previous := first // the latest audible window
+	for i := first + 1; i <= last && len(s.Pauses) < maxPauses; i++ {
+		if !isAudible(m.momentary[i]) {
+			continue
+		}
+		start := time.Duration(max(previous+2-windowBlocks, 0)) * blockDuration
+		stop := time.Duration(i) * blockDuration
+		if stop-start >= minPause {
+			s.Pauses = append(s.Pauses, tracks.Pause{Start: start + pauseMargin, Stop: stop - pauseMargin})
+		}
+		previous = i
 	}
 	return s
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"reflect"
 	"testing"
 	"time"
 
@@ -26,25 +27,46 @@ func TestSilenceAtEnds(t *testing.T) {
 		"only silence":         {"0", 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := &file{path: filepath.Join(t.TempDir(), "track")}
-			wav := clips.Encode(t, "-f lavfi -i aevalsrc='("+tt.amplitude+")*sin(6000*t)':s=8000:d=6 a.wav")
-			if err := os.WriteFile(f.path+fileExt, wav, 0o600); err != nil {
-				t.Fatal(err)
-			}
-			input, format, err := f.open()
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer input.Close()
-			var got tracks.Silence
-			u := newFixture(t).open(t)
-			u.OnLoudness = func(context.Context, string, float64, float64) error { return nil }
-			u.OnSilence = func(_ context.Context, _ string, s tracks.Silence) error { got = s; return nil }
-			err = u.saveLoudness(t.Context(), input, format, &probeResult{Streams: []probedStream{{Kind: "audio", Codec: "pcm_s16le"}}}, "")
+			got := measureSilence(t, tt.amplitude, "6")
 			want := tracks.Silence{Leading: tt.leading * time.Millisecond, Trailing: tt.trailing * time.Millisecond}
-			if err != nil || got != want {
-				t.Errorf("got %+v, %v; want %+v", got, err, want)
+			if !reflect.DeepEqual(got, want) {
+				t.Errorf("got %+v, want %+v", got, want)
 			}
 		})
 	}
+}
+
+func TestLongPauses(t *testing.T) {
+	t.Parallel()
+	got := measureSilence(t, "0.3*not(between(t,2.95,19.05)+between(t,20,34)+between(t,35.95,55.05)+gt(t,55.95))", "75")
+	want := tracks.Silence{
+		Trailing: 18900 * time.Millisecond,
+		Pauses:   []tracks.Pause{{Start: 4 * time.Second, Stop: 18 * time.Second}, {Start: 37 * time.Second, Stop: 54 * time.Second}},
+	}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// measureSilence returns the silence of a tone whose amplitude is an expression for ffmpeg.
+func measureSilence(t *testing.T, amplitude, seconds string) tracks.Silence {
+	f := &file{path: filepath.Join(t.TempDir(), "track")}
+	wav := clips.Encode(t, "-f lavfi -i aevalsrc='("+amplitude+")*sin(6000*t)':s=8000:d="+seconds+" a.wav")
+	if err := os.WriteFile(f.path+fileExt, wav, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	input, format, err := f.open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer input.Close()
+	var got tracks.Silence
+	u := newFixture(t).open(t)
+	u.OnLoudness = func(context.Context, string, float64, float64) error { return nil }
+	u.OnSilence = func(_ context.Context, _ string, s tracks.Silence) error { got = s; return nil }
+	err = u.saveLoudness(t.Context(), input, format, &probeResult{Streams: []probedStream{{Kind: "audio", Codec: "pcm_s16le"}}}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return got
 }

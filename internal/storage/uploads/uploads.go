@@ -98,7 +98,7 @@ type Options struct {
 	// OnLoudness receives the loudness of an audio file in LUFS and its peak in dBFS, before its
 	// video is published.
 	OnLoudness func(ctx context.Context, video string, loudness, peak float64) error
-	// OnSilence is called after OnLoudness if the file starts or ends with silence.
+	// OnSilence is called after OnLoudness if the file has silence that can be left out.
 	OnSilence func(ctx context.Context, video string, silence tracks.Silence) error
 	// OnReady is called when a video is ready to watch.
 	OnReady func(video string)
