@@ -101,11 +101,10 @@ func (h *homeLine) startBoard(flags ...string) {
 }
 
 // startBrowser starts a Chromium that trusts Pebble's certificates and no others.
-func (h *homeLine) startBrowser(host *testnet.Host, resolver string) (b *browser.Browser) {
+func (h *homeLine) startBrowser(host *testnet.Host, resolver string, flags ...string) (b *browser.Browser) {
 	issuer := sha256.Sum256(h.outside.Issuer.RawSubjectPublicKeyInfo)
-	host.DoWithResolver(h, resolver, func() {
-		b = browser.StartOnThread(h, "no-proxy-server", "ignore-certificate-errors-spki-list="+base64.StdEncoding.EncodeToString(issuer[:]))
-	})
+	flags = append(flags, "no-proxy-server", "ignore-certificate-errors-spki-list="+base64.StdEncoding.EncodeToString(issuer[:]))
+	host.DoWithResolver(h, resolver, func() { b = browser.StartOnThread(h, flags...) })
 	return b
 }
 
@@ -226,17 +225,21 @@ func (h *homeLine) expectInterpreterAt(b *browser.Browser, origin string) {
 	p.Goto("about:blank")
 }
 
-// expectVideoOutside plays a live stream through the forwarded port.
-func (h *homeLine) expectVideoOutside(stream, key string) {
-	h.Helper()
+// sendVideo runs an encoder on the local network until it is stopped.
+func (h *homeLine) sendVideo(key string) (stop func()) {
 	ctx, cancel := context.WithCancel(h.Context())
 	var encoding sync.WaitGroup
-	defer encoding.Wait()
-	defer cancel()
 	source := encoder.Publisher{URL: h.board.Server() + "/" + key, Source: clip(h.T, "25 small").Loop()}
 	encoding.Go(func() { _ = h.router.Inside.Do(func() { h.Logf("the encoder stopped: %v", source.Run(ctx)) }) })
+	return func() {
+		cancel()
+		encoding.Wait()
+	}
+}
 
-	p := h.startBrowser(h.outside.Host, h.outside.Host.Addr.String()).Open(h, smallWindow)
+// expectVideoOutside plays a live stream through the forwarded port.
+func (h *homeLine) expectVideoOutside(p *browser.Page, stream string) {
+	h.Helper()
 	p.Goto(homePublicOrigin + "/w/" + stream)
 	p.Wait(restartPatience, `document.querySelector("video")?.getVideoPlaybackQuality().totalVideoFrames > 25`)
 	p.Goto("about:blank")

@@ -3,7 +3,10 @@
 package acceptance
 
 import (
+	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -15,12 +18,13 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// TestInternetJourney opens a new board from the browser, certifies its hall, and closes it again.
+// TestInternetJourney opens a new board from the browser, certifies its hall, has a presenter go on
+// the air from outside after the address has changed, and closes the board again.
 func TestInternetJourney(t *testing.T) {
-	parallelHeavy(t, 110*time.Second) // the hall's proof takes 80 s
+	parallelHeavy(t, 130*time.Second) // the hall's proof takes 80 s
 	h := newHomeLine(t, usualLifetime)
 	h.startUPnP("enable_natpmp=yes")
-	h.router.RewriteSources(t)
+	stopRewriting := h.router.RewriteSources(t)
 	h.startBoard()
 	chromium := h.startBrowser(h.router.Inside, homeGateway)
 	p := h.openPage(chromium)
@@ -37,7 +41,9 @@ func TestInternetJourney(t *testing.T) {
 	}
 	p.enter("#open-password", node.RootPassword+"\r")
 	p.awaitText("#proof-state", "Certificate valid")
-	p.awaitText("#proof-state", "Reached from the Internet")
+	p.awaitText("[data-use=watching]", "Reached from the Internet")
+	p.awaitUses("seen", "unseen", "unseen")
+	h.awaitMappings(2)
 	h.expectPublicOnly()
 	if browser.Eval[bool](p.Page, `document.querySelector("#federate").checked`) {
 		t.Error("federation is chosen without the owner")
@@ -50,6 +56,7 @@ func TestInternetJourney(t *testing.T) {
 	visitor := h.visitor()
 	h.expect(visitor, homePublicOrigin+"/.well-known/webfinger?resource=acct:root@"+dnshost.Domain, http.StatusOK)
 	p.awaitText("#port-state", "forwards port 443")
+	p.awaitText("#port-state", "forwards UDP port 8189")
 	p.press("#hall-toggle")
 	p.awaitText("#hall-state", "Certificate valid")
 	p.checkLayout("internet-open")
@@ -70,14 +77,40 @@ func TestInternetJourney(t *testing.T) {
 	p.Goto(homeHallOrigin + next)
 	p.awaitText("#browser-speech", "")
 	p.Wait(waitTimeout, `isSecureContext && !document.querySelector("#browser-setup")`)
+	p.Goto(homePlainOrigin + "/admin/network")
+	p.awaitText("#network-form", "Reached from the Internet") // although the router has no loopback
+	station := h.startStation()
+	phone := h.startBrowser(h.outside.Host, h.outside.Host.Addr.String()).Open(t, smallWindow)
+	defer h.sendVideo(in.Key)()
+	h.expectVideoOutside(phone, stream.UUID)
+
+	link := p.copyOutsideLinks(station)
 	p.Goto(homePlainOrigin + "/admin/internet")
-	h.expect(visitor, homePublicOrigin+"/healthz", http.StatusOK) // the camera has needed a restart
-	h.expectVideoOutside(stream.UUID, in.Key)
+	p.awaitText("#proof-link a", homePublicOrigin)
+	phone.Goto(browser.Eval[string](p.Page, `document.querySelector("#proof-link a").href`))
+	h.expectWHEPOutside(phone, stream.UUID, "udp")
+	p.awaitUses("seen", "seen", "unseen") // STUN is of no use while the router hides addresses
+	phone.Goto("about:blank")
+	stopRewriting()
+	phone.Goto(browser.Eval[string](p.Page, `document.querySelector("#proof-link a").href`))
+	p.awaitUses("seen", "seen", "seen")
+	p.checkLayout("internet-confirmed")
+	phone.Goto("about:blank")
+
+	h.changeAddress(p)
+	p.awaitUses("unseen", "unseen", "unseen")
+	presenter := h.expectPresenterOutside(link)
+	p.awaitUses("seen", "seen", "unseen")
+	h.expectWHEPOutside(presenter, stream.UUID, "tcp")
+	visitor = h.visitor()
+	h.expect(visitor, homePublicOrigin+"/healthz", http.StatusOK)
 
 	p.press("#port-toggle")
 	p.awaitText("#port-state", "Closed")
 	h.awaitMappings(0)
 	h.expect(visitor, homePublicOrigin+"/healthz", 0) // on its open connection too
+	station.awaitOnAir(station.api, "schedule")
+	presenter.Goto("about:blank")
 	h.expectInterpreterAt(chromium, homeHallOrigin)
 
 	p.press("#name-form [type=button]")
@@ -101,7 +134,7 @@ func TestInternetManualForward(t *testing.T) {
 			if line == "public" { // miniupnpd's sample rules; otherwise it is absent
 				h.startUPnP("enable_natpmp=yes", "allow 1024-65535 192.168.0.0/24 1024-65535", "deny 0-65535 0.0.0.0/0 0-65535")
 			}
-			h.startBoard(localHTTPSFlags...)
+			h.startBoard(append([]string{"--webrtc", ":8189"}, localHTTPSFlags...)...)
 			url := "https://update.dedyn.io/?myipv4={ip}&hostname=" + dnshost.Domain + "&password=" + dnshost.Token
 			h.change(internet.Change{Name: new(dnshost.Domain), UpdateURL: url + "-wrong", Open: new(true), Password: node.RootPassword})
 			h.await("the token is rejected", func(s internet.State) bool { return s.Public.Rejected && s.Line.Kind == line })
@@ -110,14 +143,23 @@ func TestInternetManualForward(t *testing.T) {
 			h.await("the update is throttled", func(s internet.State) bool { return strings.Contains(s.Public.AddressError, "429") })
 			h.outside.Throttled.Store(false)
 			h.await("the proof fails", func(s internet.State) bool { return s.Public.CertificateError != "" && s.Reached == nil })
-			h.awaitMappings(0)
+			h.awaitMappings(map[string]int{"public": 1, "unknown": 0}[line])
 
 			p := h.openPage(h.startBrowser(h.router.Inside, homeGateway))
 			p.awaitText("#port-state", "443 to 192.168.0.2, port 8443")
+			if line == "unknown" {
+				p.awaitText("#port-state", "UDP port 8189 to 192.168.0.2, port 8189")
+				h.router.ForwardUDP(t, 8189)
+			}
 			p.checkLayout("internet-manual")
 			h.router.ForwardTCP(t, 443, 8443)
 			p.press("#proof-retry button")
 			p.awaitText("#proof-state", "Certificate valid")
+			phone := h.startBrowser(h.outside.Host, h.outside.Host.Addr.String()).Open(t, smallWindow)
+			p.awaitText("#proof-link a", homePublicOrigin)
+			phone.Goto(browser.Eval[string](p.Page, `document.querySelector("#proof-link a").href`))
+			p.awaitUses("seen", "unseen", "seen")
+			phone.Goto("about:blank")
 			p.Goto("about:blank")
 			h.expectPublicOnly()
 
@@ -133,6 +175,26 @@ func TestInternetManualForward(t *testing.T) {
 			h.await("a visitor is the proof", func(s internet.State) bool { return s.Reached != nil })
 		})
 	}
+}
+
+// TestInternetSecondPort starts a board whose line was opened by a release that mapped only port 443.
+func TestInternetSecondPort(t *testing.T) {
+	testenv.SoakOnly(t)
+	h := newHomeLine(t, usualLifetime)
+	h.startUPnP("enable_natpmp=yes")
+	h.startBoard(localHTTPSFlags...)
+	h.board.Stop()
+	settings := fmt.Sprintf(`{"account":{"name":%q,"token":%q},"access":"open"}`, dnshost.Domain, dnshost.Token)
+	fatalIf(t, os.WriteFile(filepath.Join(h.board.Data, "internet.json"), []byte(settings), 0o600))
+	h.startBoard(append([]string{"--webrtc", ":8189"}, localHTTPSFlags...)...)
+	p := h.openPage(h.startBrowser(h.router.Inside, homeGateway))
+	p.awaitText("#proof-state", "Certificate valid")
+	p.awaitUses("seen", "unseen", "off")
+	h.awaitMappings(1)
+	p.checkLayout("internet-second-port")
+	p.press("#udp-open")
+	p.awaitText("#port-state", "forwards UDP port 8189")
+	h.awaitMappings(2)
 }
 
 // TestInternetRouterRestart uses UPnP alone, and opens the public link in a browser outside.

@@ -157,7 +157,7 @@ func (n *outputs) moqEndpoint(r *http.Request, id media.LiveID, query string) *s
 		return nil
 	}
 	e := &shape.MoQ{URL: moq.Prefix + string(id) + query}
-	if n.webtransport != nil && n.capacity.HasSpareCPU() {
+	if n.webtransport != nil && n.capacity.HasSpareCPU() && !n.internet.IsForwarded(r) {
 		e.WebTransportURL, e.CertificateHash = n.webtransport.Origin(r)+e.URL, n.webtransport.Hash(r)
 	}
 	return e

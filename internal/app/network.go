@@ -15,7 +15,7 @@ import (
 func (n *site) attachNetworkSettings(store *netconfig.Store) {
 	node := netconfig.Node{
 		ID: n.agent.ID(), BootID: n.bootID, Config: n.cfg, Port: n.port, Streams: n.runningStreams, Restart: n.requestRestart,
-		FederationSuspended: n.federation.Suspended(), OnConfirmed: n.federation.ConfirmDomain,
+		FederationSuspended: n.federation.Suspended(), OnConfirmed: n.federation.ConfirmDomain, WasReached: n.internet.WasReached,
 		Domain: func(ctx context.Context) (string, error) {
 			host, _, err := follows.New(n.cluster, n.cluster).Domain(ctx)
 			return host, err
@@ -54,6 +54,7 @@ func (n *identity) newInternet() *internet.Service {
 		BootID:     n.bootID,
 		Log:        n.log,
 		Auth:       n.auth,
+		HTTPPort:   n.port("http"),
 		HTTPS:      n.http.secure,
 		HTTPSPort:  n.port("https"),
 		WebRTC:     n.webrtc,

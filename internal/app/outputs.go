@@ -145,6 +145,7 @@ func (n *services) attachRadio() *icecast.Server {
 			return n.gallery.Cover(v, large)
 		},
 		PublicURL: n.cfg.PublicURL, PlainPort: receiverPort(n.port("http"), n.port("icecast")), Sandbox: n.sandbox, Log: n.log, Metrics: n.metrics,
+		HasOnlyHTTPS: n.internet.IsForwarded,
 	})
 	if n.cfg.Radio.MaxListeners == 0 {
 		return server // only for restreams

@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net/http"
 	"sync"
 	"time"
 
@@ -61,9 +62,11 @@ type Options struct {
 	PublicURL string
 	// PlainPort is the port to offer to receivers that cannot use HTTPS.
 	PlainPort uint16
-	Sandbox   *sandbox.Sandbox
-	Log       *slog.Logger
-	Metrics   prometheus.Registerer
+	// HasOnlyHTTPS, if set, reports whether the sender of a request cannot reach PlainPort.
+	HasOnlyHTTPS func(*http.Request) bool
+	Sandbox      *sandbox.Sandbox
+	Log          *slog.Logger
+	Metrics      prometheus.Registerer
 }
 
 // Server serves a node's listeners. It is safe for concurrent use.

@@ -394,6 +394,8 @@ func TestPlaylistsAndStatus(t *testing.T) {
 		s.expect("https://example.com"+streamURL+".json", http.StatusOK, `"plainUrl":"http://example.com:8000`+streamURL)
 		s.server.opts.PlainPort = 80
 		s.expect("https://example.com"+streamURL+".json", http.StatusOK, `"plainUrl":"`+url)
+		s.server.opts.HasOnlyHTTPS = func(*http.Request) bool { return true }
+		s.expect("https://example.com"+streamURL+".json", http.StatusOK, `"plainUrl":"https://example.com`+streamURL)
 		s.expect(streamURL+".wav", http.StatusNotFound, "unknown format")
 		s.expect(Prefix+"stage", http.StatusNotFound, "UUID")
 

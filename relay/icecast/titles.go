@@ -50,20 +50,26 @@ func (s *Server) visibleTitles(id media.LiveID) (current string, recent []titles
 	return current, recent, program
 }
 
+// plainURL returns a station's URL without HTTPS, or with it if the sender of r can reach no other.
+func (s *Server) plainURL(r *http.Request, station Station) string {
+	u := s.listenURL(r, station)
+	hasOnlyHTTPS := s.opts.PlainPort == 0 || s.opts.HasOnlyHTTPS != nil && s.opts.HasOnlyHTTPS(r)
+	if u.Scheme == "https" && !hasOnlyHTTPS {
+		host := net.JoinHostPort(u.Hostname(), strconv.Itoa(int(s.opts.PlainPort)))
+		u.Scheme, u.Host = "http", strings.TrimSuffix(host, ":80")
+	}
+	return u.String()
+}
+
 // serveTitles responds with a station's current and recent track titles, as JSON.
 func (s *Server) serveTitles(w http.ResponseWriter, r *http.Request, station Station) {
-	plainURL := s.listenURL(r, station)
-	if s.opts.PlainPort != 0 && plainURL.Scheme == "https" {
-		plainURL.Scheme, plainURL.Host = "http", net.JoinHostPort(plainURL.Hostname(), strconv.Itoa(int(s.opts.PlainPort)))
-		plainURL.Host = strings.TrimSuffix(plainURL.Host, ":80")
-	}
 	current, recent, program := s.visibleTitles(station.ID)
 	reply := titlesReply{
 		Program:  program,
 		Title:    current,
 		Jingle:   current != "" && len(recent) > 0 && recent[0].Track.Jingle,
 		Recent:   []recentTitle{},
-		PlainURL: plainURL.String(),
+		PlainURL: s.plainURL(r, station),
 		Mount:    station.Mount,
 	}
 	for _, t := range recent {

@@ -6,6 +6,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
+	"shoal/internal/network/webrtc"
 	"shoal/relay"
 )
 
@@ -46,9 +47,20 @@ func (s *Server) isPublic(id media.LiveID) bool {
 type location struct {
 	onLAN         bool
 	isRelay       bool   // the peer is a relay instead of a viewer
+	isOwnRelay    bool   // the peer is a relay on the node's private network
 	network       string // only peers of the same network are linked
 	exclusionKey  string // peers sharing a non-empty key are never linked; see tree.Planner.Join
 	nearbyNetwork string // peers prefer parents with the same value; see tree.Planner.SetNetwork
+}
+
+// descriptionFor returns the part of this peer's session description that another peer may see. A
+// relay on the node's network must not reveal that network to the Internet.
+func (l location) descriptionFor(to location, sdp string) string {
+	isOnInternet := to.nearbyNetwork != "" && !to.onLAN
+	if l.isOwnRelay && isOnInternet {
+		return webrtc.WithoutPrivateCandidates(sdp)
+	}
+	return sdp
 }
 
 // locate determines a viewer's location from the request. It returns false if the scope allows the

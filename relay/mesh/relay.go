@@ -5,11 +5,13 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/gorilla/websocket"
 
 	"shoal/internal/media"
+	"shoal/internal/network/nodes"
 	"shoal/internal/network/rpc"
 	"shoal/relay/mesh/wire"
 )
@@ -63,7 +65,8 @@ func (s *Server) ServeRelay(conn net.Conn, need Need, host string) error {
 		return err
 	}
 	defer s.release(sw)
-	c := newClient(sw, socket, location{isRelay: true}, s.opts.STUN(&http.Request{Host: host}))
+	loc := location{isRelay: true, isOwnRelay: nodes.IsLocalHost((&url.URL{Host: host}).Hostname())}
+	c := newClient(sw, socket, loc, s.opts.STUN(&http.Request{Host: host}))
 	c.run()
 	if reason, ok := errors.AsType[*websocket.CloseError](context.Cause(c.ctx)); ok && reason.Code == websocket.ClosePolicyViolation {
 		return violation(reason.Text)

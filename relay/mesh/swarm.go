@@ -183,7 +183,8 @@ func (sw *swarm) handle(c *client, r wire.Request) {
 		// probe nor flood other viewers.
 		if to := sw.clients[r.Signal.Peer]; to != nil && c.maySignal[to.id] {
 			c.maySignal[to.id] = false
-			to.send(encode(wire.Update{Signal: &wire.Signal{Peer: c.id, SDP: r.Signal.SDP}}))
+			sdp := c.location.descriptionFor(to.location, r.Signal.SDP)
+			to.send(encode(wire.Update{Signal: &wire.Signal{Peer: c.id, SDP: sdp}}))
 		}
 	}
 }

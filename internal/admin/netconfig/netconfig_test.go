@@ -303,6 +303,14 @@ func TestCheckURL(t *testing.T) {
 		if got, err := start(load(t, "--public-url", server.URL)).CheckURL(t.Context()); err != nil || got.Result != want {
 			t.Errorf("got %+v, %v; want %s", got, err, want)
 		}
+		reached := start(load(t, "--public-url", server.URL))
+		reached.node.WasReached = func(url string) bool { return url == server.URL }
+		if want == "connection" || want == "certificate" {
+			want = "outside"
+		}
+		if got, err := reached.CheckURL(t.Context()); err != nil || got.Result != want {
+			t.Errorf("after a visit from the Internet: got %+v, %v; want %s", got, err, want)
+		}
 		server.Close()
 	}
 }

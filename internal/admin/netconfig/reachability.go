@@ -22,12 +22,22 @@ const (
 // whether a firewall blocks outside clients. Behind a router without NAT loopback, the request can
 // fail even though outside clients can connect.
 type Reachability struct {
-	Result string `json:"result" enum:"none,ok,dns,connection,certificate,elsewhere"`
+	Result string `json:"result" enum:"none,ok,outside,dns,connection,certificate,elsewhere" doc:"outside means that the request failed, but the Internet has reached the URL through the opened line."`
 	Detail string `json:"detail,omitempty"`
 }
 
 // CheckURL finds out whether the public URL leads to this instance.
 func (s *Service) CheckURL(ctx context.Context) (Reachability, error) {
+	r, err := s.requestPublicURL(ctx)
+	// A router without NAT loopback refuses the request, or answers with its own login page.
+	mayBeRouter := r.Result == "connection" || r.Result == "certificate"
+	if mayBeRouter && s.node.WasReached != nil && s.node.WasReached(s.node.Config.PublicURL) {
+		r.Result = "outside"
+	}
+	return r, err
+}
+
+func (s *Service) requestPublicURL(ctx context.Context) (Reachability, error) {
 	cfg := s.node.Config
 	if cfg.PublicURL == "" {
 		return Reachability{Result: "none"}, nil

@@ -35,6 +35,8 @@ type Node struct {
 	FederationSuspended bool
 	// OnConfirmed is called after an administrator has confirmed the settings.
 	OnConfirmed func(context.Context)
+	// WasReached, if set, reports whether the Internet is known to reach the node at a URL.
+	WasReached func(url string) bool
 	// ClientID returns the instance's public OAuth client ID, which distinguishes this instance
 	// from other servers.
 	ClientID func(context.Context) (string, error)

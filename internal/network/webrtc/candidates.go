@@ -128,3 +128,15 @@ func (e *Endpoint) resolveAdvertised(ctx context.Context) (all []netip.AddrPort)
 	}
 	return all
 }
+
+// WithoutPrivateCandidates removes the candidates with private addresses from a session description.
+func WithoutPrivateCandidates(description string) string {
+	var kept strings.Builder
+	for line := range strings.Lines(description) {
+		value, isCandidate := strings.CutPrefix(line, "a=candidate:")
+		if !isCandidate || !isPrivateCandidate(sdp.NewAttribute("candidate", value)) {
+			kept.WriteString(line)
+		}
+	}
+	return kept.String()
+}

@@ -14,7 +14,7 @@ import (
 
 // Router is a home router that may forward the Internet to an Endpoint. Its methods must not block.
 type Router interface {
-	// Forwarding returns the zero value while the router is not meant to forward anything.
+	// Forwarding returns an invalid address while the router is not meant to forward anything.
 	Forwarding() Forwarding
 	// HidesClient reports whether a source address is the router's, in place of a client's own.
 	HidesClient(source netip.Addr) bool

@@ -99,9 +99,35 @@ func (r *Router) ForwardTCP(tb testing.TB, external, internal int) {
 }
 
 // RewriteSources makes forwarded connections appear to come from the router's inner address.
-func (r *Router) RewriteSources(tb testing.TB) {
+func (r *Router) RewriteSources(tb testing.TB) (undo func()) {
 	tb.Helper()
-	r.nft(tb, "add rule inet filter postrouting oifname lan0 masquerade")
+	r.nft(tb, "add chain inet filter rewrite { type nat hook postrouting priority 101; oifname lan0 masquerade; }")
+	return func() { r.nft(tb, "flush chain inet filter rewrite") }
+}
+
+// ChangeAddress gives a router another public address, as its provider would. The old one then leads
+// nowhere. It can be called once for each router.
+func (n *Network) ChangeAddress(tb testing.TB, r *Router) {
+	tb.Helper()
+	n.mu.Lock()
+	old, next := r.Addr, netip.AddrFrom4([4]byte{n.subnet[0], n.subnet[1], n.subnet[2] + 1, byte(r.number)})
+	delete(n.byAddr, old.As4())
+	n.byAddr[next.As4()] = r.Host
+	r.Addr, r.ExternalAddr, r.Inside.ExternalAddr = next, next, next
+	n.mu.Unlock()
+	r.ip(tb, fmt.Sprintf("address add %s/24 dev eth0", next), fmt.Sprintf("address del %s/24 dev eth0", old))
+}
+
+// AllowOnlyHTTPS puts a host behind a strict firewall, which passes only DNS and TCP port 443.
+func (h *Host) AllowOnlyHTTPS(tb testing.TB) {
+	tb.Helper()
+	const rules = `table inet firewall {
+	chain postrouting {
+		type filter hook postrouting priority 0; policy drop; oifname "lo" accept; udp dport 53 accept; tcp dport 443 accept
+	}
+}
+`
+	h.run(tb, rules, "nft", "-f", "-")
 }
 
 // ForgetMappings removes miniupnpd's rules, as a power cut would.

@@ -36,6 +36,10 @@ func (s *Service) Operations() []api.Operation {
 				return api.None{}, s.change(c, change)
 			}),
 		api.Handle(api.Operation{
+			ID: "getLinkOrigins", Method: "GET", Path: "/link-origins", Access: api.User,
+			Summary: "Get the origins for links that are used in the hall and on the Internet, if this node's line is open.",
+		}, func(c *api.Call, _ *api.None, _ *api.None) (linkOrigins, error) { return s.linkOrigins(c), nil }),
+		api.Handle(api.Operation{
 			ID: "getTrustedOrigin", Method: "GET", Path: "/trusted-origin", SkipAuth: true, CORS: true, Cache: "no-store",
 			Summary: "Get an origin with a public certificate that may lead to this node from its local network.",
 		}, func(*api.Call, *api.None, *api.None) (trustedOriginReply, error) {

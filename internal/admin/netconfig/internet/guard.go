@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"path"
 	"slices"
-	"strings"
 
 	"shoal/internal/api"
 	"shoal/internal/config"
@@ -37,7 +36,5 @@ func (s *Service) Guard(next http.Handler) http.Handler {
 }
 
 func (s *Service) isDirect(r *http.Request) bool {
-	name := s.settings.Load().Account.Name
-	usesPublicName := name != "" && strings.EqualFold(r.TLS.ServerName, name)
-	return !usesPublicName && isNeighbor(api.RemoteAddr(r))
+	return !s.usesPublicName(r) && isNeighbor(api.RemoteAddr(r))
 }

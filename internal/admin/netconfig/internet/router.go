@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
-	"time"
 
 	"shoal/internal/api"
 	"shoal/internal/network/portmap"
@@ -14,6 +13,21 @@ import (
 // IsOpen reports whether the node is open to the Internet through its router.
 func (s *Service) IsOpen() bool { return s.access() == accessOpen }
 
+// PublicAddress returns the address in the name's record, or the zero Addr unless the node is open.
+// It is the one that clients on the Internet have reached.
+func (s *Service) PublicAddress() netip.Addr {
+	if !s.IsOpen() {
+		return netip.Addr{}
+	}
+	return s.settings.Load().PublicRecord.Address
+}
+
+// IsForwarded reports whether a request has passed the router of the opened line, even if only from
+// the hall and back. Its sender can reach no other ports than the forwarded ones under that name.
+func (s *Service) IsForwarded(r *http.Request) bool {
+	return r.TLS != nil && s.IsOpen() && s.localNetwork().isOutside(api.RemoteAddr(r))
+}
+
 // IsOutside reports whether a request has come from the Internet through the opened line.
 func (s *Service) IsOutside(r *http.Request) bool { return s.IsOutsideAddr(api.RemoteAddr(r)) }
 
@@ -22,7 +36,7 @@ func (s *Service) IsOutside(r *http.Request) bool { return s.IsOutsideAddr(api.R
 // address may be anywhere, and counts as outside.
 func (s *Service) IsOutsideAddr(client netip.Addr) bool {
 	client = client.Unmap()
-	if !s.IsOpen() || !client.IsValid() || client == s.settings.Load().PublicRecord.Address {
+	if !s.IsOpen() || !client.IsValid() || client == s.PublicAddress() {
 		return false
 	}
 	return s.localNetwork().isOutside(client)
@@ -72,23 +86,19 @@ func (s *Service) runUDPPort(ctx context.Context) {
 // recordSTUN stores that the UDP port was reached. If Shoal did not map it, its owner has.
 func (s *Service) recordSTUN(next *settings) {
 	isAsking := next.WebRTC && s.udpMapping.Load() == nil
-	if isAsking || !next.STUNReached.IsZero() {
+	if isAsking {
 		return
 	}
-	next.STUNReached = time.Now()
+	setOnce(&next.STUNReached)
 	next.HasUDPRule = !s.isUDPMapped()
 }
 
 // router implements webrtc.Router.
 type router struct{ *Service }
 
-// Forwarding names the address in the DNS record, because that is the one that clients have reached.
 func (r router) Forwarding() webrtc.Forwarding {
-	if !r.IsOpen() {
-		return webrtc.Forwarding{}
-	}
 	return webrtc.Forwarding{
-		UDP:      netip.AddrPortFrom(r.settings.Load().PublicRecord.Address, r.externalUDPPort()),
+		UDP:      netip.AddrPortFrom(r.PublicAddress(), r.externalUDPPort()),
 		UDPWorks: r.STUN().Forwarded,
 	}
 }
@@ -100,7 +110,8 @@ func (r router) HidesClient(source netip.Addr) bool {
 // NoteSTUN ignores IPv6, which bypasses the router's rules. The endpoint never sends first, so any
 // other packet from the Internet proves that the port is forwarded.
 func (r router) NoteSTUN(source netip.Addr) {
-	isNew := r.settings.Load().STUNReached.IsZero()
+	state := r.STUN()
+	isNew := !state.Confirmed || !state.Forwarded
 	if isNew && source.Is4() && r.IsOutsideAddr(source) && isPublic(source) {
 		r.sawSTUN.send()
 	}

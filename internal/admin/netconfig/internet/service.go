@@ -36,10 +36,11 @@ const (
 
 // Node describes the running node to a Service.
 type Node struct {
-	Config *config.Config
-	BootID string
-	Log    *slog.Logger
-	Auth   *auth.Auth
+	Config   *config.Config
+	BootID   string
+	Log      *slog.Logger
+	Auth     *auth.Auth
+	HTTPPort uint16
 	// HTTPS is nil, and HTTPSPort is 0, if HTTPS is off.
 	HTTPS     *listen.TCP
 	HTTPSPort uint16

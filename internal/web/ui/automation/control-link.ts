@@ -2,6 +2,7 @@
 import type { SettingOf } from "../api/types.ts";
 import { el, refill } from "../dom.ts";
 import type { Key } from "../i18n.ts";
+import { type LinkOrigin, linkOrigins } from "../network/links.ts";
 import { type MakePanel, row, settingPanel, text } from "../studio/panel.ts";
 import { secretField } from "../studio/secret.ts";
 import "../words/automation.ts";
@@ -15,12 +16,12 @@ const actions: [Key, string][] = [
   ["live.end", "/end"],
 ];
 
-function describeLink(key: string): HTMLElement[] {
-  // Unlike the public URL, the studio's own address keeps working at a venue without the Internet.
-  const url = `${location.origin}/api/v1/shoal/control/${key}`;
+function describeLink(key: string, origins: LinkOrigin[]): HTMLElement[] {
   const entries = actions.flatMap(([name, path]) => [text("dt", name), el("dd", {}, el("code", {}, path))]);
   return [
-    secretField("control.link", url, key),
+    ...origins.map(({ origin, place }) =>
+      secretField(`control.link${place}`, `${origin}/api/v1/shoal/control/${key}`, key),
+    ),
     text("p", "control.actions"),
     el("dl", { class: "control-actions" }, ...entries),
     text("p", "control.companion", { class: "hint" }),
@@ -31,6 +32,13 @@ const make: MakePanel = (context) => {
   const renew = el("input", { name: "renew", type: "checkbox" });
   const renewRow = row("control.renew", renew);
   const link = el("div", { class: "form" });
+  let origins: Promise<LinkOrigin[]> | undefined;
+  const showLink = async (key: string) => {
+    // Unlike the public URL, the studio's own address keeps working at a venue without the Internet.
+    origins ??= linkOrigins(location.origin);
+    const known = await origins;
+    refill(link, key, () => describeLink(key, known));
+  };
   return settingPanel<SettingOf<"getControlSetting">>(context, {
     name: "control",
     title: "control.title",
@@ -43,7 +51,7 @@ const make: MakePanel = (context) => {
     status: ({ value }) => {
       renewRow.hidden = !value;
       link.hidden = !value;
-      refill(link, value?.key ?? "", () => (value ? describeLink(value.key) : []));
+      if (value) void showLink(value.key);
     },
     read: () => ({ renew: renew.checked }),
   });

@@ -2,6 +2,7 @@
 import { technicalDetails } from "../admin/details.ts";
 import type { Internet } from "../api/network.ts";
 import { words } from "../buttons.ts";
+import { el } from "../dom.ts";
 import { day, type Key } from "../i18n.ts";
 import "../words/internet.ts";
 
@@ -36,10 +37,16 @@ export function nameState({ provider, public: name }: Internet): Lines {
   return [badge("internet.name.stored"), ...addressState(name)];
 }
 
-export function portState({ port, portError, localAddress }: Internet, httpsPort: number): Lines {
+export function portState({ port, portError, localAddress, webrtc }: Internet, httpsPort: number): Lines {
   if (port === "unused") return [];
   const rule = { address: localAddress, port: String(httpsPort) };
-  return [words("p", `internet.port.${port}`, rule), detail(portError)];
+  const udpRule = { address: localAddress, port: String(webrtc.externalPort) };
+  return [
+    words("p", `internet.port.${port}`, rule),
+    (webrtc.port === "mapped" || webrtc.port === "manual") && words("p", `internet.udp.${webrtc.port}`, udpRule),
+    (port === "manual" || webrtc.port === "manual") && words("p", "internet.port.only"),
+    detail(portError || webrtc.portError),
+  ];
 }
 
 function certificateState(name: Name, advice: Key): Lines {
@@ -55,14 +62,39 @@ function certificateState(name: Name, advice: Key): Lines {
   ];
 }
 
-export function proofState({ public: name, reached }: Internet): Lines {
+export function proofState({ public: name }: Internet): Lines {
   const certificate = certificateState(name, "internet.proof.failed");
-  if (name.addressError !== "") return [...certificate, ...addressState(name)];
+  return name.addressError === "" ? certificate : [...certificate, ...addressState(name)];
+}
+
+type Use = "watching" | "presenters" | "sharing";
+
+/** Describes one use of the line. It counts as working only from the time at which that was seen. */
+function useState(use: Use, seen: string | null | undefined, isOff = false): HTMLElement {
+  const status = isOff ? "off" : seen ? "seen" : "unseen";
+  const kinds = { off: "", seen: "good", unseen: "warn" };
+  const explanation = isOff ? "internet.use.needsPort" : (`internet.${use}.${seen ? "seen" : "unseen"}` as const);
+  return el(
+    "div",
+    { "data-use": use, "data-status": status },
+    el(
+      "div",
+      { class: "use-head" },
+      words("strong", `internet.${use}`),
+      badge(`internet.use.${status}`, kinds[status]),
+    ),
+    words("p", explanation, { date: seen ? day(new Date(seen)) : "" }, "hint"),
+  );
+}
+
+/** Lists what works from the Internet. */
+export function usesState({ public: name, reached, webrtc }: Internet): Lines {
+  if (name.addressError !== "") return []; // the address may have changed since
+  const lacksPort = webrtc.port === "off" || (webrtc.port === "unasked" && !webrtc.forwarded);
   return [
-    ...certificate,
-    reached
-      ? words("p", "internet.proof.reached", { date: day(new Date(reached)) })
-      : words("p", "internet.proof.none"),
+    useState("watching", reached),
+    useState("presenters", webrtc.reached, webrtc.port === "off"),
+    useState("sharing", webrtc.forwarded ? webrtc.stunReached : undefined, lacksPort),
   ];
 }
 

@@ -35,7 +35,8 @@ export function urlState({ value, active, lockedBy }: NetworkSettings["publicUrl
   const result = check?.result ?? "none";
   return [
     result === "ok" && badge("network.url.ok", "good"),
-    result !== "ok" && result !== "none" && badge("network.url.unreachable", "warn"),
+    result === "outside" && badge("network.url.outside", "good"),
+    result !== "ok" && result !== "outside" && result !== "none" && badge("network.url.unreachable", "warn"),
     result !== "ok" && result !== "none" && words("span", `network.check.${result}`),
     value === "" && active !== "" && words("span", "network.url.inherited", { url: active }),
     lock(lockedBy),
@@ -45,7 +46,7 @@ export function urlState({ value, active, lockedBy }: NetworkSettings["publicUrl
 
 export function federationState(federation: NetworkSettings["federation"], check?: Reachability): Line {
   const { status, domain, lockedBy } = federation;
-  const unreachable = check !== undefined && check.result !== "ok";
+  const unreachable = check !== undefined && check.result !== "ok" && check.result !== "outside";
   const url = `https://${domain}`;
   return [
     status === "active" && badge("network.federation.active", unreachable ? "warn" : "good"),

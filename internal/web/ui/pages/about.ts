@@ -4,11 +4,13 @@ import { getAbout, getNode } from "../api/lives.ts";
 import { find } from "../dom.ts";
 import { banner, face } from "../face.ts";
 import { say } from "../i18n.ts";
+import { probeIfAsked } from "../network/probe.ts";
 import { render } from "../text.ts";
 import "../words/about.ts";
 import { startPage } from "./common.ts";
 
 startPage();
+probeIfAsked().catch(console.warn);
 const [node, about] = await Promise.all([getNode().catch(() => undefined), getAbout().catch(() => undefined)]);
 if (node) {
   say(find("#version"), "about.version", { version: node.version });

@@ -24,7 +24,9 @@ import {
   nameState,
   portState,
   proofState,
+  usesState,
 } from "../network/internet-states.ts";
+import { probeUrl } from "../network/probe.ts";
 import { federationState } from "../network/states.ts";
 import { qrCode } from "../qr.ts";
 import "../words/internet.ts";
@@ -49,6 +51,8 @@ let lastRefresh = 0;
 let lastShown = 0;
 
 const publicUrl = () => `https://${state.public.name}`;
+const webrtc = () => network.protocols.find((protocol) => protocol.name === "webrtc");
+const turnOnWebRTC: NetworkChange = { protocols: [{ name: "webrtc", on: true }] };
 
 function showLines(selector: string, lines: Lines): void {
   const shown = lines.filter((line) => line !== false);
@@ -81,6 +85,10 @@ function showPort(): void {
   say(find("#port-toggle"), isOpen ? "internet.close" : "internet.open");
   find("#port-toggle").classList.toggle("strong", !isOpen);
   showLines("#port-state", portState(state, network.https.port));
+  const port = String(webrtc()?.port);
+  say(find("#open-ports"), "internet.open.ports", { port });
+  say(find("#udp-question"), "internet.udp.ask", { port });
+  find("#udp-offer").hidden = state.webrtc.port !== "unasked" && state.webrtc.port !== "off";
 }
 
 function showProof(): void {
@@ -89,8 +97,10 @@ function showProof(): void {
   find("#proof-form").hidden = !on;
   find("#proof-retry").hidden = !hasFailed(state.public);
   showLines("#proof-state", proofState(state));
-  refill(find("#proof-link"), [valid, url], () =>
-    valid ? [words("p", "internet.proof.phone"), qrCode(url), el("a", { href: url }, url)] : [],
+  showLines("#proof-uses", usesState(state));
+  const href = probeUrl(url, state.webrtc.externalPort);
+  refill(find("#proof-link"), [valid, href], () =>
+    valid ? [words("p", "internet.proof.phone"), qrCode(href), el("a", { href }, url)] : [],
   );
   const isAdopted = network.publicUrl.active === url;
   find("#adopt-form").hidden = !valid;
@@ -152,6 +162,33 @@ async function requireHTTPS(form: string): Promise<void> {
   if (network.https.mode === "off") await restartWith(form, { https: { mode: "local" } });
 }
 
+/** Turns on HTTPS and WebRTC with one restart. Without WebRTC, the line still opens for viewers. */
+async function prepareToOpen(): Promise<void> {
+  if (webrtc()?.on === false && webrtc()?.lockedBy === "") {
+    const needsHTTPS = network.https.mode === "off";
+    try {
+      await restartWith("#port-form", needsHTTPS ? { ...turnOnWebRTC, https: { mode: "local" } } : turnOnWebRTC);
+    } catch (error) {
+      if (needsHTTPS && error instanceof Failure && error.code === "restart_interrupts") throw error;
+    }
+    await refresh();
+  }
+  await requireHTTPS("#port-form");
+}
+
+async function openUDPPort(): Promise<void> {
+  if (webrtc()?.error) throw notListening();
+  if (state.webrtc.port === "off") await restartWith("#port-form", turnOnWebRTC);
+  await changeInternet(node, { webrtc: true });
+}
+
+async function toggleAccess(): Promise<void> {
+  const open = !state.public.on;
+  if (open) await prepareToOpen();
+  await changeInternet(node, { open, password: password.value });
+  password.value = "";
+}
+
 async function forgetName(): Promise<void> {
   const question = {
     title: "internet.name.forget",
@@ -189,11 +226,9 @@ onSubmit(find("#name-form"), {
   },
   done: "form.saved",
 });
-onStep("#port-form", async () => {
-  const open = !state.public.on;
-  if (open) await requireHTTPS("#port-form");
-  await changeInternet(node, { open, password: password.value });
-  password.value = "";
+onStep("#port-form", async (pressed) => {
+  // Enter in the password field presses the form's first button, even while that is hidden.
+  await (state.public.on && pressed?.id === "udp-open" ? openUDPPort() : toggleAccess());
   find("#port-toggle").focus();
 });
 onStep("#proof-form", async () => {

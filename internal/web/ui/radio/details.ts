@@ -57,7 +57,9 @@ function otherPlayers(live: Live, { plainUrl, mount }: Titles): HTMLElement[] {
   return [
     text("h2", "radio.players"),
     copyField("radio.url", url.href),
-    ...(url.protocol === "https:" && !url.search ? [copyField("radio.url.plain", plainUrl)] : []),
+    ...(url.protocol === "https:" && !url.search && plainUrl.startsWith("http:")
+      ? [copyField("radio.url.plain", plainUrl)]
+      : []),
     ...(url.search ? [text("p", "radio.expires")] : []),
     el(
       "p",

@@ -9,6 +9,7 @@ import { confirmed } from "../confirm.ts";
 import { el } from "../dom.ts";
 import { Mistake, onSubmit } from "../form.ts";
 import { label } from "../i18n.ts";
+import { type LinkOrigin, linkOrigins } from "../network/links.ts";
 import { addressFor } from "../share.ts";
 import { row, text } from "../studio/panel.ts";
 import { secretField } from "../studio/secret.ts";
@@ -17,7 +18,7 @@ import { actionButton, card, failureNotice, type Station } from "./parts.ts";
 
 type Presenter = Reply<"addPresenter">;
 
-function connection({ uuid, studio }: Station): HTMLElement {
+function connection({ uuid, studio }: Station, origins: LinkOrigin[]): HTMLElement {
   const fields = (studio.endpoints ?? [])
     .flatMap(({ protocol, fields }) => (protocol === "icecast" ? fields : []))
     .filter(({ name }) => ["host", "port", "mount", "user"].includes(name))
@@ -29,7 +30,9 @@ function connection({ uuid, studio }: Station): HTMLElement {
           text("p", "presenters.connection.off"),
           text("a", "nav.studio", { class: "button", href: path`/studio/${uuid}` }),
         ];
-  return card("connection", "presenters.connection", ...content);
+  const isOpen = origins.some(({ place }) => place === ".outside");
+  const limit = isOpen ? [text("p", "presenters.connection.local", { class: "hint" })] : [];
+  return card("connection", "presenters.connection", ...content, ...limit);
 }
 
 /** Returns a notice that is shown while the server cannot receive a browser's microphone. */
@@ -48,7 +51,7 @@ async function setupNotice({ studio, me }: Station, failure: HTMLElement): Promi
 export async function showPresenters(station: Station): Promise<Node[]> {
   const url = `${station.api}/presenters`;
   const { value: schedule } = await call<Reply<"getScheduleSetting">>("GET", `${station.api}/schedule`);
-  const { origin } = new URL((await addressFor(station.uuid)) ?? location.href);
+  const origins = await linkOrigins(new URL((await addressFor(station.uuid)) ?? location.href).origin);
   const list = el("ul", { class: "entries presenters" });
   const none = text("p", "presenters.none", { class: "quiet-text" });
   const failure = failureNotice();
@@ -88,7 +91,9 @@ export async function showPresenters(station: Station): Promise<Node[]> {
       {},
       el("div", { dir: "auto" }, el("strong", {}, name), hint),
       revoke,
-      secretField("presenter.link", `${origin}/present#${password}`, password, args),
+      ...origins.map(({ origin, place }) =>
+        secretField(`presenter.link${place}`, `${origin}/present#${password}`, password, args),
+      ),
       secretField("presenters.password", password, password, args),
     );
   }
@@ -114,5 +119,5 @@ export async function showPresenters(station: Station): Promise<Node[]> {
     none,
     list,
   );
-  return [el("div", { class: "station-columns" }, passwords, connection(station))];
+  return [el("div", { class: "station-columns" }, passwords, connection(station, origins))];
 }

@@ -6,6 +6,7 @@ import { confirmed } from "../confirm.ts";
 import { el, find, refill } from "../dom.ts";
 import { explain } from "../failure.ts";
 import { hush, known, say, t } from "../i18n.ts";
+import { usesOpenedLine } from "../network/links.ts";
 import { fieldsFor, software } from "./icecast.ts";
 import { secretField } from "./secret.ts";
 import { text } from "./text.ts";
@@ -35,6 +36,9 @@ export class Encoder {
     );
     this.software.addEventListener("change", () => this.draw());
     find("#rotate").addEventListener("click", () => void this.rotate());
+    void usesOpenedLine().then((uses) => {
+      find("#encoder-outside").hidden = !uses;
+    });
   }
 
   show(studio: Studio, radio: boolean): void {

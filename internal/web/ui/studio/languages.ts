@@ -11,6 +11,7 @@ import { label, language, number, say, t } from "../i18n.ts";
 import { channelName, roomCode } from "../languages/channels.ts";
 import { namedLanguages } from "../languages/menu.ts";
 import { allowBrowserSources } from "../network/browser-sources.ts";
+import { type LinkOrigin, linkOrigins } from "../network/links.ts";
 import { qrCode } from "../qr.ts";
 import { addressFor } from "../share.ts";
 import "../words/interpreter.ts";
@@ -83,7 +84,7 @@ class LanguagesPanel {
     this.form,
   );
   private readonly url: string;
-  private origin = location.origin;
+  private origins: LinkOrigin[] = [{ origin: location.origin, place: "" }];
   private nextPoll = 0;
   private saves = 0;
 
@@ -121,7 +122,7 @@ class LanguagesPanel {
     ]);
     const [{ secureOrigin }, address] = await Promise.all([getNode(), addressFor(uuid)]);
     // On plain HTTP, the interpreter's page explains the certificate warning before it leads there.
-    this.origin = new URL(address ?? location.href).origin;
+    this.origins = await linkOrigins(new URL(address ?? location.href).origin);
     const secure = !!secureOrigin || location.protocol === "https:";
     this.setup.hidden = secure && !!studio.endpoints?.some(({ protocol }) => protocol === "whip");
     this.nextPoll = 0;
@@ -156,7 +157,7 @@ class LanguagesPanel {
     const { badge } = this.frame;
     badge.hidden = this.listen.hidden = this.list.hidden = all.length === 0;
     badge.textContent = number(all.length);
-    const state = [this.origin, language(), all.map((l) => [l.code, l.name, l.key.slice(0, 4), l.input])];
+    const state = [this.origins, language(), all.map((l) => [l.code, l.name, l.key.slice(0, 4), l.input])];
     refill(this.list, state, () => all.map((l) => this.item(l)));
     for (const [i, { code, speaking }] of all.entries()) {
       const [mark, problems] = this.list.children[i]?.querySelectorAll(".badge, .feature-status") ?? [];
@@ -170,7 +171,13 @@ class LanguagesPanel {
 
   private item(l: Language): HTMLElement {
     const name = channelName(l, language());
-    const link = `${this.origin}/interpret#${l.key}`;
+    const links = this.origins.flatMap(({ origin, place }) => {
+      const link = `${origin}/interpret#${l.key}`;
+      return [
+        secretField(`interpreter.panel.link${place}`, link, l.key),
+        el("details", { class: "more" }, text("summary", "interpreter.panel.code"), qrCode(link)),
+      ];
+    });
     const actionButton = (action: "reset" | "remove", replace: (old: Change) => Change[]) => {
       const [yes, title] = [`interpreter.${action}`, `interpreter.${action}.label`] as const;
       const control = text("button", yes, { type: "button", class: "button slim", name: action });
@@ -191,11 +198,7 @@ class LanguagesPanel {
       el("div", { class: "feature-status" }),
       ...(l.input
         ? [text("p", `interpreter.input.${l.input.channels}`, { class: "hint" }, { name: l.input.audio })]
-        : [
-            l.code === roomCode && text("p", "interpreter.panel.room", { class: "hint" }),
-            secretField("interpreter.panel.link", link, l.key),
-            el("details", { class: "more" }, text("summary", "interpreter.panel.code"), qrCode(link)),
-          ]),
+        : [l.code === roomCode && text("p", "interpreter.panel.room", { class: "hint" }), ...links]),
       el(
         "div",
         { class: "form-actions" },

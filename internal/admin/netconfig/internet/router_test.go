@@ -1,0 +1,81 @@
+package internet
+
+import (
+	"errors"
+	"log/slog"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"shoal/internal/config"
+	"shoal/internal/network/listen"
+	"shoal/internal/network/portmap"
+	"shoal/internal/network/webrtc"
+)
+
+// openedBy050 returns a service, which is not running, with the settings of a line that 0.5.0 opened.
+func openedBy050(t *testing.T) *Service {
+	cfg := &config.Config{Data: t.TempDir(), TLS: listen.TLSConfig{LocalCA: true}}
+	const stored = `{"account":{"name":"mill.example"},"access":"open","publicRecord":{"address":"11.0.0.1"},"reached":"2026-01-01T00:00:00Z"}`
+	if err := os.WriteFile(filepath.Join(cfg.Data, fileName), []byte(stored), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return New(Node{Config: cfg, Log: slog.New(slog.DiscardHandler), HTTPS: &listen.TCP{}, WebRTC: &webrtc.Endpoint{}, WebRTCPort: 8189})
+}
+
+func TestOpenLineIsAskedForSecondPort(t *testing.T) {
+	s := openedBy050(t)
+	expect := func(want string, edit func(*settings) error) {
+		t.Helper()
+		err := s.update(edit)
+		if got := s.state().WebRTC.Port; err != nil || got != want {
+			t.Errorf("the port is %s with error %v, want %s", got, err, want)
+		}
+	}
+	setOpen := func(open bool) func(*settings) error {
+		return func(next *settings) error { return s.setAccess(next, &open) }
+	}
+	if s.state().Reached == nil {
+		t.Error("the earlier visit is forgotten")
+	}
+	expect("unasked", setOpen(true))
+	expect("asking", (*settings).allowWebRTC)
+	expect("closed", setOpen(false))
+	expect("asking", setOpen(true))
+}
+
+func TestSTUNState(t *testing.T) {
+	s := openedBy050(t)
+	s.network.Store(&localNetwork{gateway: netip.MustParseAddr("192.168.0.1"), readAt: time.Now().Add(time.Hour)})
+	receive := func(source string) {
+		router{s}.NoteSTUN(netip.MustParseAddr(source))
+		if len(s.sawSTUN) > 0 {
+			<-s.sawSTUN
+			s.record(s.settings.Load().Account, s.recordSTUN)
+		}
+	}
+	expect := func(when string, want STUNState) {
+		t.Helper()
+		if got := s.STUN(); got != want {
+			t.Errorf("%s: got %+v, want %+v", when, got, want)
+		}
+	}
+
+	s.udpMapping.Store(&portmap.Mapping{})
+	expect("mapped", STUNState{Forwarded: true})
+	s.line.Store(&Line{Kind: lineNested})
+	expect("mapped behind a second router", STUNState{})
+	s.line.Store(&Line{Kind: linePublic})
+	for _, source := range []string{"192.168.0.9", "192.168.0.1", "11.0.0.1", "2600::1"} {
+		receive(source)
+	}
+	expect("after packets that prove nothing", STUNState{Forwarded: true})
+	receive("11.0.0.2")
+	expect("after a packet from the Internet", STUNState{Forwarded: true, Confirmed: true})
+	s.udpMapping.Store(&portmap.Mapping{Err: errors.New("refused")})
+	expect("refused", STUNState{Confirmed: true})
+	receive("11.0.0.2")
+	expect("forwarded by hand", STUNState{Forwarded: true, Confirmed: true})
+}
