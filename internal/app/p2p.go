@@ -28,7 +28,7 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 	scopes := map[catalog.Sharing]mesh.Scope{catalog.SharingLocal: mesh.SameNetwork, catalog.SharingOn: mesh.Everybody, sharing.Auto: mesh.Everybody}
 	server := mesh.New(mesh.Options{
 		Source: &n.source, Scope: func() mesh.Scope { return scopes[n.sharingSetting()] }, Busy: n.statusBoard.Overloaded,
-		STUN: n.webrtc.STUNURI, PartHoldBack: n.cfg.HLS.PartHoldBack, Metrics: n.metrics,
+		STUN: n.webrtc.STUNURI, SpareRate: n.line.spareRate, PartHoldBack: n.cfg.HLS.PartHoldBack, Metrics: n.metrics,
 	})
 	n.mux.Handle(mesh.Pattern, n.line.guard(server))
 	n.line.mesh, n.line.tracker = server, tracker

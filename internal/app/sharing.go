@@ -63,6 +63,12 @@ func (p *linePolicy) sample(ctx context.Context, viewerBitRate int64) capacity.L
 
 func (p *linePolicy) isAutomatic() bool { return p.sharingSetting() == sharing.Auto }
 
+// spareRate implements mesh.Options.SpareRate. It leaves a tenth of the line for pages and keyframes.
+func (p *linePolicy) spareRate() (int64, bool) {
+	line := p.capacity.Status().Line
+	return line.Speed*9/10 - line.Used, line.Speed > 0
+}
+
 // stunReachable reports whether outside viewers can learn their public addresses from this node.
 func (p *linePolicy) stunReachable() bool {
 	if p.webrtc == nil {

@@ -42,6 +42,9 @@ type Options struct {
 	Busy func() bool
 	// STUN returns the URI of the node's STUN server for a viewer, or "".
 	STUN func(*http.Request) string
+	// SpareRate, if set, returns the unused part of the node's line in bit/s, and false if the
+	// line's speed is unknown. It limits the parts that peers fetch over their sockets.
+	SpareRate func() (int64, bool)
 	// PartHoldBack is the PART-HOLD-BACK value of the HLS playlists, in part targets.
 	PartHoldBack float64
 	// MaxPeers limits connections. The default is 5,000.

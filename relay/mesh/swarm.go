@@ -34,6 +34,7 @@ type swarm struct {
 	// The remaining fields are owned by the goroutine that calls run.
 	started    time.Time
 	feed       feed
+	fetcher    fetcher
 	lastID     wire.PeerID
 	clients    map[wire.PeerID]*client
 	planners   map[string]*tree.Planner // by network
@@ -60,6 +61,7 @@ func (sw *swarm) do(task func()) {
 func (sw *swarm) run() {
 	planTick, measureTick := time.Tick(tree.PlanInterval), time.Tick(rateInterval)
 	sw.refresh()
+	sw.adjustRation()
 	for sw.ctx.Err() == nil {
 		select {
 		case <-sw.ctx.Done():
@@ -67,12 +69,15 @@ func (sw *swarm) run() {
 			task()
 		case <-sw.feed.window.Changed():
 			sw.refresh()
+		case <-sw.fetcher.due:
+			sw.serveFetches()
 		case <-planTick:
 			sw.refresh()
 			sw.expireSlots()
 			sw.sendRoutes()
 			sw.reviewRelays()
 			sw.takeCensus()
+			sw.adjustRation()
 		case <-measureTick:
 			sw.savedBitrate.Store(sw.savedBytes * 8 / int64(rateInterval/time.Second))
 			sw.savedBytes = 0
@@ -93,6 +98,7 @@ func (sw *swarm) refresh() {
 	case sw.feed.window == nil || window.Version != sw.feed.window.Version || window.First() != sw.feed.window.First():
 		update := sw.feed.advance(window)
 		sw.push(update.Parts)
+		sw.remember(update.Parts)
 		message := encode(update)
 		for _, c := range sw.clients {
 			c.send(message)
@@ -135,7 +141,7 @@ func (sw *swarm) join(c *client) {
 	}
 	sw.planners[c.network].Join(c.id, c.exclusionKey)
 	sw.planners[c.network].SetNetwork(c.id, c.nearbyNetwork)
-	welcome := &wire.Welcome{ID: c.id, STUN: c.stunURI, Push: !c.isRelay}
+	welcome := &wire.Welcome{ID: c.id, STUN: c.stunURI, Push: !c.isRelay, Fetch: !c.isRelay}
 	if c.isRelay {
 		c.lastUsedAt, welcome.MaxSlots = time.Now(), wire.MaxSwarmSlots
 		sw.planners[c.network].SetRelay(c.id)
@@ -174,6 +180,8 @@ func (sw *swarm) handle(c *client, r wire.Request) {
 		sw.server.metrics.saved.Add(float64(saved))
 	case r.Push != nil && !c.isRelay:
 		c.push = *r.Push
+	case r.Fetch != nil && !c.isRelay:
+		sw.fetch(c, r.Fetch.Seq)
 	case r.Drop != nil:
 		if planner.Drop(time.Since(sw.started), c.id, r.Drop.Peer) {
 			sw.server.metrics.drops.WithLabelValues(string(r.Drop.Reason)).Inc()

@@ -6,6 +6,8 @@ package peer
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -35,8 +37,9 @@ type Options struct {
 	Playlist string
 	// Upload allows sending parts to other peers.
 	Upload bool
-	// AwaitParents skips the parts that are announced before other peers can supply them.
-	AwaitParents bool
+	// SpareNode is for a node with a short line. The peer skips the parts that are announced before
+	// its parents can supply them, and lets the node ration the parts that it fetches.
+	SpareNode bool
 	// OnPart receives each verified part once, not necessarily in order. The sender's ID is zero if
 	// the part came from the node. OnPart must not block or modify data.
 	OnPart func(part wire.Part, data []byte, from wire.PeerID)
@@ -50,11 +53,18 @@ type Options struct {
 
 // upstream is a peer's connection to its node.
 type upstream interface {
-	receive(*wire.Update) error
+	receive() (message, error)
 	send(wire.Request) error
 	fetch(context.Context, wire.Part) ([]byte, error)
 	// close makes receive fail.
 	close()
+}
+
+// message is an Update, or a part that the node has sent over the socket.
+type message struct {
+	wire.Update
+	seq  uint32
+	data []byte
 }
 
 // peer implements scheduler.Host. The goroutine that calls Run owns its state.
@@ -85,7 +95,7 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return fmt.Errorf("join mesh: %w", err)
 	}
-	socket.SetReadLimit(maxUpdate)
+	socket.SetReadLimit(maxUpdate + wire.MaxPartSize)
 	client := &http.Client{Transport: &http.Transport{DialContext: o.Dial}, Timeout: nodeTimeout}
 	defer client.CloseIdleConnections()
 	return run(ctx, webNode{socket: socket, http: client, playlist: playlist}, o, RelayOptions{})
@@ -101,7 +111,7 @@ func run(ctx context.Context, node upstream, o Options, relay RelayOptions) erro
 	}
 	p.scheduler = scheduler.New(host)
 	p.scheduler.AllowUpload(o.Upload)
-	if o.AwaitParents {
+	if o.SpareNode {
 		p.scheduler.AwaitParents(p.now())
 	}
 	p.workers.Go(p.read)
@@ -151,12 +161,16 @@ func (p *peer) do(task func()) {
 
 func (p *peer) read() {
 	for {
-		var u wire.Update
-		if err := p.node.receive(&u); err != nil {
+		m, err := p.node.receive()
+		if err != nil {
 			p.stop(fmt.Errorf("read from node: %w", err))
 			return
 		}
-		p.do(func() { p.update(u) })
+		if m.data != nil {
+			p.do(func() { p.scheduler.Fetched(p.now(), m.seq, m.data) })
+		} else {
+			p.do(func() { p.update(m.Update) })
+		}
 	}
 }
 
@@ -199,6 +213,10 @@ func (p *peer) Deliver(part wire.Part, data []byte, from wire.PeerID) {
 
 // Fetch implements scheduler.Host. After a failure, the part can still arrive from a peer.
 func (p *peer) Fetch(part wire.Part) {
+	if p.opts.SpareNode && p.welcome.Fetch {
+		p.Request(wire.Request{Fetch: &wire.Fetch{Seq: part.Seq}})
+		return
+	}
 	p.workers.Go(func() {
 		if data, err := p.node.fetch(p.ctx, part); err == nil {
 			p.do(func() { p.scheduler.Fetched(p.now(), part.Seq, data) })
@@ -213,8 +231,20 @@ type webNode struct {
 	playlist *url.URL
 }
 
-func (n webNode) receive(u *wire.Update) error { return n.socket.ReadJSON(u) }
-func (n webNode) close()                       { _ = n.socket.Close() }
+func (n webNode) receive() (m message, err error) {
+	const headerSize = 5 // a zero and the sequence number
+	kind, data, err := n.socket.ReadMessage()
+	if err != nil {
+		return m, err
+	}
+	if kind == websocket.BinaryMessage && len(data) > headerSize {
+		return message{seq: binary.BigEndian.Uint32(data[1:]), data: data[headerSize:]}, nil
+	}
+	err = json.Unmarshal(data, &m.Update)
+	return m, err
+}
+
+func (n webNode) close() { _ = n.socket.Close() }
 
 func (n webNode) send(r wire.Request) error {
 	_ = n.socket.SetWriteDeadline(time.Now().Add(nodeTimeout))

@@ -65,8 +65,12 @@ type relayNode struct {
 	fetchLocal func(context.Context, wire.Part) ([]byte, error)
 }
 
-func (n relayNode) receive(u *wire.Update) error { return n.messages.Receive(u) }
-func (n relayNode) close()                       { n.messages.Close() }
+func (n relayNode) receive() (m message, err error) {
+	err = n.messages.Receive(&m.Update)
+	return m, err
+}
+
+func (n relayNode) close() { n.messages.Close() }
 
 func (n relayNode) send(r wire.Request) error {
 	_ = n.conn.SetWriteDeadline(time.Now().Add(nodeTimeout))

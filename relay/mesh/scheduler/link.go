@@ -131,10 +131,14 @@ func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
 			s.sendControl(l, wire.Miss, f.Seq)
 		}
 	case wire.Miss:
+		if p != nil && p.parent == l && !p.promised {
+			p.promised, p.fetchAt = true, p.announcedAt+lastFetchDelay
+			return true
+		}
 		if p == nil || p.pullingFrom != l {
 			return false
 		}
-		p.pullingFrom = nil
+		p.pullingFrom, p.refused = nil, true
 		s.repair(now, p)
 	}
 	return true

@@ -7,12 +7,13 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"shoal/relay/mesh/internal/ration"
 	"shoal/relay/mesh/tree"
 	"shoal/relay/mesh/wire"
 )
 
 // The simulated network runs the real Scheduler and Planner on a virtual clock. It models uplink
-// queues, delay and retransmission, but not congestion control, downlinks or the node's uplink.
+// queues, delay and retransmission, but not congestion control or downlinks.
 const (
 	partDuration = 200 * time.Millisecond
 	scale        = 1000 // one byte of a simulated part stands for this many on the network
@@ -79,6 +80,9 @@ type network struct {
 	parts   [][]byte   // part n is announced at (n+1) * partDuration
 	drops   map[wire.Reason]int
 	corrupt int // parts that were delivered with the wrong bytes
+	// nodeUplink, if set, limits the parts that the node sends, in bit/s.
+	nodeUplink int64
+	rations    ration.Queue
 	totals
 }
 
@@ -98,6 +102,7 @@ func newNetwork(seed uint64) *network {
 		}
 	})
 	n.every(TickInterval, func() {
+		n.serveRations()
 		for _, p := range n.peers {
 			switch {
 			case p.gone:
@@ -220,7 +225,8 @@ func (p *simPeer) leave() {
 	p.after(timeout, func() { p.planner.Leave(p.id) })
 }
 
-// play models a player that waits for a missing part and never catches up.
+// play models a player that waits for a missing part, and never catches up. It gives up on a part
+// that the scheduler has discarded.
 func (p *simPeer) play() {
 	if p.now < p.playAt {
 		return
@@ -228,6 +234,9 @@ func (p *simPeer) play() {
 	if p.buffer[p.playhead/64]>>(p.playhead%64)&1 == 0 {
 		p.playAt += TickInterval
 		p.stalled += TickInterval
+		if p.now > time.Duration(p.playhead+1)*partDuration+retentionPeriod {
+			p.playhead = int((p.now - PlayoutDelay) / partDuration)
+		}
 		return
 	}
 	p.playedBytes += int64(len(p.parts[p.playhead])) * scale
@@ -283,9 +292,30 @@ func (p *simPeer) Fetch(part wire.Part) {
 		p.later(max(0, arrival-p.now), func() { p.scheduler.Fetched(p.now, part.Seq, data) })
 		return
 	}
+	if p.nodeUplink > 0 {
+		p.later(p.delay, func() {
+			p.rations.Add(ration.Request{
+				Peer:     p.id,
+				Seq:      part.Seq,
+				Size:     len(data) * scale,
+				Audience: p.planner.Audience(p.id, int(part.Seq%wire.Trees)),
+				Deadline: time.Duration(part.Seq+1)*partDuration + 3*time.Second,
+			})
+			p.serveRations()
+		})
+		return
+	}
 	sent, delay := p.transit(len(data)*scale+httpHeader, p.delay)
 	p.nodeBytes += sent
 	p.later(3*p.delay+delay, func() { p.scheduler.Fetched(p.now, part.Seq, data) })
+}
+
+func (n *network) serveRations() {
+	served, _ := n.rations.Take(n.now, n.nodeUplink)
+	for _, r := range served {
+		p := n.peers[r.Peer-1]
+		p.fromNode(r.Size, func() { p.scheduler.Fetched(n.now, r.Seq, n.parts[r.Seq]) })
+	}
 }
 
 func (p *simPeer) Deliver(part wire.Part, data []byte, _ wire.PeerID) {

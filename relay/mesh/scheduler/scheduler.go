@@ -21,11 +21,13 @@ const (
 	// PlayoutDelay is how long after its announcement a part should start to play.
 	PlayoutDelay = 2 * time.Second
 
-	// A missing part is fetched from the node after fetchDelay plus hopDelay per level of depth.
-	// The first peer below a failed link thus fetches the part first, and pushes the part to its
-	// whole subtree.
-	fetchDelay = 850 * time.Millisecond
-	hopDelay   = 125 * time.Millisecond
+	// A peer that lacks a part after noticeDelay notifies its children, who then wait until
+	// lastFetchDelay. A peer that has no such notice fetches the part from the node after
+	// fetchDelay. Only the first peer below a failed link thus fetches the part, and pushes it to
+	// its whole subtree.
+	noticeDelay    = 250 * time.Millisecond
+	fetchDelay     = 850 * time.Millisecond
+	lastFetchDelay = 1650 * time.Millisecond
 	// pullLead is how long before a part is fetched from the node that neighbors are asked for it.
 	pullLead   = 400 * time.Millisecond
 	pushGrace  = 300 * time.Millisecond // a parent may push this long after the fetch time
@@ -82,6 +84,9 @@ type part struct {
 	fetchAt     time.Duration // when to fetch it from the node if it is still missing
 	fetching    bool
 	skipped     bool  // announced while the peer was joining; accepted, but never requested
+	notified    bool  // the children know that it is late
+	promised    bool  // the parent has reported that it is late
+	refused     bool  // a neighbor has refused a Pull
 	pullingFrom *link // the neighbor that has yet to answer a Pull for the part
 	parent      *link // the neighbor that is expected to push the part
 }
@@ -149,7 +154,7 @@ func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
 	p.skipped = now < s.joiningUntil
 	position := s.position(p)
 	if position.Parent != 0 && slices.ContainsFunc(s.links, func(l *link) bool { return l.open }) {
-		p.fetchAt += fetchDelay + time.Duration(position.Depth)*hopDelay
+		p.fetchAt += fetchDelay
 	}
 	if l := s.link(position.Parent); l != nil && l.open && !p.skipped {
 		p.parent = l
@@ -202,6 +207,7 @@ func (s *Scheduler) checkParts(now time.Duration) {
 	for i := s.settledParts; i < len(s.parts); i++ {
 		p := &s.parts[i]
 		s.checkParent(now, p)
+		s.notify(now, p)
 		s.repair(now, p)
 		if due := p.dueAt(); due != never {
 			s.dueAt = min(s.dueAt, due)
@@ -214,6 +220,8 @@ func (s *Scheduler) checkParts(now time.Duration) {
 // dueAt returns when repair or checkParent may next have something to do.
 func (p *part) dueAt() time.Duration {
 	switch {
+	case p.data == nil && !p.notified && !p.skipped:
+		return p.announcedAt + noticeDelay
 	case p.data == nil && !p.fetching && !p.skipped:
 		return p.fetchAt - pullLead
 	case p.parent != nil:
@@ -248,6 +256,19 @@ func (s *Scheduler) report(now time.Duration) {
 	s.receivedBytes, s.reportAt = 0, now+reportInterval
 }
 
+// notify sends a Miss to the children if a part is late, so that they do not repair it too.
+func (s *Scheduler) notify(now time.Duration, p *part) {
+	if p.data != nil || p.notified || p.skipped || now < p.announcedAt+noticeDelay {
+		return
+	}
+	p.notified = true
+	for _, id := range s.position(p).Children {
+		if l := s.link(id); l != nil && l.open {
+			s.sendControl(l, wire.Miss, p.Seq)
+		}
+	}
+}
+
 // repair requests an overdue part from one neighbor at a time, and finally from the node.
 func (s *Scheduler) repair(now time.Duration, p *part) {
 	switch {
@@ -263,6 +284,10 @@ func (s *Scheduler) repair(now time.Duration, p *part) {
 			s.sendControl(l, wire.Pull, p.Seq)
 			return
 		}
+		// No neighbor has the part, so the failure is near the root and the subtree is large.
+		if p.refused && !p.promised && (p.parent == nil || p.parent.transfer(p.Seq).size == 0) {
+			s.Hurry(p.Seq)
+		}
 	}
 }
 
@@ -272,6 +297,9 @@ func (s *Scheduler) checkParent(now time.Duration, p *part) {
 	l := p.parent
 	if l == nil || now < p.fetchAt+pushGrace {
 		return
+	}
+	if p.promised && p.data == nil {
+		return // the parent is to blame only if someone else can supply the part
 	}
 	p.parent = nil
 	if !l.open || l.id != s.position(p).Parent {

@@ -63,36 +63,51 @@ func TestSimulatedFaults(t *testing.T) {
 }
 
 // TestSimulatedArrivals lets fifty viewers arrive in two minutes, while a tenth are replaced each minute.
-// Half of them cannot upload. A line that carries five copies of the stream must be enough.
+// Half of them cannot upload, and the node may send three copies of the stream.
 func TestSimulatedArrivals(t *testing.T) {
 	const (
 		viewers  = 50
 		interval = 2400 * time.Millisecond
-		copySize = bitRate / 8 * int64(interval) / int64(time.Second)
+		steps    = 70
 	)
-	n := newNetwork(testenv.Seed(t, 1))
-	var present []*simPeer
-	join := func() {
-		present = append(present, n.joinFromPeers([]behavior{honest, downloadOnly}[len(n.peers)%2]))
-	}
-	var peak, total int64
-	for step := range 2 * viewers {
-		if step < viewers {
-			join()
-		}
-		if step > viewers/2 && step%5 == 0 {
-			i := n.random.IntN(len(present))
-			present[i].leave()
-			present = slices.Delete(present, i, i+1)
-			join()
-		}
-		n.nodeBytes = 0
-		n.run(interval)
-		peak, total = max(peak, n.nodeBytes), total+n.nodeBytes
-	}
-	copies, peakCopies := float64(total)/float64(2*viewers*copySize), float64(peak)/float64(copySize)
-	t.Logf("the node sends %.1f copies, and at most %.1f; stalled %v; dropped links %v", copies, peakCopies, n.stalled, n.drops)
-	if copies > 2.5 || n.stalled > 0 {
-		t.Error("want at most 2.5 copies and no stall")
+	for _, tc := range []struct {
+		name       string
+		minUplink  int64
+		maxStalled float64 // percent
+	}{
+		{"enough upload", 10e6, 2},
+		// Some viewers must stall, but the others must not follow them to the node.
+		{"too little upload", 1e6, 40},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			n := newNetwork(testenv.Seed(t, 1))
+			n.nodeUplink = 3 * bitRate
+			var present []*simPeer
+			join := func() {
+				p := n.joinFromPeers([]behavior{honest, downloadOnly}[len(n.peers)%2])
+				p.uplink = max(p.uplink, tc.minUplink)
+				present = append(present, p)
+			}
+			var watched time.Duration
+			for step := range steps {
+				if step < viewers {
+					join()
+				}
+				if step > viewers/2 && step%5 == 0 {
+					i := n.random.IntN(len(present))
+					present[i].leave()
+					present = slices.Delete(present, i, i+1)
+					join()
+				}
+				n.run(interval)
+				watched += time.Duration(len(present)) * interval
+			}
+			copies := float64(8*n.nodeBytes) / (steps * interval).Seconds() / bitRate
+			stalled := 100 * n.stalled.Seconds() / watched.Seconds()
+			t.Logf("the node sends %.1f copies; stalled %.2f%%; dropped links %v", copies, stalled, n.drops)
+			if copies > 4 || stalled > tc.maxStalled {
+				t.Errorf("want at most 4 copies and %v%% stalled", tc.maxStalled)
+			}
+		})
 	}
 }

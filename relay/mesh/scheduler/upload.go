@@ -10,14 +10,15 @@ const (
 	initialSlots = wire.Trees
 	ackTimeout   = 400 * time.Millisecond // a slower transfer counts as late
 	minSamples   = 6
+	safetySlots  = 2 // after a cut, a viewer soon returns to this many slots below the failure
 	maxPulls     = 6 // Pulls served per report interval
 	// relayPatience is how many consecutive late report intervals a relay ignores, unless it has
 	// recently reduced its slots. A relay is slow to give up children, because each child that it
 	// drops costs the node a copy of the stream.
 	relayPatience = 2
 
-	// After the slot count shrinks, it cannot grow again until the probe delay has passed. The
-	// delay doubles on each failure and halves on each success.
+	// After the slot count shrinks, it cannot approach its old value until the probe delay has
+	// passed. The delay doubles on each failure. A relay halves it on each success.
 	minProbeDelay = 8 * time.Second
 	maxProbeDelay = time.Minute
 )
@@ -30,6 +31,8 @@ type upload struct {
 	// samples counts the transfers since the last adjustment, and lateSamples the late ones.
 	samples, lateSamples int
 	lateIntervals        int           // consecutive report intervals with too many late transfers
+	failedSlots          int           // the slots in use at a viewer's last cut; 0 for a relay
+	isDraining           bool          // the slots were cut at the last report
 	isRelay              bool          // the peer is a relay; see Scheduler.LimitSlots
 	pulls                int           // Pulls received in this report interval
 	probeAt              time.Duration // slots may not grow before this time
@@ -71,13 +74,17 @@ func (u *upload) adjust(now time.Duration, usedSlots int) int {
 	if !u.allowed {
 		return 0
 	}
+	if u.isDraining {
+		// These transfers were queued before the last cut, and must not cause another.
+		u.samples, u.lateSamples, u.isDraining = 0, 0, false
+	}
 	// With enough samples, shrink if more than 2/5 of the transfers were late, and grow if at most
 	// 1/6 were late.
 	if u.samples >= minSamples || u.lateSamples >= minSamples/2 {
 		if u.lateSamples*5 > u.samples*2 {
 			u.shrink(now, usedSlots)
-		} else if u.lateSamples*6 <= u.samples && now >= u.probeAt {
-			u.slots, u.probeDelay = min(max(u.slots, usedSlots+max(2, u.maxSlots/6)), u.maxSlots), u.probeDelay/2
+		} else if u.lateSamples*6 <= u.samples {
+			u.grow(now, usedSlots)
 		}
 		if u.lateSamples*5 <= u.samples*2 {
 			u.lateIntervals = 0
@@ -90,6 +97,24 @@ func (u *upload) adjust(now time.Duration, usedSlots int) int {
 	return u.slots
 }
 
+// grow offers more slots after a prompt report interval.
+func (u *upload) grow(now time.Duration, usedSlots int) {
+	wanted := min(usedSlots+max(2, u.maxSlots/6), u.maxSlots)
+	switch {
+	case u.failedSlots == 0:
+		if now >= u.probeAt {
+			u.slots = max(u.slots, wanted)
+			u.probeDelay /= 2
+		}
+	case now >= u.probeAt && usedSlots >= u.slots:
+		// A viewer's overload delays its whole subtree, so it probes its limit slowly.
+		u.slots = min(u.slots+1, u.maxSlots)
+		u.probeAt = now + minProbeDelay
+	default:
+		u.slots = max(u.slots, min(wanted, u.failedSlots-safetySlots))
+	}
+}
+
 // shrink gives up a third of the slots after a late report interval.
 func (u *upload) shrink(now time.Duration, usedSlots int) {
 	if u.lateIntervals++; u.isRelay && u.probeDelay == 0 && u.lateIntervals <= relayPatience {
@@ -99,4 +124,8 @@ func (u *upload) shrink(now time.Duration, usedSlots int) {
 		u.probeDelay = min(max(2*u.probeDelay, minProbeDelay), maxProbeDelay)
 	}
 	u.slots, u.probeAt = min(u.slots, usedSlots)*2/3, now+u.probeDelay
+	if !u.isRelay {
+		u.isDraining = true
+		u.failedSlots = usedSlots
+	}
 }

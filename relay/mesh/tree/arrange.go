@@ -58,6 +58,14 @@ func (v *vertex) height() (n int) {
 	return n
 }
 
+func (v *vertex) size() int {
+	n := 1
+	for _, child := range v.children {
+		n += child.size()
+	}
+	return n
+}
+
 func (v *vertex) detach() {
 	if v.parent != nil {
 		v.parent.children = slices.DeleteFunc(v.parent.children, func(c *vertex) bool { return c == v })

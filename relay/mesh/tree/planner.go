@@ -99,6 +99,15 @@ func (p *Planner) Leave(id wire.PeerID) {
 // Len returns the number of peers.
 func (p *Planner) Len() int { return len(p.byID) }
 
+// Audience returns how many peers get a tree's parts through a peer, including itself.
+func (p *Planner) Audience(id wire.PeerID, tree int) int {
+	m := p.byID[id]
+	if m == nil {
+		return 0
+	}
+	return m.vertices[tree].size()
+}
+
 // Report records a peer's status.
 func (p *Planner) Report(id wire.PeerID, r wire.Report) {
 	if m := p.byID[id]; m != nil {

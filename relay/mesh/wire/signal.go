@@ -42,9 +42,10 @@ type Update struct {
 
 // Welcome is part of the first Update.
 type Welcome struct {
-	ID   PeerID `json:"id"`
-	STUN string `json:"stun,omitempty"` // URI of the node's STUN server (RFC 7064)
-	Push bool   `json:"push,omitempty"` // the node accepts Push requests from this peer
+	ID    PeerID `json:"id"`
+	STUN  string `json:"stun,omitempty"`  // URI of the node's STUN server (RFC 7064)
+	Push  bool   `json:"push,omitempty"`  // the node accepts Push requests from this peer
+	Fetch bool   `json:"fetch,omitempty"` // the node accepts Fetch requests from this peer
 	// MaxSlots, if set, is the most slots that a relay may report.
 	MaxSlots int `json:"maxSlots,omitempty"`
 }
@@ -101,6 +102,13 @@ type Request struct {
 	Drop   *Drop   `json:"drop,omitempty"`
 	Signal *Signal `json:"signal,omitempty"`
 	Push   *Push   `json:"push,omitempty"`
+	Fetch  *Fetch  `json:"fetch,omitempty"`
+}
+
+// Fetch asks the node to send an announced part over the WebSocket. If its line is full, the node
+// serves more important requests first, and may never answer.
+type Fetch struct {
+	Seq uint32 `json:"seq"`
 }
 
 // Push asks the node to send the parts of some trees over the WebSocket, up to sequence number
@@ -158,7 +166,7 @@ func parseRequest(data []byte, maxSlots int) (Request, error) {
 		if r.Report.Slots < 0 || r.Report.Slots > maxSlots || r.Report.Received < 0 {
 			return Request{}, errors.New("report is out of range")
 		}
-	case Request{Push: r.Push}:
+	case Request{Push: r.Push}, Request{Fetch: r.Fetch}:
 	case Request{Drop: r.Drop}:
 		if !slices.Contains(Reasons, r.Drop.Reason) {
 			return Request{}, errors.New("unknown drop reason")

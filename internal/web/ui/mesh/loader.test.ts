@@ -14,14 +14,17 @@ async function viewer(t: TestContext, start = true) {
   const requests: string[] = [];
   const sockets: Socket[] = [];
   const route = undefined as Position[] | undefined;
-  const state = { now: 0, seq: 0, lines: [] as string[], network: Promise.resolve(), route };
+  const state = { now: 0, seq: 0, lines: [] as string[], network: Promise.resolve(), route, rations: false };
   class Socket {
     closed = false;
     slots = -1;
+    fetches: number[] = [];
     send(message: string) {
-      this.slots = JSON.parse(message).report.slots;
+      const { report, fetch } = JSON.parse(message);
+      if (report) this.slots = report.slots;
+      if (fetch) this.fetches.push(fetch.seq);
     }
-    onmessage = (_: { data: string }) => {};
+    onmessage = (_: { data: string | ArrayBuffer }) => {};
     constructor() {
       sockets.push(this);
     }
@@ -74,7 +77,7 @@ async function viewer(t: TestContext, start = true) {
         ...(seq & 1 ? [`main-1-${seq >> 1}.mp4`] : []),
       );
       const update = {
-        welcome: { id: 1 },
+        welcome: { id: 1, fetch: state.rations },
         route: state.route,
         parts: [{ seq, name, hash: hash(bytes(name)) }],
         playlist: state.lines.slice(Math.max(0, (seq >> 1) - 2) * 3),
@@ -167,4 +170,19 @@ test("a prefilled player starts at a keyframe that was announced after it joined
   assert.equal(ready.mock.callCount(), 1);
   assert.equal((await load(partName(4))).text, partName(4));
   assert.deepEqual(requests, [3, 4, 5, 6, 7].map(partName));
+});
+
+test("parts that a rationing node does not send are loaded over HTTP only now and then", async (t) => {
+  const { mesh, requests, sockets, state, load, publish } = await viewer(t, false);
+  state.rations = true;
+  state.route = [{}, {}, {}];
+  void mesh.prefill(`${origin}/main.m3u8`);
+  await publish(3);
+  assert.deepEqual(sockets[0]?.fetches, [0, 1, 2]);
+  sockets[0]?.onmessage({ data: bytes(`\0\0\0\0\0${partName(0)}`).buffer });
+  await publish(16);
+  assert.equal((await load(partName(0))).text, partName(0));
+  await load(partName(1));
+  await load(partName(2));
+  assert.deepEqual(requests, [`hls.js /${partName(1)}`]);
 });

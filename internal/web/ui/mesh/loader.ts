@@ -26,6 +26,8 @@ const partTimeout = 3000;
 const rejoinDelay = 5000;
 /** The longest wait for a buffer from peers, which a long keyframe interval would exceed. In ms. */
 const prefillTimeout = 8000;
+/** If the node rations its parts, one that it has not sent is loaded over HTTP at most this often. In ms. */
+const httpInterval = 2000;
 
 type Answer = { data: string | ArrayBuffer } | "wait" | "http";
 
@@ -38,6 +40,8 @@ export class Mesh implements Peers {
   private session: Session | undefined;
   private rendition = "";
   private joinAt = 0;
+  private sparesNode = false;
+  private httpAt = 0;
   private unsubscribe: (() => void) | undefined;
   private readonly pace = new Pace();
 
@@ -59,6 +63,7 @@ export class Mesh implements Peers {
    * A player that starts at once takes several seconds of media from the node, which a full line cannot spare.
    */
   prefill(playlistUrl: string): Promise<void> {
+    this.sparesNode = true;
     const session = this.join(playlistUrl);
     if (!session) return Promise.resolve();
     session.scheduler.awaitParents();
@@ -108,7 +113,7 @@ export class Mesh implements Peers {
       this.joinAt = performance.now() + rejoinDelay * (1 + Math.random());
       this.unsubscribe ??= this.servers.onMove(() => this.close()); // each node has its own swarm
       const url = `${this.servers.origin.replace("http", "ws")}${this.path}/${rendition}`;
-      this.session = new Session(url, this.pace, this.traffic, () => {
+      this.session = new Session(url, this.pace, this.traffic, this.sparesNode, () => {
         for (const poll of this.waiting) queueMicrotask(poll);
       });
     }
@@ -124,6 +129,13 @@ export class Mesh implements Peers {
       : "wait";
   }
 
+  private afterFailure(): Answer {
+    const now = performance.now();
+    if (this.sparesNode && now < this.httpAt) return "wait";
+    this.httpAt = now + httpInterval;
+    return "http";
+  }
+
   private media({ url, frag, part }: FragmentLoaderContext, waited: number): Answer {
     const { session } = this;
     if (part) this.pace.requested();
@@ -135,7 +147,7 @@ export class Mesh implements Peers {
     if (!known && !(part && session.playlist.fresh(session.now()))) return "http";
     const entries = names.map((name) => session.parts.entry(name));
     const missing = entries.filter((entry) => !entry.data);
-    if (missing.some((entry) => entry.download === "ended")) return "http";
+    if (missing.some((entry) => entry.download === "ended")) return this.afterFailure();
     const late = waited > partTimeout || (part ?? frag).start - this.video.currentTime < urgent;
     for (const entry of missing) {
       if (!late && entry.expected) continue;

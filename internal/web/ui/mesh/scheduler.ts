@@ -8,8 +8,9 @@ import { encodeFrame, hash, kinds, parseFrame, split, trees } from "./wire.ts";
 export const tickInterval = 50;
 export const playoutDelay = 2000;
 
+const noticeDelay = 250;
 const fetchDelay = 850;
-const hopDelay = 125;
+const lastFetchDelay = 1650;
 const pullLead = 400;
 const pushGrace = 300;
 const maxStrikes = 3;
@@ -39,6 +40,12 @@ interface PartState extends Part {
   fetching?: boolean;
   /** Announced while the peer was joining. It is accepted, but never requested. */
   skipped?: boolean;
+  /** The children know that it is late. */
+  notified?: boolean;
+  /** The parent has reported that it is late. */
+  promised?: boolean;
+  /** A neighbor has refused a pull. */
+  refused?: boolean;
   /** Has not answered a pull yet. */
   pulling?: Link;
   /** Is expected to push the part. */
@@ -100,8 +107,8 @@ export class Scheduler {
   announce(now: number, announced: Part): void {
     this.joining &&= now < joinTimeout && !this.hasParents();
     const part: PartState = { ...announced, announced: now, fetchAt: now, skipped: this.joining };
-    const { parent, depth } = this.position(part);
-    if (!this.isRoot(part.seq % trees)) part.fetchAt += fetchDelay + depth * hopDelay;
+    const { parent } = this.position(part);
+    if (!this.isRoot(part.seq % trees)) part.fetchAt += fetchDelay;
     if (this.links.get(parent)?.open && !part.skipped) part.parent = this.links.get(parent);
     this.parts.set(part.seq, part);
     this.next = part.seq + 1;
@@ -148,6 +155,7 @@ export class Scheduler {
         this.parts.delete(part.seq);
       } else {
         this.checkParent(now, part);
+        this.notify(now, part);
         this.repair(now, part);
       }
     }
@@ -189,10 +197,26 @@ export class Scheduler {
         else this.signal(link, kinds.miss, seq);
         return true;
       case kinds.miss:
+        if (part?.parent === link && !part.promised) {
+          part.promised = true;
+          part.fetchAt = part.announced + lastFetchDelay;
+          return true;
+        }
         if (part?.pulling !== link) return false;
         part.pulling = undefined;
+        part.refused = true;
         this.repair(now, part);
         return true;
+    }
+  }
+
+  /** Sends a miss to the children if a part is late, so that they do not repair it too. */
+  private notify(now: number, part: PartState): void {
+    if (part.data || part.notified || part.skipped || now < part.announced + noticeDelay) return;
+    part.notified = true;
+    for (const child of this.position(part).children) {
+      const link = this.links.get(child);
+      if (link?.open) this.signal(link, kinds.miss, part.seq);
     }
   }
 
@@ -205,7 +229,11 @@ export class Scheduler {
       const link = [...this.links.values()].find(
         (l) => l.open && l !== part.parent && !children.includes(l.id) && !l.transfer(part.seq).asked,
       );
-      if (!link) return;
+      if (!link) {
+        // No neighbor has the part, so the failure is near the root and the subtree is large.
+        if (part.refused && !part.promised && !part.parent?.transfer(part.seq).arrived.size) this.hurry(part.seq);
+        return;
+      }
       part.pulling = link;
       link.transfer(part.seq).asked = true;
       this.signal(link, kinds.pull, part.seq);
@@ -216,6 +244,7 @@ export class Scheduler {
   private checkParent(now: number, part: PartState): void {
     const link = part.parent;
     if (!link || now < part.fetchAt + pushGrace) return;
+    if (part.promised && !part.data) return; // the parent is to blame only if someone else can supply the part
     part.parent = undefined;
     if (!link.open || link.id !== this.position(part).parent) return;
     const transfer = link.transfer(part.seq);

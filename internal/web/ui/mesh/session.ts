@@ -1,6 +1,7 @@
 // One membership of a swarm: connects the scheduler to the node's WebSocket, to data channels and to HTTP.
 import { Arrivals } from "./arrivals.ts";
 import { Channel } from "./channel.ts";
+import { Fetcher } from "./fetcher.ts";
 import type { Pace } from "./pace.ts";
 import { Playlist } from "./playlist.ts";
 import { Push } from "./push.ts";
@@ -22,6 +23,8 @@ export class Session implements Host {
   private clockReadAt = performance.now();
   private readonly channels = new Map<number, Channel>();
   private readonly push = new Push();
+  /** Replaces push and HTTP if the node's line is short. */
+  private fetcher: Fetcher | undefined;
   private readonly socket: WebSocket;
   private readonly timer = setInterval(() => this.tick(), tickInterval);
   private welcome: Welcome = { id: 0 };
@@ -30,12 +33,13 @@ export class Session implements Host {
     url: string,
     private readonly pace: Pace,
     private readonly traffic: Traffic,
+    private readonly sparesNode: boolean,
     private readonly changed: () => void,
   ) {
     this.socket = new WebSocket(url, subprotocol);
     this.socket.binaryType = "arraybuffer";
     this.socket.onmessage = ({ data }) =>
-      typeof data === "string" ? this.update(JSON.parse(data)) : this.push.receive(data);
+      typeof data === "string" ? this.update(JSON.parse(data)) : (this.fetcher ?? this.push).receive(data);
     this.socket.onclose = () => this.close();
   }
 
@@ -108,9 +112,17 @@ export class Session implements Host {
     this.changed();
   }
 
+  private welcomed(welcome: Welcome): void {
+    this.welcome = welcome;
+    if (!this.sparesNode || !welcome.fetch || this.fetcher) return;
+    const fetcher = new Fetcher((request) => this.request(request));
+    this.fetcher = fetcher;
+    this.parts.fetch = (seq) => fetcher.fetch(seq);
+  }
+
   private update({ welcome, route, parts = [], playlist, signal }: Update): void {
     const now = this.now();
-    if (welcome) this.welcome = welcome;
+    if (welcome) this.welcomed(welcome);
     if (route) this.scheduler.setRoute(now, route);
     if (signal) this.channels.get(signal.peer)?.accept(signal.sdp);
     for (const part of parts) {
@@ -118,11 +130,12 @@ export class Session implements Host {
       const pushed = this.push.take(now, part);
       if (pushed) Object.assign(entry, { data: pushed, download: "ended" });
       this.pace.announced();
+      this.fetcher?.announced(now, part.seq);
       this.scheduler.announce(now, part);
       if (this.scheduler.joining) entry.expected = false;
       this.downloaded(entry); // the player may have been first
     }
-    const last = this.welcome.push && !this.scheduler.joining ? parts.at(-1) : undefined;
+    const last = this.welcome.push && !this.sparesNode ? parts.at(-1) : undefined;
     const push =
       last && this.push.request(now, last.seq + 1, (tree) => !this.pace.lagging && this.scheduler.isRoot(tree));
     if (push) this.request({ push });
@@ -133,6 +146,7 @@ export class Session implements Host {
   private tick(): void {
     this.scheduler.allowUpload(mayUpload() && !this.pace.lagging);
     if (this.welcome.id) this.scheduler.tick(this.now());
+    this.fetcher?.expire(this.now());
     this.traffic.peers = this.scheduler.openLinks;
     this.changed();
   }

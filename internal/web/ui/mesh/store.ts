@@ -22,6 +22,8 @@ export interface Entry {
 export class PartStore {
   /** The URL that names are relative to. Content steering may change it. */
   base = "";
+  /** If set, it replaces HTTP for the parts that the node has announced. */
+  fetch: ((seq: number) => Promise<Bytes | undefined>) | undefined;
   private readonly entries = new Map<string, Entry>();
   private readonly requests = new Set<AbortController>();
 
@@ -49,13 +51,18 @@ export class PartStore {
   async download(entry: Entry): Promise<void> {
     if (entry.data || entry.download) return;
     entry.download = "started";
-    const request = new AbortController();
-    this.requests.add(request);
-    const data = await get(new URL(entry.name, this.base), request).catch(() => undefined);
-    this.requests.delete(request);
+    const data = await (this.fetch && entry.seq !== undefined ? this.fetch(entry.seq) : this.get(entry.name));
     entry.download = "ended";
     entry.data ??= data;
     this.downloaded(entry);
+  }
+
+  private async get(name: string): Promise<Bytes | undefined> {
+    const request = new AbortController();
+    this.requests.add(request);
+    const data = await get(new URL(name, this.base), request).catch(() => undefined);
+    this.requests.delete(request);
+    return data;
   }
 
   /** Frees the link for whatever the player loads next. */

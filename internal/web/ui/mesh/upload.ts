@@ -5,6 +5,8 @@ import { maxSlots, trees } from "./wire.ts";
 /** A slower transfer counts as late. In ms. */
 export const ackTimeout = 400;
 const minSamples = 6;
+/** After a cut, the slots soon return to this many below the failure. */
+const safetySlots = 2;
 /** After a decrease, before slots may increase again. In ms. */
 const minProbeDelay = 8000;
 const maxProbeDelay = 60_000;
@@ -19,6 +21,10 @@ export class Upload {
   private pulls = 0;
   private probeAt = 0;
   private probeDelay = 0;
+  /** The slots were cut at the last report. */
+  private isDraining = false;
+  /** The slots in use at the last cut. */
+  private failedSlots = 0;
 
   /** Counts a transfer that was acknowledged or has timed out, unless it was counted before. */
   sample(now: number, transfer: Transfer): boolean {
@@ -38,19 +44,34 @@ export class Upload {
   adjust(now: number, used: number): number {
     this.pulls = 0;
     if (!this.allowed) return 0;
+    if (this.isDraining) {
+      // These transfers were queued before the last cut, and must not cause another.
+      this.samples = 0;
+      this.late = 0;
+      this.isDraining = false;
+    }
     if (this.samples >= minSamples || this.late >= minSamples / 2) {
       if (this.late * 5 > this.samples * 2) {
         this.slots = Math.floor((Math.min(this.slots, used) * 2) / 3);
         this.probeDelay = Math.min(Math.max(2 * this.probeDelay, minProbeDelay), maxProbeDelay);
         this.probeAt = now + this.probeDelay;
-      } else if (this.late * 6 <= this.samples && now >= this.probeAt) {
-        this.slots = Math.min(Math.max(this.slots, used + 2), maxSlots);
-        this.probeDelay /= 2;
-      }
+        this.isDraining = true;
+        this.failedSlots = used;
+      } else if (this.late * 6 <= this.samples) this.grow(now, used);
       this.samples = 0;
       this.late = 0;
     }
     if (now >= this.probeAt) this.slots = Math.max(this.slots, 1);
     return this.slots;
+  }
+
+  private grow(now: number, used: number): void {
+    const wanted = Math.min(used + 2, maxSlots);
+    if (this.failedSlots === 0) {
+      if (now >= this.probeAt) this.slots = Math.max(this.slots, wanted);
+    } else if (now >= this.probeAt && used >= this.slots) {
+      this.slots = Math.min(this.slots + 1, maxSlots);
+      this.probeAt = now + minProbeDelay;
+    } else this.slots = Math.max(this.slots, Math.min(wanted, this.failedSlots - safetySlots));
   }
 }

@@ -38,6 +38,8 @@ export interface Welcome {
   stun?: string;
   /** The node accepts a PushRequest. */
   push?: boolean;
+  /** The node accepts a request to fetch a part. */
+  fetch?: boolean;
 }
 
 /** Asks for the parts of some trees, up to but not including the seq until. */
@@ -60,7 +62,8 @@ export type Request =
   | { report: { slots: number; received: number } }
   | { drop: { peer: number; reason: Reason } }
   | { signal: Signal }
-  | { push: PushRequest };
+  | { push: PushRequest }
+  | { fetch: { seq: number } };
 
 export const kinds = { data: 1, ack: 2, pull: 3, miss: 4 } as const;
 export type ControlKind = (typeof kinds)["ack" | "pull" | "miss"];

@@ -1,0 +1,115 @@
+package mesh
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"shoal/internal/media"
+	"shoal/relay"
+	"shoal/relay/mesh/internal/ration"
+	"shoal/relay/mesh/tree"
+	"shoal/relay/mesh/wire"
+)
+
+const (
+	// fetchPeriod is how long after its announcement a part can be fetched over the socket.
+	fetchPeriod = 3 * time.Second
+	// minRationPercent of the stream's bit rate is always sent, so that the roots never starve.
+	minRationPercent = 150
+)
+
+// fetcher answers a swarm's Fetch requests as fast as the line allows. The swarm's goroutine owns it.
+type fetcher struct {
+	parts []recentPart // consecutive, oldest first
+	queue ration.Queue
+	due   <-chan time.Time // fires when more requests can be served
+	rate  int64            // bit/s
+	// sent has the bytes of each plan interval in the last rateInterval, newest first.
+	sent [rateInterval / tree.PlanInterval]int64
+}
+
+type recentPart struct {
+	*media.Part
+	seq      uint32
+	deadline time.Duration
+}
+
+// remember keeps the parts that were just announced.
+func (sw *swarm) remember(parts []wire.Part) {
+	f, now := &sw.fetcher, time.Since(sw.started)
+	f.parts = slices.DeleteFunc(f.parts, func(p recentPart) bool { return p.deadline < now })
+	for i, part := range parts {
+		f.parts = append(f.parts, recentPart{Part: sw.feed.announced[i], seq: part.Seq, deadline: now + fetchPeriod})
+	}
+}
+
+func (f *fetcher) part(seq uint32) (recentPart, bool) {
+	if len(f.parts) == 0 || seq-f.parts[0].seq >= uint32(len(f.parts)) {
+		return recentPart{}, false
+	}
+	return f.parts[seq-f.parts[0].seq], true
+}
+
+// fetch queues a peer's request for a part. It ignores a part that is unknown or too old.
+func (sw *swarm) fetch(c *client, seq uint32) {
+	part, ok := sw.fetcher.part(seq)
+	if !ok {
+		return
+	}
+	sw.fetcher.queue.Add(ration.Request{
+		Peer:     c.id,
+		Seq:      seq,
+		Size:     part.Size,
+		Audience: sw.planners[c.network].Audience(c.id, int(seq%wire.Trees)),
+		Deadline: part.deadline,
+	})
+	sw.serveFetches()
+}
+
+func (sw *swarm) serveFetches() {
+	f, now := &sw.fetcher, time.Since(sw.started)
+	served, next := f.queue.Take(now, f.rate)
+	for _, r := range served {
+		part, ok := f.part(r.Seq)
+		if c := sw.clients[r.Peer]; ok && c != nil {
+			f.sent[0] += int64(r.Size)
+			c.send(encodePart(r.Seq, part.Part))
+		}
+	}
+	f.due = nil
+	if next > 0 {
+		f.due = time.After(next - now)
+	}
+}
+
+// adjustRation lets the swarm send what it has sent lately, and its share of the rest of the line.
+// It must be called every plan interval.
+func (sw *swarm) adjustRation() {
+	f := &sw.fetcher
+	var sent int64
+	for _, bytes := range f.sent {
+		sent += bytes
+	}
+	copy(f.sent[1:], f.sent[:])
+	f.sent[0] = 0
+
+	spare, isLimited := sw.server.spareRate()
+	if !isLimited {
+		f.rate = math.MaxInt64
+		return
+	}
+	current := sent * 8 / int64(rateInterval/time.Second)
+	f.rate = max(current+spare, relay.BitRate(sw.stream)*minRationPercent/100)
+}
+
+// spareRate returns one swarm's share of Options.SpareRate.
+func (s *Server) spareRate() (bitRate int64, isLimited bool) {
+	if s.opts.SpareRate == nil {
+		return 0, false
+	}
+	bitRate, isLimited = s.opts.SpareRate()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return bitRate / int64(max(len(s.swarms), 1)), isLimited
+}

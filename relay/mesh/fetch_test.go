@@ -1,0 +1,36 @@
+package mesh
+
+import (
+	"encoding/binary"
+	"testing"
+
+	"github.com/gorilla/websocket"
+
+	"shoal/relay/mesh/wire"
+)
+
+func TestFetch(t *testing.T) {
+	f := newFixture(t, 0)
+	conn := f.join()
+	f.publish()
+	for len(f.read(conn).Parts) == 0 {
+	}
+	for _, seq := range []uint32{7, 0} { // the first is unknown
+		if err := conn.WriteJSON(wire.Request{Fetch: &wire.Fetch{Seq: seq}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for {
+		kind, message, err := conn.ReadMessage()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if kind != websocket.BinaryMessage {
+			continue
+		}
+		if seq := binary.BigEndian.Uint32(message[1:]); seq != 0 || string(message[5:]) != "part" {
+			t.Errorf("got %q, want part 0", message)
+		}
+		return
+	}
+}

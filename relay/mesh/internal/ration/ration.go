@@ -1,0 +1,60 @@
+// Package ration limits the parts that a node sends to a swarm over a short line. It has no I/O or
+// clock.
+//
+// Without a limit, an overload feeds itself: the roots' parts arrive late, their subtrees fetch
+// from the node too, and nobody plays. A Queue serves first the peers who feed the most viewers, so
+// a shortage affects only the newest viewers who feed nobody.
+package ration
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"shoal/relay/mesh/wire"
+)
+
+// burstTime is how long a Queue may save up its rate. It is about the queue of a home router.
+const burstTime = 250 * time.Millisecond
+
+// Request is a peer's request for a part.
+type Request struct {
+	Peer     wire.PeerID
+	Seq      uint32
+	Size     int           // bytes
+	Audience int           // viewers who get the part through this peer, including itself
+	Deadline time.Duration // after this time, the part is of no use
+}
+
+// Queue holds the requests that the line cannot carry yet. The zero value is empty.
+type Queue struct {
+	waiting []Request     // most important first
+	freeAt  time.Duration // when the line will have carried the parts so far
+}
+
+// Add queues a request, unless it is queued already.
+func (q *Queue) Add(r Request) {
+	if slices.ContainsFunc(q.waiting, func(w Request) bool { return w.Peer == r.Peer && w.Seq == r.Seq }) {
+		return
+	}
+	i, _ := slices.BinarySearchFunc(q.waiting, r, func(a, b Request) int {
+		return cmp.Or(cmp.Compare(b.Audience, a.Audience), cmp.Compare(a.Peer, b.Peer), cmp.Compare(a.Seq, b.Seq))
+	})
+	q.waiting = slices.Insert(q.waiting, i, r)
+}
+
+// Take removes and returns the requests that may be served now, at a positive rate in bit/s. If
+// others remain, it also returns when to call it again.
+func (q *Queue) Take(now time.Duration, rate int64) (served []Request, next time.Duration) {
+	q.waiting = slices.DeleteFunc(q.waiting, func(r Request) bool { return now > r.Deadline })
+	q.freeAt = max(q.freeAt, now-burstTime)
+	for len(q.waiting) > 0 && q.freeAt <= now {
+		r := q.waiting[0]
+		q.waiting, served = q.waiting[1:], append(served, r)
+		q.freeAt += time.Duration(int64(r.Size) * 8 * int64(time.Second) / rate)
+	}
+	if len(q.waiting) == 0 {
+		return served, 0
+	}
+	return served, q.freeAt
+}
