@@ -11,10 +11,14 @@ const refreshInterval = 3000;
 
 export function startCapacity(): void {
   const form = find<HTMLFormElement>("#capacity-form");
-  onSubmit(form, { send: () => putUplink(fromField(field(form, "bitRate").value, mega, 0)), done: "form.saved" });
+  const internetOnly = find<HTMLInputElement>("#uplink-internet");
+  const send = () =>
+    putUplink({ bitRate: fromField(field(form, "bitRate").value, mega, 0), internetOnly: internetOnly.checked });
+  onSubmit(form, { send, done: "form.saved" });
   void showFilled(form, async () => {
     const [uplink, capacity] = await Promise.all([getUplink(), getCapacity()]);
-    field(form, "bitRate").value = toField(uplink, mega, 0);
+    field(form, "bitRate").value = toField(uplink.bitRate, mega, 0);
+    internetOnly.checked = !!uplink.internetOnly;
     show(capacity);
   });
   setInterval(() => {

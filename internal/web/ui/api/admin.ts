@@ -81,7 +81,7 @@ export interface Settings {
   sharing: Sharing;
 }
 
-export type Sharing = "off" | "local" | "on";
+export type Sharing = "off" | "local" | "on" | "auto";
 
 const settings = "/api/v1/shoal/settings";
 

@@ -22,11 +22,17 @@ export function getCapacity(): Promise<Capacity> {
   return call<Capacity>("GET", "/api/v1/shoal/capacity");
 }
 
-/** Returns the instance's uplink budget for each node, or 0. */
-export async function getUplink(): Promise<number> {
-  return (await call<{ value: { bitRate: number } | null }>("GET", uplinkPath)).value?.bitRate ?? 0;
+export interface Uplink {
+  /** 0 if there is no budget. */
+  bitRate: number;
+  internetOnly?: boolean;
 }
 
-export async function putUplink(bitRate: number): Promise<void> {
-  await (bitRate === 0 ? call("DELETE", uplinkPath) : call("PUT", uplinkPath, { json: { bitRate } }));
+/** Returns the instance's uplink budget for each node. */
+export async function getUplink(): Promise<Uplink> {
+  return (await call<{ value: Uplink | null }>("GET", uplinkPath)).value ?? { bitRate: 0 };
+}
+
+export async function putUplink(uplink: Uplink): Promise<void> {
+  await (uplink.bitRate === 0 ? call("DELETE", uplinkPath) : call("PUT", uplinkPath, { json: uplink }));
 }

@@ -75,7 +75,7 @@ export interface Live {
   /** Set if any player plugin is enabled. */
   plugins?: boolean;
   /** Set if this viewer may share the stream. preferred applies until the viewer chooses. */
-  mesh?: { url: string; preferred: boolean; prefill?: boolean };
+  mesh?: { url: string; preferred: boolean; prefill?: boolean; ask?: boolean; full?: boolean };
   /** Where a caching proxy serves the HLS files of a public video. */
   cdn?: string;
   /** Like mesh, for a replay or an upload. */
@@ -111,6 +111,8 @@ export interface Live {
   uploaded?: boolean;
   /** The server that replied has no room for another viewer. */
   full?: boolean;
+  /** Set while viewers on the Internet are asked to share: "sharing" once some do. */
+  line?: "filling" | "sharing";
   /** Where it is from, if that is another instance: its media is there, too. */
   host?: string;
   /** Its page there. */
@@ -141,6 +143,10 @@ export interface Swarm {
   hashesUrl: string;
   stun?: string;
   preferred: boolean;
+  /** Share only after the viewer has agreed. */
+  ask?: boolean;
+  /** There is no room even for a newcomer who agrees. */
+  full?: boolean;
 }
 
 export interface NodeInfo {
@@ -164,7 +170,7 @@ export interface NodeInfo {
   avatar?: string;
   banner?: string;
   /** Viewers may give each other what they watch: those of one network, or all. */
-  sharing?: "local" | "on";
+  sharing?: "local" | "on" | "auto";
 }
 
 const base = "/api/v1/shoal/";

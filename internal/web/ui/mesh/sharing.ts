@@ -12,11 +12,18 @@ export interface Traffic {
   uploaded: number;
 }
 
+export function offerOf(live: Live | undefined): Live["mesh"] | Live["swarm"] {
+  return live?.mesh ?? live?.swarm;
+}
+
 export class Sharing {
   readonly traffic: Traffic = { peers: 0, loaded: 0, fromPeers: 0, uploaded: 0 };
   /** A replay is being shared. */
   inSwarm = false;
-  private choice: string | null = null;
+  /** The viewer has returned to push for now. See LineSharing. */
+  foundNoPeer = false;
+  /** "on", "off", or null if the viewer has not chosen. */
+  choice: string | null = null;
 
   constructor() {
     try {
@@ -27,11 +34,12 @@ export class Sharing {
   }
 
   available(live: Live | undefined): boolean {
-    return !!(live?.mesh ?? live?.swarm) && "RTCPeerConnection" in globalThis;
+    return !!offerOf(live) && "RTCPeerConnection" in globalThis;
   }
 
   wanted(live: Live): boolean {
-    return this.available(live) && (this.choice ? this.choice === "on" : !!(live.mesh ?? live.swarm)?.preferred);
+    if (this.foundNoPeer && live.mesh?.ask) return false;
+    return this.available(live) && (this.choice ? this.choice === "on" : !!offerOf(live)?.preferred);
   }
 
   /** Turns sharing on until the page is closed. */

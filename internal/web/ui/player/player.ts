@@ -1,6 +1,7 @@
 // Player keeps one live playing in one video element for as long as the page is open: before it begins, through
 // interruptions, back in time, after its end as its replay. It shows nothing itself; who shows it listens.
 import type { Live } from "../api/lives.ts";
+import { LineSharing } from "../mesh/line.ts";
 import { Sharing } from "../mesh/sharing.ts";
 import { AirPlay } from "./transports/airplay.ts";
 import { now } from "./clock.ts";
@@ -16,14 +17,14 @@ import type { Action, Event } from "./recovery/events.ts";
 import { decide } from "./recovery/policy.ts";
 import { avoids, type Facts, initialState } from "./recovery/state.ts";
 import { Rewind } from "./rewind.ts";
-import { resumeLive, resumeUrl, Seat } from "./session/seat.ts";
+import { resumeLive, resumeUrl, Seat, shareUrl } from "./session/seat.ts";
 import { nativeUrl } from "./transports/classic.ts";
 import { reloadPage, startFirst } from "./transports/load.ts";
 import { Servers } from "./recovery/servers.ts";
 import { Sound } from "./sound.ts";
 import type { Mode, Position, QualityWish, Source, SourceListener } from "./transports/source.ts";
 import type { PlayerContext, ProxyStatus, Request, TransportName } from "./transports/transport.ts";
-import { hasWebTransport, hlsLoaded, prefetchFallback, requested, usesCdn } from "./transports/transports.ts";
+import { hasMediaSource, hasWebTransport, hlsLoaded, prefetchFallback, prepareMesh, requested, usesCdn } from "./transports/transports.ts";
 import { Updates } from "./session/updates.ts";
 import { Uplink } from "./recovery/uplink.ts";
 
@@ -62,6 +63,7 @@ export class Player implements PlayerContext {
   readonly meter = new Meter();
   readonly margin = new Margin(loadFinding("margin"));
   readonly sharing = new Sharing();
+  readonly lineSharing: LineSharing = new LineSharing(this);
   readonly servers = new Servers(location.origin);
   pass: Pass;
   /** Whether the viewer wants playback to run. */
@@ -267,6 +269,22 @@ export class Player implements PlayerContext {
     this.updates.schedule(0);
   }
 
+  // ---- sharing while the server's line is filling
+
+  canShare(): boolean {
+    return hasMediaSource() && !this.tiled && !this.recorded && this.way !== "native" && !this.live?.cdn;
+  }
+
+  async moveToPeers(): Promise<void> {
+    const { live, source } = this;
+    if (live?.mesh) await prepareMesh(this, live).catch(() => undefined); // reopening reports the failure
+    if (source === this.source) this.reopen();
+  }
+
+  leaveSeat(): void {
+    this.seat.leave();
+  }
+
   // ---- recovery
 
   /** Passes an event to the recovery policy, and carries out its decision. */
@@ -356,7 +374,8 @@ export class Player implements PlayerContext {
     this.margin.mode = live.latencyMode ?? latencyMode.automatic;
     this.quality.opened();
     if (mode.kind !== "dvr") this.rewind.release();
-    const full = !!live.full && !usesCdn(live, this.sharing) && !this.seat.heldAt(this.servers.origin, now());
+    const exempt = usesCdn(live, this.sharing) || this.seat.heldAt(this.servers.origin, now()) || this.lineSharing.hasRoom;
+    const full = !!live.full && !exempt;
     this.report({ type: "opening", link: describeLink(hasWebTransport), full, fallback });
   }
 
@@ -372,8 +391,7 @@ export class Player implements PlayerContext {
     const address = this.addressOf(mode);
     if (!live || !address) return;
     if (this.phase !== "buffering") this.enter("connecting");
-    const url = this.servers.url(address);
-    const target = live.full ? { live: resumeLive(live), url: resumeUrl(url) } : { live, url };
+    const target = this.markForAdmission(live, this.servers.url(address));
     const request = { player: this, ...target, mode, fallback };
     this.opening = request;
     const failure = await startFirst(transports, request, () => this.opening === request, (open, transport) => {
@@ -385,6 +403,14 @@ export class Player implements PlayerContext {
     if (!failure || this.opening !== request) return;
     this.opening = undefined;
     this.report({ type: "exhausted", reason: failure });
+  }
+
+  /** Tells a full server why it should let the viewer in. A pushed status does not say whether its line is full. */
+  private markForAdmission(live: Live, url: string): { live: Live; url: string } {
+    const seated = this.seat.heldAt(this.servers.origin, now());
+    if (!seated && this.lineSharing.hasRoom) return { live, url: shareUrl(url) };
+    if (live.full || (seated && live.line && !live.cdn)) return { live: resumeLive(live), url: resumeUrl(url) };
+    return { live, url };
   }
 
   private listenerOf(current: () => boolean): SourceListener {
@@ -557,6 +583,7 @@ export class Player implements PlayerContext {
 
   private steer(): void {
     const { video } = this;
+    this.lineSharing.step(now());
     const p = this.position();
     if (video.paused || this.suspended) return;
     if (video.seeking && this.mode.kind === "live") this.onWaiting();

@@ -3,6 +3,7 @@ import { type Capacity, getCapacity } from "../api/capacity.ts";
 import type { Studio } from "../api/studio.ts";
 import { find } from "../dom.ts";
 import { bitRate, bytes, count, fps, hush, number, say, span } from "../i18n.ts";
+import { LineUseTile } from "./line-use.ts";
 import { diskSeconds } from "./status.ts";
 
 const capacityInterval = 5000; // ms
@@ -13,6 +14,7 @@ const unknown = "–";
 export class Tiles {
   private capacity: Capacity | undefined;
   private nextCapacity = 0;
+  private readonly lineUse = new LineUseTile();
 
   /** @param admin only administrators may read the node's real traffic */
   constructor(private readonly admin: boolean) {}
@@ -30,6 +32,7 @@ export class Tiles {
       : [s.live.height > 0 && `${s.live.height}p`, s.frameRate > 0 && fps(s.frameRate)];
     find("#incoming-format").textContent = sending ? format.filter(Boolean).join(" · ") : "";
     this.showUplink(s);
+    this.lineUse.show(s);
     showRecording(s);
   }
 

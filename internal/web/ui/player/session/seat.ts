@@ -14,13 +14,24 @@ export class Seat {
     this.playedAt = now;
   }
 
+  leave(): void {
+    this.playedAt = -Infinity;
+  }
+
   heldAt(origin: string, now: number): boolean {
     return origin === this.origin && now - this.playedAt < keptFor;
   }
 }
 
+const withFlag = (url: string, name: string) => `${url}${url.includes("?") ? "&" : "?"}${name}=1`;
+
 export function resumeUrl(url: string): string {
-  return `${url}${url.includes("?") ? "&" : "?"}resume=1`;
+  return withFlag(url, "resume");
+}
+
+/** Marks the playlist of a newcomer who has agreed to share. */
+export function shareUrl(url: string): string {
+  return withFlag(url, "share");
 }
 
 /** Marks the URLs of the transports other than HLS. */

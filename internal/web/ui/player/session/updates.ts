@@ -89,7 +89,8 @@ export class Updates extends Poller<Live> {
     await servers.prepare(live, sharing.wanted(live));
     if (this.channel.state !== state || servers.origin !== origin) return;
     this.received(live);
-    if (previous.push.partial && this.details !== state.details) this.schedule(0);
+    const offersChanged = live.line !== previous.line;
+    if (offersChanged || (previous.push.partial && this.details !== state.details)) this.schedule(0);
     this.details = state.details;
   }
 

@@ -11,7 +11,7 @@ import type { PlayerContext, Request, Transport } from "./transport.ts";
 
 export const requested = new URLSearchParams(location.search).get("transport");
 
-const hasMediaSource = () => "MediaSource" in window || "ManagedMediaSource" in window;
+export const hasMediaSource = () => "MediaSource" in window || "ManagedMediaSource" in window;
 
 /** Apple's WebKit, which every iOS browser uses, stalls when playbackRate changes (WebKit bug 208142). */
 export const appleWebKit = navigator.vendor === "Apple Computer, Inc.";

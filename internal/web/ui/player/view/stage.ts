@@ -3,6 +3,7 @@ import { el, refill, svg } from "../../dom.ts";
 import { icon } from "../../icons.ts";
 import { picture } from "../../card.ts";
 import { hush, label, say, time } from "../../i18n.ts";
+import { sharingQuestion } from "../../mesh/question.ts";
 import { sharingSwitch } from "../../mesh/switch.ts";
 import { isOnBreak } from "../../rooms/state.ts";
 import { Controls } from "./controls.ts";
@@ -45,7 +46,8 @@ export class Stage {
     const words = el("span");
     say(words, "player.tap");
     this.sound.append(words);
-    root.append(player.video, this.backdrop, this.audioCard, this.overlay, this.statusBox, this.notice, this.begin, this.sound, sharingSwitch(player), this.panel.root, this.controls.root);
+    const question = sharingQuestion(player, () => this.controls.focus());
+    root.append(player.video, this.backdrop, this.audioCard, this.overlay, this.statusBox, this.notice, this.begin, this.sound, sharingSwitch(player), question, this.panel.root, this.controls.root);
 
     this.begin.addEventListener("click", () => void player.play());
     this.sound.addEventListener("click", () => {
@@ -84,7 +86,8 @@ export class Stage {
     root.classList.toggle("on-break", phase === "interrupted" && isOnBreak(player.live));
     root.classList.toggle("busy", status?.busy ?? false);
 
-    const spoken = status && (!stopped || offered);
+    const choosing = player.lineSharing.question() === "full"; // the question says that the server is full
+    const spoken = status && (!stopped || offered) && !choosing;
     this.statusBox.classList.toggle("quiet", !spoken);
     const start = player.scheduledAt;
     if (start) {
