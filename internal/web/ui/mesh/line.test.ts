@@ -52,7 +52,7 @@ test("a viewer is asked once, and shares only after agreeing", () => {
   assert.equal(player.run(60), "mesh");
   player.line.answer(false);
   assert.equal(player.way, "websocket");
-  assert.equal(player.seated, false);
+  assert.equal(player.seated, true);
 });
 
 test("a newcomer who has declined can still share instead of waiting", () => {
@@ -71,6 +71,7 @@ test("a newcomer who has declined can still share instead of waiting", () => {
 test("a viewer without a peer returns to push until others share", () => {
   const player = new TestPlayer();
   player.line.answer(true);
+  player.live.full = true;
   assert.equal(player.run(20), "mesh");
   assert.equal(player.run(3), "websocket");
   assert.equal(player.run(100), "websocket");
@@ -79,4 +80,15 @@ test("a viewer without a peer returns to push until others share", () => {
   assert.equal(player.run(23), "websocket");
   assert.equal(player.run(50), "websocket");
   assert.equal(player.run(10), "mesh");
+});
+
+test("a newcomer who was let in to share gets no copy of their own on a full line", () => {
+  const player = new TestPlayer();
+  player.line.answer(true);
+  player.way = "mesh";
+  player.live.full = true;
+  assert.equal(player.run(60), "mesh");
+  player.phase = "buffering";
+  assert.notEqual(player.run(1), "mesh");
+  assert.equal(player.seated, false);
 });

@@ -28,6 +28,8 @@ export interface SharingPlayer {
 
 export class LineSharing {
   private hasMoved = false;
+  /** The viewer was let in without sharing, and so may return to push on a full line. */
+  private hadOwnCopy = false;
   private linkedAt = 0;
   private retryAt = 0;
   private retryDelay = firstRetryDelay;
@@ -59,10 +61,7 @@ export class LineSharing {
     const wasSharing = this.isSharing;
     player.sharing.choose(agreed);
     player.sharing.foundNoPeer = false;
-    if (wasSharing && !agreed) {
-      player.leaveSeat(); // the line may have no room for another copy
-      player.reopen();
-    }
+    if (wasSharing && !agreed) this.returnToPush();
     if (player.phase === "full") player.knock();
     player.changed();
   }
@@ -71,14 +70,15 @@ export class LineSharing {
   step(now: number): void {
     const { player } = this;
     const { live, sharing } = player;
-    const mayFindPeer = live?.line === "sharing" && now >= this.retryAt;
-    if (mayFindPeer || player.phase === "full") sharing.foundNoPeer = false;
+    const hasReasonToRetry = live?.line === "sharing" || player.phase === "full";
+    if (hasReasonToRetry && now >= this.retryAt) sharing.foundNoPeer = false;
+    if (player.phase === "playing" && player.way && !this.isSharing) this.hadOwnCopy = true;
     if (player.way !== "mesh" || player.video.paused || sharing.traffic.peers > 0) this.linkedAt = now;
 
     if (!live || !this.isAsked || !sharing.wanted(live)) {
       this.hasMoved = false;
     } else if (now - this.linkedAt > aloneTimeout) {
-      this.returnToPush(now);
+      this.giveUpOnPeers(live, now);
     } else if (player.way && !this.hasMoved) {
       this.hasMoved = true;
       if (!this.isSharing) player.moveToPeers();
@@ -89,10 +89,18 @@ export class LineSharing {
     return this.player.way === "mesh" || this.player.sharing.inSwarm;
   }
 
-  private returnToPush(now: number): void {
-    this.player.sharing.foundNoPeer = true;
+  private giveUpOnPeers(live: Live, now: number): void {
+    const { player } = this;
+    // A viewer whom the server feeds through the mesh would only exchange that for the waiting screen.
+    if (live.full && !this.hadOwnCopy && player.phase === "playing") return;
+    player.sharing.foundNoPeer = true;
     this.retryAt = now + this.retryDelay;
     this.retryDelay *= 2;
+    this.returnToPush();
+  }
+
+  private returnToPush(): void {
+    if (!this.hadOwnCopy) this.player.leaveSeat();
     this.player.reopen();
   }
 }
