@@ -1,0 +1,177 @@
+//go:build linux
+
+package acceptance
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"testing"
+	"time"
+
+	"shoal/federation/rest/shape"
+	"shoal/internal/live/capacity"
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/moqclient"
+	testnet "shoal/internal/testkit/net"
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+)
+
+const (
+	countPeerConnections = `window.peerConnections = 0;
+window.RTCPeerConnection = class extends RTCPeerConnection {
+	createDataChannel(...args) { peerConnections++; return super.createDataChannel(...args); }
+}`
+	questionText = `document.querySelector(".share-question [role=status]").textContent`
+	hasJoined    = `peerConnections > 0 && performance.getEntriesByType("resource").some((r) => /master.m3u8\?(share|resume)=1/.test(r.name))`
+	isPlayingNow = `document.querySelector(".player[data-phase=playing]")`
+)
+
+// fillingLine is a new site whose viewers are behind NATs on the Internet.
+type fillingLine struct {
+	*site
+	network *testnet.Network
+	server  *testnet.Host
+	stream  string
+}
+
+func newFillingLine(t *testing.T) *fillingLine {
+	l := &fillingLine{network: testnet.NewInternet(t, 1)}
+	l.server = l.network.Host(t, "node")
+	at := l.server.Addr.String() + ":0"
+	o := node.Options{Binary: node.Binary(t), HTTP: l.server.HTTP(), Args: []string{"--http", at, "--webrtc", at}}
+	var n *node.Node
+	fatalIf(t, l.server.Do(func() { n = node.Start(t, o) }))
+	l.site = logInAsRoot(t, n)
+	v, ingest := l.createLive("Assembly", nil)
+	l.stream = v.UUID
+	publishFrom(t, l.server, ingest.address(), clip(t, "25 small"))
+	l.waitFor("the stream has a bit rate", func() bool { return l.status(l.server, l.stream).Bitrate > 0 })
+	return l
+}
+
+func (l *fillingLine) newHome() *testnet.Host {
+	home := l.network.NAT(l.T, "home")
+	l.network.SetBetween(home, l.server, testnet.Rule{Delay: 10 * time.Millisecond})
+	return home
+}
+
+// status returns what a guest on a host is told about a stream.
+func (l *fillingLine) status(from *testnet.Host, stream string) (live shape.Live) {
+	body, err := getBody(from.HTTP(), l.node.URL("/api/v1/shoal/lives/"+stream))
+	fatalIf(l.T, err)
+	fatalIf(l.T, json.Unmarshal([]byte(body), &live))
+	return live
+}
+
+func (l *fillingLine) line() capacity.LineStatus {
+	var report capacity.Report
+	l.mustCall(http.MethodGet, "/api/v1/shoal/capacity", nil, &report)
+	return report.Line
+}
+
+// push adds a viewer who never shares. It returns nil if the viewer is refused.
+func (l *fillingLine) push(from *testnet.Host) (c *moqclient.Client) {
+	var err error
+	fatalIf(l.T, from.Do(func() { c, err = moqclient.Dial(waitContext(l.T), "ws://"+l.node.HTTP+"/moq/"+l.stream) }))
+	if refusal, ok := errors.AsType[*moqclient.StatusError](err); ok && refusal.Status == http.StatusServiceUnavailable {
+		return nil
+	}
+	fatalIf(l.T, err)
+	l.Cleanup(c.Close)
+	l.waitFor("the catalog arrives", func() bool { return len(c.Tracks("video")) > 0 })
+	for _, kind := range []string{"video", "audio"} {
+		for track := range c.Tracks(kind) {
+			c.Subscribe(track)
+		}
+	}
+	return c
+}
+
+func (l *fillingLine) watch(b *browser.Browser) adminTab {
+	p := adminTab{b.Open(l.T, smallWindow), l.T}
+	p.AddInitScript(countPeerConnections)
+	p.Goto(l.node.URL("/w/" + l.stream))
+	return p
+}
+
+// TestFillingLine lets viewers fill the line of a site with default settings.
+func TestFillingLine(t *testing.T) {
+	parallelHeavy(t, 45*time.Second)
+	l := newFillingLine(t)
+	home := l.newHome()
+	b := browser.StartInNamespace(t, home.Namespace(), "no-proxy-server", browser.WithoutMDNS)
+	first := l.watch(b)
+	first.Wait(waitTimeout, isPlayingNow)
+	bitRate := int64(l.status(home, l.stream).Bitrate)
+	if live := l.status(home, l.stream); live.Mesh != nil || live.Line != "" {
+		t.Fatalf("sharing is offered on an empty line: %+v", live.Mesh)
+	}
+
+	var homes []*testnet.Host
+	for range 6 {
+		homes = append(homes, l.newHome())
+	}
+	l.network.LimitUplink(l.server, 5*bitRate)
+	var others []*moqclient.Client
+	for _, from := range homes {
+		if c := l.push(from); c != nil {
+			others = append(others, c)
+		}
+	}
+	filledAt := time.Now()
+	l.waitFor("the line is filling", func() bool { return l.line().Filling })
+	t.Logf("after %v with %d viewers of %d bit/s: %+v", time.Since(filledAt), 1+len(others), bitRate, l.line())
+
+	// From here on, an entered speed keeps the line exactly full: two copies, and less than one for push.
+	for _, c := range others[1:] {
+		c.Close()
+	}
+	l.network.LimitUplink(l.server, 0)
+	l.mustCall(http.MethodPut, "/api/v1/shoal/settings/uplink", capacity.Uplink{BitRate: bitRate * 27 / 10, InternetOnly: true}, nil)
+	first.Wait(waitTimeout, questionText+`.includes("will see your IP address") && document.querySelector("#share-decline").checkVisibility()`)
+	first.checkLayout("share-question")
+	l.waitFor("the entered speed applies", func() bool { return !l.line().Measured })
+
+	if live := l.status(l.server, l.stream); live.Mesh != nil || live.Full || l.push(l.server) == nil {
+		t.Errorf("a local viewer is asked or refused: %+v", live)
+	}
+	unlisted, _ := l.createLive("Rehearsal", map[string]any{"privacy": 2})
+	if live := l.status(home, unlisted.UUID); live.Mesh != nil || live.Line != "" {
+		t.Errorf("the viewers of an unlisted stream are asked: %+v", live)
+	}
+
+	second := l.watch(b)
+	second.Wait(waitTimeout, questionText+`.includes("The server is full") && !document.querySelector("#share-decline").checkVisibility()`)
+	second.checkLayout("share-or-wait")
+	for _, p := range []adminTab{first, second} {
+		p.Wait(waitTimeout, `peerConnections === 0`)
+	}
+
+	first.Do(`document.querySelector("#share-agree").focus()`)
+	first.Press(" ")
+	first.Wait(waitTimeout, questionText+` === "" && document.activeElement.closest(".controls")`)
+	second.Click("#share-agree")
+	for _, p := range []adminTab{first, second} {
+		p.Emulate(smallWindow)
+		p.Wait(waitTimeout, hasJoined)
+		awaitSharing(p.Page, true)
+	}
+
+	studio := adminTab{b.Open(t, laptopWindow), t}
+	studio.Goto(l.node.URL("/login"))
+	studio.logIn()
+	studio.Goto(l.node.URL("/studio/" + l.stream))
+	studio.Wait(waitTimeout, `/Sharing saves [1-9].*2 taking part/.test(document.querySelector("#line-saved")?.textContent)`)
+	studio.awaitText("#line-advice", "is asked to share")
+	studio.checkLayout("studio-line")
+	if !testenv.Soak() {
+		return
+	}
+
+	studio.Goto("about:blank")
+	second.Goto("about:blank")
+	first.Do(`window.WebSocket = class extends WebSocket { constructor(url, ...rest) { super(url, ...rest); window.lastSocket = String(url); } }`)
+	first.Wait(time.Minute, `window.lastSocket?.includes("/moq/") && `+isPlayingNow)
+}
