@@ -27,6 +27,16 @@ func Decode(data []byte) string {
 // uses the likeliest one and returns false.
 func Guess(data []byte) (text string, sure bool) {
 	raw := string(DecodeUnicode(data))
+	text, sure = decodeLikeliest(raw)
+	if isMacRoman(raw, text) {
+		text = decodeAs(charmap.Macintosh, raw)
+		return text, countOddWords(text) == 0
+	}
+	return text, sure
+}
+
+// decodeLikeliest reads UTF-8, or else one of the code pages of Windows and Unix.
+func decodeLikeliest(raw string) (text string, sure bool) {
 	if mostlyUTF8(raw) {
 		return repairUTF8(raw), true
 	}
@@ -51,10 +61,9 @@ func guessCodePage(raw string) (page *charmap.Charmap, sure bool) {
 
 // sample returns the first distinct words that are not UTF-8.
 func sample(raw string) string {
-	isSeparator := func(r rune) bool { return r < utf8.RuneSelf && !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 	var words strings.Builder
 	seen := map[string]bool{}
-	for word := range strings.FieldsFuncSeq(raw, isSeparator) {
+	for word := range strings.FieldsFuncSeq(raw, isWordSeparator) {
 		if words.Len() >= maxSampleSize {
 			break
 		}
@@ -64,6 +73,10 @@ func sample(raw string) string {
 		}
 	}
 	return words.String()
+}
+
+func isWordSeparator(r rune) bool {
+	return r < utf8.RuneSelf && !unicode.IsLetter(r) && !unicode.IsDigit(r)
 }
 
 // decodeWestern reads Windows-1252, but keeps the Western letters and quotes that a second program

@@ -38,6 +38,26 @@ func TestGuess(t *testing.T) {
 	}
 }
 
+func TestMacRomanAndWindows(t *testing.T) {
+	for _, text := range []string{
+		"Séance plénière à l’hôtel", "L’école", "l’été", "Eröffnung", "Hörsaal", "Größe für alle", "Straße", "Inauguración", "Mañana",
+		"Sessão de abertura", "Pausa caffè", "Attività", "What’s new", "Tides – and maps", "“Quoted”", "Café",
+	} {
+		for _, name := range []string{"macintosh", "cp1252"} {
+			for _, lineEnding := range []string{"\r", "\n", "\r\n"} {
+				want := "Title" + lineEnding + text + lineEnding
+				if got := Decode(encode(t, name, want)); got != want {
+					t.Errorf("%s: got %q, want %q", name, got, want)
+				}
+			}
+		}
+	}
+	// Only the line ending tells this from "Mar’a".
+	if got := Decode(encode(t, "macintosh", "María\r")); got != "María\r" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestGuessAdmitsDoubt(t *testing.T) {
 	for name, text := range map[string]string{"gbk": "北风 - 回家的路", "sjis": "北風 - 東京の夜", "euc-kr": "서울의 밤", "cp1250": "Noć"} {
 		if got, sure := Guess(encode(t, name, text)); sure {
