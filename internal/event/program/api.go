@@ -78,7 +78,8 @@ type talkList struct {
 	Revision int64        `json:"revision"`
 	Talks    []talks.Talk `json:"talks"`
 	Now      *talks.Talk  `json:"now"`
-	Next     *talks.Talk  `json:"next"`
+	Next     *talks.Talk  `json:"next" doc:"It is a break only while a talk is running."`
+	Breaks   []string     `json:"breaks" doc:"The IDs of the talks that have doNotRecord and the title of a break."`
 	Replays  []talkReplay `json:"replays" doc:"Oldest first. Guests get only the replays that are listed for them."`
 }
 
@@ -135,6 +136,7 @@ func (r *Routes) load(ctx context.Context, stream int64) (*snapshot, error) {
 	}
 	p = new(*p)
 	p.SetCurrent(held)
+	p.skipBreaks()
 	return p, nil
 }
 
@@ -166,7 +168,7 @@ func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
 	if err != nil {
 		return talkList{}, err
 	}
-	reply := talkList{Revision: p.Revision, Talks: api.EmptyIfNil(p.Talks), Now: p.Now, Next: p.Next, Replays: []talkReplay{}}
+	reply := talkList{Revision: p.Revision, Talks: api.EmptyIfNil(p.Talks), Now: p.Now, Next: p.Next, Breaks: p.breaks, Replays: []talkReplay{}}
 	for _, v := range p.replays {
 		isListed := v.Privacy == catalog.Public || v.Privacy == catalog.Internal && c.User != nil
 		if isListed || c.CanManage(&c.Video) {
@@ -310,9 +312,11 @@ func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, er
 }
 
 type importQuery struct {
-	TimeZone   string `json:"timeZone" rule:"max=64" default:"UTC" doc:"IANA name of the zone for times that have none."`
-	Date       string `json:"date" rule:"max=10" doc:"YYYY-MM-DD. The day of a CSV file without dates. A date without a year is taken to be near it."`
-	MonthFirst bool   `json:"monthFirst" doc:"Read 05/06/2030 as May 6, unless the file's other dates show the order."`
+	TimeZone    string `json:"timeZone" rule:"max=64" default:"UTC" doc:"IANA name of the zone for times that have none."`
+	Date        string `json:"date" rule:"max=10" doc:"YYYY-MM-DD. The first day of a CSV file that has weekdays, day numbers or no dates. A date without a year is taken to be near it."`
+	MonthFirst  bool   `json:"monthFirst" doc:"Read 05/06/2030 as May 6, unless the file's other dates show the order."`
+	Clock24     bool   `json:"clock24" doc:"Read a start such as 1:30 as written, instead of moving it to the afternoon."`
+	TitleColumn int    `json:"titleColumn" rule:"min=-1,max=256" doc:"The column of a CSV file that holds the titles, counted from 1. With -1, each column is a room. The default is to guess."`
 }
 
 func (r *Routes) importFile(c *api.Call) error {
@@ -341,7 +345,7 @@ func (r *Routes) importFile(c *api.Call) error {
 	if err != nil {
 		return err
 	}
-	imported, err := parse(data, defaults{zone: zone, date: date, monthFirst: q.MonthFirst})
+	imported, err := parse(data, defaults{zone: zone, date: date, monthFirst: q.MonthFirst, clock24: q.Clock24, titleColumn: q.TitleColumn})
 	if err != nil {
 		return api.CodeErrorf(http.StatusBadRequest, "invalid_program", "The program could not be read: %v.", err)
 	}

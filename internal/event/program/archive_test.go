@@ -2,6 +2,7 @@ package program
 
 import (
 	"archive/zip"
+	"fmt"
 	"io"
 	"runtime"
 	"slices"
@@ -52,6 +53,10 @@ func TestArchives(t *testing.T) {
 func TestLargeFiles(t *testing.T) {
 	const head, size = "Date,Start,Title\n", 4 << 20
 	fill := func(text string) string { return strings.Repeat(text, size/len(text)) }
+	var rooms strings.Builder
+	for i := range 2000 {
+		fmt.Fprintf(&rooms, "2030-05-17,9:00,%d,A\n", i)
+	}
 	for _, tt := range []struct{ name, file, want string }{
 		{"parameters", fill(calendar("SUMMARY" + strings.Repeat(";A=b", 2000) + ":B\n" + series)), "|B|"},
 		{"deleted dates", calendar(series + fill("EXDATE:1\n")), "deleted dates"},
@@ -60,6 +65,8 @@ func TestLargeFiles(t *testing.T) {
 		{"cells on many lines", head + fill("\"\n\","), "line 2: the row is longer"},
 		{"rows", head + fill("2030-05-17,9:00,A\n"), "more than 5000"},
 		{"empty rows", head + fill(",,,,,,,\n") + "2030-05-17,9:00,A", "|A|"},
+		{"grid", "Time" + strings.Repeat(",Hall", 200) + "\n" + fill("9:00"+strings.Repeat(",", 200)+"\n"), "more than 5000"},
+		{"shared breaks", "Date,Time,Room,Title\n" + rooms.String() + strings.Repeat("2030-05-17,10:00,,Tea\n", 2000), "more than 5000"},
 		{"no headings", fill("a,"), "neither"},
 		{"unzipped size", zipped(t, "a.ics", strings.Repeat(" ", maxFileBytes+1)), "larger than 8 MiB"},
 		{"zipped files", zipSignature + fill(zipEntrySignature), "more than 1000 files"},

@@ -13,6 +13,7 @@ const maxCachedStreams = 64
 type snapshot struct {
 	talks.Program
 	replays []talks.Replay
+	breaks  []string // IDs
 }
 
 // cache keeps snapshots until the replicated state changes, because every guest polls them.
@@ -38,6 +39,8 @@ func (c *cache) get(ctx context.Context, store *talks.Store, stream int64, index
 	if err != nil {
 		return nil, err
 	}
+	s.breaks = findBreaks(s.Talks)
+	s.skipBreaks()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.streams == nil || c.index != index || len(c.streams) >= maxCachedStreams {

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
@@ -25,18 +26,26 @@ const (
 	optOutColumn
 	consentColumn
 	abstractColumn
+	kindColumn
 	columnCount
 )
+
+const maxHeadings = 256
+
+// timingColumns are shared by all rooms of a grid.
+var timingColumns = []column{dateColumn, startColumn, endDateColumn, endColumn, durationColumn, zoneColumn}
 
 // headings lists each column's names in the UI's languages, as plainWord returns them. If a table has
 // several of them, the earliest in the list counts.
 var headings = [columnCount][]string{
 	titleColumn: strings.Fields(`talktitle sessiontitle proposaltitle presentationtitle eventtitle title titel titre titulo titolo
+		vortragstitel titredelasession titredelaconference titulodelacharla titulodapalestra
 		subject talkname sessionname eventname talk topic presentation session event activity summary item agendaitem what
 		betreff vortrag thema programmpunkt veranstaltung objet sujet intitule asunto assunto oggetto tema charla ponencia palestra
-		intervento activite actividad atividade attivita evento program programme programm programa programma name description`),
+		intervento activite actividad atividade attivita evento inhalt contenu contenido
+		contenuto conteudo program programme programm programa programma name description`),
 	dateColumn: strings.Fields(`startdate datestart date sessiondate eventdate datum startdatum beginntam datededebut fecha fechadeinicio
-		data datainizio datadiinizio datadeinicio day jour dia giorno tag`),
+		data datainizio datadiinizio datadeinicio day weekday jour dia giorno tag wochentag`),
 	startColumn: strings.Fields(`starttime timestart start starts startsat startdatetime sessionstart eventstart begin begins begintime
 		beginn beginntum startzeit anfang heurededebut debut horadeinicio horainicio inicio comienzo orainizio oradiinizio inizio
 		time times timeslot datetime dateandtime scheduledat uhrzeit zeit heure horaire horaires hora horario ora orario from von when slot`),
@@ -59,6 +68,7 @@ var headings = [columnCount][]string{
 	abstractColumn: strings.Fields(`abstract talkabstract sessionabstract summary shortdescription description sessiondescription
 		talkdescription synopsis zusammenfassung kurzbeschreibung beschreibung resume resumen descripcion riassunto descrizione
 		resumo descricao`),
+	kindColumn: strings.Fields(`type kind sessiontype eventtype format category categories typ art kategorie categorie tipo categoria formato`),
 }
 
 // layout maps the columns that a table has to their positions.
@@ -66,7 +76,7 @@ type layout map[column]int
 
 // findColumns interprets a row as headings.
 func findColumns(cells []string) layout {
-	const maxHeadings, maxHeadingBytes = 256, 80
+	const maxHeadingBytes = 80
 	positions := map[string]int{}
 	for i, cell := range slices.Backward(cells[:min(len(cells), maxHeadings)]) {
 		if len(cell) > maxHeadingBytes {
@@ -91,6 +101,10 @@ func findColumns(cells []string) layout {
 func (l layout) has(c column) bool {
 	_, ok := l[c]
 	return ok
+}
+
+func (l layout) uses(position int) bool {
+	return slices.Contains(slices.Collect(maps.Values(l)), position)
 }
 
 // isComplete reports whether the columns suffice for a program. A date's cell may hold the time too.

@@ -10,9 +10,8 @@ import (
 )
 
 const (
-	maxRowBytes  = 64 << 10         // encoding/csv needs 40 bytes for each empty cell
-	maxRows      = 2 * maxFileTalks // that are not empty
-	maxTitleRows = 30               // above the headings
+	maxRowBytes = 64 << 10         // encoding/csv needs 40 bytes for each empty cell
+	maxRows     = 2 * maxFileTalks // that are not empty
 )
 
 var lineEndings = strings.NewReplacer("\r\n", "\n", "\r", "\n")
@@ -70,93 +69,3 @@ func (r *csvReader) next() ([]string, error) {
 }
 
 func isFilled(cell string) bool { return strings.TrimSpace(cell) != "" }
-
-// header is the row that names a table's columns.
-type header struct {
-	separator rune
-	line      int
-	cells     []string
-	columns   layout
-}
-
-// findHeader returns the row and the separator with which the most headings are recognized.
-func findHeader(text string) (header, error) {
-	var best, partial header
-	for _, separator := range ",;\t|" {
-		r := newCSVReader(text[:min(len(text), maxRowBytes)], separator)
-		for range maxTitleRows {
-			cells, err := r.next()
-			if err != nil {
-				break
-			}
-			h := header{separator: separator, line: r.line, cells: slices.Clone(cells), columns: findColumns(cells)}
-			if h.columns.isComplete() && len(h.columns) > len(best.columns) {
-				best = h
-			} else if len(cells) > 1 && len(h.columns) > len(partial.columns) {
-				partial = h
-			}
-		}
-	}
-	switch {
-	case best.columns != nil:
-		return best, nil
-	case partial.columns.has(titleColumn):
-		return best, fmt.Errorf("line %d: no column has the heading Start", partial.line)
-	case len(partial.columns) > 1:
-		return best, fmt.Errorf("line %d: no column has the heading Title", partial.line)
-	}
-	return best, errFormat
-}
-
-// row is the content of a table's row.
-type row struct {
-	line  int
-	cells [columnCount]string
-}
-
-// readRows returns the rows of a CSV file. A date that stands alone, even above the headings, is returned
-// in the date's column.
-func readRows(text string) (rows []row, columns layout, err error) {
-	text = lineEndings.Replace(text)
-	h, err := findHeader(text)
-	if err != nil {
-		return nil, nil, err
-	}
-	r := newCSVReader(text, h.separator)
-	for range maxRows {
-		cells, err := r.next()
-		if errors.Is(err, io.EOF) {
-			return rows, h.columns, nil
-		} else if err != nil {
-			return nil, nil, err
-		}
-		first := slices.IndexFunc(cells, isFilled)
-		label := cleanText(cells[first])
-		_, isDate := parseDate(label)
-		_, isClock := parseClock(label) // 9.30 could also be a date
-		isLabel := !isClock && !slices.ContainsFunc(cells[first+1:], isFilled)
-		current := row{line: r.line}
-		switch {
-		case isLabel && isDate:
-			current.cells[dateColumn] = label
-		case r.line <= h.line, slices.Equal(cells, h.cells):
-			continue
-		case isLabel:
-			current.cells[titleColumn] = label
-		case len(cells) > len(h.cells) && slices.ContainsFunc(cells[len(h.cells):], isFilled):
-			return nil, nil, fmt.Errorf("line %d has more cells than there are headings; put quotation marks around text that contains %q", r.line, h.separator)
-		default:
-			for c, i := range h.columns {
-				switch {
-				case i >= len(cells):
-				case c == abstractColumn:
-					current.cells[c] = importAbstract(cells[i])
-				default:
-					current.cells[c] = cleanText(cells[i])
-				}
-			}
-		}
-		rows = append(rows, current)
-	}
-	return nil, nil, errTooMany
-}

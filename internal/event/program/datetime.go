@@ -16,13 +16,16 @@ const maxDateBytes = 80
 var (
 	dateToken    = regexp.MustCompile(`\d+|\pL+`)
 	numericDate  = regexp.MustCompile(`\d ?[-./年] ?\d`)
+	serialDate   = regexp.MustCompile(`^[4-7]\d{4}$`) // a spreadsheet's count of days, in a cell without a format
 	fullDate     = regexp.MustCompile(`\d[-./]\d+[-./]\d`)
 	dottedDate   = regexp.MustCompile(`\d\. ?\d`)
 	dayRange     = regexp.MustCompile(`\d\.? ?[-–/&] ?\d`) // beside a month's name, as in "17-18 May"
 	dayPrefix    = regexp.MustCompile(`(?i)^(day|tag|jour|d[ií]a|giorno) \d\b`)
 	dateAndClock = regexp.MustCompile(`(?i)^(.*?)[T ,]+(\d\d?(?:[:h]|\.\d\d(?: |$)|(?:\.\d\d)? ?(?:[ap]\.? ?m\b|uhr)).*)$`)
 	clockPattern = regexp.MustCompile(`(?i)^'?(\d\d?)(?:(?:[:.]| ?h ?)?([0-5]\d)(?:[:.][0-5]\d(?:\.\d+)?)?)? ?(?:([ap])\.? ?m?|uhr|h|hrs?)?\.?$`)
-	clockRange   = regexp.MustCompile(`(?i)^(.+?)(?: ?[-–—−] ?| (?:to|bis|à|a|às) )(.+)$`)
+	clockRange   = regexp.MustCompile(`(?i)^(.+?)(?: ?[-–—−~]+ ?| (?:to|until|till|bis|à|a|às|alle) )(.+)$`)
+	// clockRemark matches the words around a time, as in "from 18:00", "18:00 - late" and "2:30 PM EDT".
+	clockRemark = regexp.MustCompile(`^(?i:from|ab|von|dès|de|desde|dalle|ore|das|ca\.?) |(?i: onwards?| ?[-–—] ?(?:late|end|ende|open end|\?|…)?)$| \(?[A-FH-Z][A-Z]{0,2}T\)?$`)
 	// A negative offset must follow seconds. Otherwise it is the end of a range, as in 09:00-10:00.
 	clockOffset   = regexp.MustCompile(`^(?:(.+?) ?(?:Z|UTC|GMT)|(.+?) ?(\+[01]\d):?(\d\d)?|(.+:.+:.+?) ?(-[01]\d):?(\d\d)?)$`)
 	hoursLength   = regexp.MustCompile(`(?i)^(\d\d?(?:[.,]\d\d?)?) ?(?::|h\pL*|std\.?|stunden?|or[ae]) ?(?:(\d\d?)(?::\d\d| ?m\pL*\.?)?)?$`)
@@ -67,6 +70,9 @@ func parseDate(text string) (d writtenDate, ok bool) {
 	switch count := len(numbers); {
 	case count == 1 && numbers[0] > 1000_00_00:
 		return writtenDate{year: numbers[0] / 10000, month: numbers[0] / 100 % 100, day: numbers[0] % 100}, true
+	case count == 1 && serialDate.MatchString(text):
+		date := time.Date(1899, 12, 30+numbers[0], 0, 0, 0, 0, time.UTC)
+		return writtenDate{year: date.Year(), month: int(date.Month()), day: date.Day()}, true
 	case count == 1 && d.month > 0:
 		d.day = numbers[0]
 	case count == 2 && d.month > 0 && numbers[0] > 31:
@@ -111,14 +117,13 @@ func cutDate(text string) (date, clock string, ok bool) {
 	if _, _, isRange := cutRange(text); isRange {
 		return "", "", false
 	}
-	_, ok = parseDate(m[1])
-	return m[1], m[2], ok
+	return m[1], m[2], namesDay(m[1])
 }
 
 // parseClock returns a time of day in whole minutes, up to 24:00.
 func parseClock(text string) (time.Duration, bool) {
 	if word := plainWord(text); word == "noon" || word == "12noon" || word == "midi" {
-		return day / 2, true
+		return noon, true
 	}
 	m := clockPattern.FindStringSubmatch(text)
 	if m == nil {

@@ -31,7 +31,7 @@ const calendarLayout, calendarDateLayout = "20060102T150405", "20060102"
 const outlookAllDay = "X-MICROSOFT-CDO-ALLDAYEVENT"
 
 var usedProperties = []string{
-	"UID", "SUMMARY", "DESCRIPTION", "LOCATION", "DTSTART", "DTEND", "DURATION", "STATUS", outlookAllDay,
+	"UID", "SUMMARY", "DESCRIPTION", "LOCATION", "DTSTART", "DTEND", "DURATION", "STATUS", "CATEGORIES", outlookAllDay,
 	"RRULE", "RDATE", "EXDATE", "RECURRENCE-ID", "TZID", "TZOFFSETTO",
 }
 
@@ -143,7 +143,7 @@ func (im *importer) readCalendar(data []byte) error {
 				return errTooManyDates
 			}
 			valid := open[len(open)-1].set(name, rest)
-			if !valid && name != "DESCRIPTION" { // its ALTREP parameter can hold a whole document
+			if !valid && name != "DESCRIPTION" && name != "CATEGORIES" { // an ALTREP parameter can hold a whole document
 				return fmt.Errorf("the line %q is not valid iCalendar", cleanText(line))
 			}
 		}
@@ -197,7 +197,7 @@ func (c *calendarReader) addEvent(e component) (err error) {
 	case e.text("RRULE") != "" || e.text("RDATE") != "":
 		return c.addSeries(e, t)
 	}
-	return c.add(e.text("LOCATION"), t)
+	return c.add(e.text("LOCATION"), t, isBreakKind(e.text("CATEGORIES")))
 }
 
 // isAllDay reports whether an event lasts from midnight to a later midnight, or to 23:59.

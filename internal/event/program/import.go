@@ -37,6 +37,9 @@ const (
 	noteDateOrder   = "date_order"
 	noteAssumedDate = "assumed_date"
 	noteNight       = "night"
+	noteAfternoon   = "afternoon"
+	noteMergedTime  = "merged_time"
+	noteAllRooms    = "all_rooms"
 )
 
 var (
@@ -45,8 +48,16 @@ var (
 )
 
 type importedProgram struct {
-	Rooms []importedRoom `json:"rooms"`
-	Notes []string       `json:"notes" doc:"assumed_zone: some times had no known zone. all_day: all-day events were left out. recurring: long or irregular series appear at most once. no_opt_out: the file does not say which talks must not be recorded. untitled, no_time: entries without a title or a time were left out. two_times: a talk has two different starts. date_order: day and month could be swapped; see monthFirst. assumed_date: a date or a year was missing; see date. night: a talk in a table starts before 6:00."`
+	Rooms       []importedRoom   `json:"rooms"`
+	Notes       []string         `json:"notes" doc:"assumed_zone: some times had no known zone. all_day: all-day events were left out. recurring: long or irregular series appear at most once. no_opt_out: the file does not say which talks must not be recorded. untitled, no_time: entries without a title or a time were left out. two_times: a talk has two different starts. date_order: day and month could be swapped; see monthFirst. assumed_date: a date or a year was missing, or a day has only a name or a number; see date. night: a talk in a table starts before 6:00. afternoon: times without AM or PM seem to be in the afternoon; see clock24. merged_time: a row without a time got that of the row above. all_rooms: a talk for all rooms was copied into each."`
+	Breaks      []string         `json:"breaks" doc:"The IDs of the entries that have doNotRecord only because they seem to be breaks. An entry for several rooms has the same ID in each."`
+	Columns     []importedColumn `json:"columns,omitempty" doc:"The columns that could hold the titles, if a table's headings leave a doubt."`
+	TitleColumn int              `json:"titleColumn,omitempty" doc:"Which of those was used, or -1 for all; see titleColumn."`
+}
+
+type importedColumn struct {
+	Number  int    `json:"number" doc:"Counted from 1."`
+	Heading string `json:"heading"`
 }
 
 type importedRoom struct {
@@ -56,9 +67,11 @@ type importedRoom struct {
 
 // defaults holds the user's choices for what a file leaves open.
 type defaults struct {
-	zone       *time.Location
-	date       time.Time // midnight in UTC; zero if the file must have complete dates
-	monthFirst bool
+	zone        *time.Location
+	date        time.Time // midnight in UTC; zero if the file must have complete dates
+	monthFirst  bool
+	clock24     bool // a start without AM or PM is never moved to the afternoon
+	titleColumn int  // counted from 1; everyColumn for a grid, and 0 to guess
 }
 
 // importer collects the talks of a file.
@@ -67,6 +80,8 @@ type importer struct {
 	defaults      defaults
 	zones         map[string]*time.Location // by name; nil if unknown
 	ids           map[string]int            // how often each of the file's IDs has occurred
+	isBreak       map[string]bool           // by ID
+	hasOpenEnds   bool                      // a talk without an end lasts until the next one
 	observances   []observance
 	count         int
 	abstractBytes int
@@ -74,10 +89,19 @@ type importer struct {
 	skippedDates  int // occurrences that were left out
 }
 
+func newImporter(d defaults) *importer {
+	return &importer{
+		importedProgram: importedProgram{Notes: []string{}, Breaks: []string{}},
+		defaults:        d,
+		zones:           map[string]*time.Location{},
+		ids:             map[string]int{},
+		isBreak:         map[string]bool{},
+	}
+}
+
 // parse reads a program in any supported format. Its errors can be shown to the user.
 func parse(data []byte, d defaults) (importedProgram, error) {
-	im := importer{defaults: d, zones: map[string]*time.Location{}, ids: map[string]int{}}
-	im.Notes = []string{}
+	im := newImporter(d)
 	var err error
 	switch {
 	case bytes.HasPrefix(data, []byte(zipSignature)):
@@ -90,8 +114,14 @@ func parse(data []byte, d defaults) (importedProgram, error) {
 	if err == nil && len(im.Rooms) == 0 {
 		err = errors.New("the file has no talks with a title and a start time")
 	}
+	if err == nil {
+		err = im.shareEntries()
+	}
 	for _, room := range im.Rooms {
 		sortTalks(room.Talks)
+		if im.hasOpenEnds {
+			fillEnds(room.Talks)
+		}
 	}
 	return im.importedProgram, err
 }
@@ -105,25 +135,49 @@ func (im *importer) readText(data []byte) error {
 	case len(trimmed) == 0:
 		return errors.New("the file is empty")
 	case trimmed[0] == '<':
-		return im.readSchedule(trimmed)
+		return im.readScheduleOrTable(trimmed)
 	case bytes.EqualFold(trimmed[:min(len(trimmed), len(calendarHeader))], []byte(calendarHeader)):
 		return im.readCalendar(trimmed)
 	}
 	return im.readTable(charset.Decode(data))
 }
 
-// add adds a talk. Its ID is derived from the file's, so that it survives another import.
-func (im *importer) add(room string, t talks.Talk) error {
+// readScheduleOrTable reads a file that starts like XML, as a table with "<Name of the event>" also does.
+func (im *importer) readScheduleOrTable(data []byte) error {
+	before := im.count
+	err := im.readSchedule(data)
+	if err == nil || im.count > before {
+		return err
+	}
+	text := charset.Decode(data)
+	if _, noTable := findHeader(lineEndings.Replace(text)); noTable != nil {
+		return err
+	}
+	return im.readTable(text)
+}
+
+// checkLimits counts a talk toward the limits of a file.
+func (im *importer) checkLimits(t talks.Talk) error {
 	im.count++
-	if im.count > maxFileTalks {
+	im.abstractBytes += len(t.Abstract)
+	switch {
+	case im.count > maxFileTalks:
 		return errTooMany
+	case im.abstractBytes > maxFileBytes: // a series repeats its abstract
+		return fmt.Errorf("the abstracts add up to more than %d MiB", maxFileBytes>>20)
+	}
+	return nil
+}
+
+// add adds a talk. It is a break if the file says so, or else if its title does. Its ID is derived from
+// the file's, so that it survives another import.
+func (im *importer) add(room string, t talks.Talk, isPause bool) error {
+	if err := im.checkLimits(t); err != nil {
+		return err
 	}
 	room, t.Title, t.Speakers = cleanText(room), cleanText(t.Title), cleanText(t.Speakers)
 	t.Start, t.End = t.Start.UTC(), t.End.UTC()
-	im.abstractBytes += len(t.Abstract)
 	switch {
-	case im.abstractBytes > maxFileBytes: // a series repeats its abstract
-		return fmt.Errorf("the abstracts add up to more than %d MiB", maxFileBytes>>20)
 	case t.Title == "":
 		im.note(noteUntitled)
 		return nil
@@ -133,8 +187,18 @@ func (im *importer) add(room string, t talks.Talk) error {
 		return fmt.Errorf("%q ends before it starts", t.Title)
 	}
 	id := cmp.Or(strings.TrimSpace(t.ID), t.Title)
+	isPause = isPause || isBreak(t.Title, t.Speakers)
+	if isPause {
+		// If a program has this ID without DoNotRecord, its organizer has decided that it is no break.
+		id = "break " + id
+	}
 	im.ids[id]++
 	t.ID = fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendf(nil, "%d %s", im.ids[id], id)))
+	im.isBreak[t.ID] = isPause
+	if isPause && !t.DoNotRecord {
+		t.DoNotRecord = true
+		im.Breaks = append(im.Breaks, t.ID)
+	}
 	i := slices.IndexFunc(im.Rooms, func(r importedRoom) bool { return r.Name == room })
 	if i < 0 {
 		i, im.Rooms = len(im.Rooms), append(im.Rooms, importedRoom{Name: room})

@@ -158,20 +158,22 @@ func fuzzImport(f *testing.F, seeds ...string) {
 	for _, name := range seeds {
 		f.Add([]byte(sample(f, name)))
 	}
-	f.Fuzz(func(t *testing.T, file []byte) {
-		p, err := parse(file, defaults{zone: time.UTC, date: time.Date(2030, 5, 17, 0, 0, 0, 0, time.UTC)})
-		if err != nil {
-			return
+	f.Fuzz(func(t *testing.T, file []byte) { checkSavable(t, file, defaults{zone: time.UTC, date: friday}) })
+}
+
+func checkSavable(t *testing.T, file []byte, d defaults) {
+	p, err := parse(file, d)
+	if err != nil {
+		return
+	}
+	for _, room := range p.Rooms {
+		if err := normalize(room.Talks); err != nil {
+			t.Error(err)
 		}
-		for _, room := range p.Rooms {
-			if err := normalize(room.Talks); err != nil {
-				t.Error(err)
-			}
-			for _, talk := range room.Talks {
-				if !utf8.ValidString(talk.Title) || utf8.RuneCountInString(talk.Title) > maxText || strings.ContainsAny(talk.Title, "\n\r\x00") {
-					t.Errorf("title %q", talk.Title)
-				}
+		for _, talk := range room.Talks {
+			if !utf8.ValidString(talk.Title) || utf8.RuneCountInString(talk.Title) > maxText || strings.ContainsAny(talk.Title, "\n\r\x00") {
+				t.Errorf("title %q", talk.Title)
 			}
 		}
-	})
+	}
 }

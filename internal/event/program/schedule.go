@@ -138,7 +138,7 @@ func (r *scheduleReader) end(path string, content []byte) error {
 		r.zoneName = text()
 	case "/schedule/conference/day_change":
 		r.dayChange = text()
-	case "title", "date", "start", "duration", "room", "recording/optout":
+	case "title", "date", "start", "duration", "room", "type", "track", "recording/optout":
 		r.fields[field] = text()
 	case "abstract", "description":
 		r.fields[field] = importAbstract(string(content))
@@ -174,7 +174,7 @@ func (r *scheduleReader) addEvent() error {
 	default: // when in doubt, do not record
 		t.DoNotRecord = true
 	}
-	return r.add(cmp.Or(r.room, r.fields["room"]), t)
+	return r.add(cmp.Or(r.room, r.fields["room"]), t, isBreakKind(r.fields["type"]) || isBreakKind(r.fields["track"]))
 }
 
 // start returns the current event's start. Older files have no <date>, only the day and a local time.

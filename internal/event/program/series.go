@@ -99,7 +99,7 @@ func (c *calendarReader) addSeries(e component, first talks.Talk) error {
 		}
 		skipped[key] = true // RDATE may repeat it
 		t := talks.Talk{ID: occurrenceID(e, key), Title: first.Title, Start: start, End: start.Add(first.End.Sub(first.Start))}
-		if err := c.add(e.text("LOCATION"), t); err != nil || !complete {
+		if err := c.add(e.text("LOCATION"), t, isBreakKind(e.text("CATEGORIES"))); err != nil || !complete {
 			return err
 		}
 	}

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -19,37 +21,67 @@ const defaultLength = 30 * time.Minute
 type table struct {
 	*importer
 	monthFirst bool
-	orderKnown bool              // a date in the file shows whether the day or the month comes first
-	date       string            // the latest one, which also applies to the following rows without a date
+	orderKnown bool                 // a date in the file shows whether the day or the month comes first
+	date       string               // the latest one, which also applies to the following rows without a date
+	firstDay   time.Time            // that of the first talk, if the file gives its date
+	days       map[string]time.Time // by their text
+	dayStyle   dayStyle
+	halfDays   *halfDayGuesser
+	slot       row               // the latest row with a time of its own
+	slotRooms  map[string]bool   // the rooms that have a talk at that time
 	rooms      map[string]string // the first spelling of each room
 }
 
 // readTable reads a CSV file.
 func (im *importer) readTable(text string) error {
-	rows, columns, err := readRows(text)
+	text = lineEndings.Replace(text)
+	h, err := findHeader(text)
 	if err != nil {
 		return err
 	}
-	if !columns.has(optOutColumn) {
+	rows, err := readRows(text, h, im.chooseTitleColumn(&h))
+	if err != nil {
+		return err
+	}
+	if !h.columns.has(optOutColumn) && !h.columns.has(consentColumn) {
 		im.note(noteNoOptOut)
 	}
-	for i := range rows {
-		rows[i].separateTimes()
+	im.hasOpenEnds = true
+	t := table{
+		importer:  im,
+		days:      map[string]time.Time{},
+		dayStyle:  findDayStyle(relativeDays(rows)),
+		halfDays:  newHalfDayGuesser(rows),
+		slotRooms: map[string]bool{},
+		rooms:     map[string]string{},
 	}
-	t := table{importer: im, rooms: map[string]string{}}
 	t.chooseDateOrder(rows)
 	for _, r := range rows {
 		if err := t.addRow(&r); err != nil {
 			return fmt.Errorf("line %d: %w", r.line, err)
 		}
 	}
-	for _, room := range im.Rooms {
-		fillEnds(room.Talks)
-	}
 	return nil
 }
 
-// separateTimes splits the cells that hold a date and a time, or two times.
+// chooseTitleColumn returns the user's choice, or else a guess. If the headings leave a doubt, the reply
+// lists the alternatives.
+func (im *importer) chooseTitleColumn(h *header) int {
+	number, sure := h.guessTitleColumn()
+	positions := h.textColumns()
+	if choice := im.defaults.titleColumn; choice == everyColumn || slices.Contains(positions, choice-1) {
+		number = choice
+	}
+	if !sure {
+		im.TitleColumn, im.Columns = number, nil
+		for _, i := range positions {
+			im.Columns = append(im.Columns, importedColumn{Number: i + 1, Heading: cell(h.cells, i)})
+		}
+	}
+	return number
+}
+
+// separateTimes splits the cells that hold a day and a time, or two times.
 func (r *row) separateTimes() {
 	c := &r.cells
 	for _, pair := range [][2]column{{dateColumn, startColumn}, {endDateColumn, endColumn}} {
@@ -59,10 +91,38 @@ func (r *row) separateTimes() {
 		} else if d, rest, ok := cutDate(*date); ok {
 			*date, *clock = d, cmp.Or(*clock, rest)
 		}
+		if strings.Contains(*clock, " ") || strings.HasSuffix(*clock, "-") {
+			*clock = clockRemark.ReplaceAllString(*clock, "")
+		}
 	}
 	if start, end, ok := cutRange(c[startColumn]); ok {
 		c[startColumn], c[endColumn] = start, cmp.Or(c[endColumn], end)
+	} else if _, isClock := parseClock(c[startColumn]); !isClock && isDayWithoutTime(c[startColumn]) {
+		c[dateColumn], c[startColumn] = c[startColumn], ""
 	}
+}
+
+// isDayWithoutTime tells "Day 2" and "18 May" from a mistyped time, such as "9.75".
+func isDayWithoutTime(text string) bool {
+	return !strings.Contains(text, ":") && strings.ContainsFunc(text, unicode.IsLetter) && namesDay(text)
+}
+
+// relativeDays returns the days that are not dates.
+func relativeDays(rows []row) (days []relativeDay) {
+	seen := map[string]bool{}
+	for _, r := range rows {
+		text := r.cells[dateColumn]
+		if seen[text] {
+			continue
+		}
+		seen[text] = true
+		if _, isDate := parseDate(text); !isDate {
+			if d, ok := parseRelativeDay(text); ok {
+				days = append(days, d)
+			}
+		}
+	}
+	return days
 }
 
 // chooseDateOrder follows the first date that can be read in only one way.
@@ -80,7 +140,11 @@ func (t *table) chooseDateOrder(rows []row) {
 
 func (t *table) addRow(r *row) (err error) {
 	c := &r.cells
-	t.date = cmp.Or(c[dateColumn], t.date)
+	if c[dateColumn] != "" && c[dateColumn] != t.date {
+		t.date, t.slot = c[dateColumn], row{}
+	}
+	c[roomColumn] = t.room(c[roomColumn])
+	t.fillMergedTime(r)
 	switch {
 	case c[titleColumn] == "":
 		if hasTime(c[startColumn]) {
@@ -103,6 +167,12 @@ func (t *table) addRow(r *row) (err error) {
 	if talk.Start, err = t.time(t.date, c[startColumn], c[zoneColumn]); err != nil {
 		return err
 	}
+	if t.halfDays.next(t.date, r) {
+		t.note(noteAfternoon)
+		if !t.defaults.clock24 {
+			talk.Start = addHalfDay(talk.Start)
+		}
+	}
 	if talk.End, err = t.end(r, talk.Start); err != nil {
 		return err
 	}
@@ -113,7 +183,30 @@ func (t *table) addRow(r *row) (err error) {
 	if talk.Start.Hour() < 6 { // it may lack "PM", or belong to the next day
 		t.note(noteNight)
 	}
-	return t.add(t.room(c[roomColumn]), talk)
+	return t.add(c[roomColumn], talk, r.isBreak || isBreakKind(c[kindColumn]))
+}
+
+// fillMergedTime gives a row without a time that of the rows above, if it is in another room. A
+// spreadsheet saves merged cells that way.
+func (t *table) fillMergedTime(r *row) {
+	c, above := &r.cells, &t.slot.cells
+	switch room := c[roomColumn]; {
+	case c[startColumn] != "":
+		t.slot = *r
+		clear(t.slotRooms)
+	case c[titleColumn] != "" && room != "" && !t.slotRooms[room] && hasTime(above[startColumn]):
+		t.note(noteMergedTime)
+		c[startColumn], c[zoneColumn] = above[startColumn], cmp.Or(c[zoneColumn], above[zoneColumn])
+		if c[endColumn] == "" && c[durationColumn] == "" {
+			c[endDateColumn], c[endColumn], c[durationColumn] = above[endDateColumn], above[endColumn], above[durationColumn]
+		}
+	}
+	t.slotRooms[c[roomColumn]] = true
+}
+
+// addHalfDay adds twelve hours on the clock, also on a day when that is set forward or back.
+func addHalfDay(t time.Time) time.Time {
+	return time.Date(t.Year(), t.Month(), t.Day(), t.Hour()+12, t.Minute(), 0, 0, t.Location())
 }
 
 // room keeps a room together if its name was typed in several ways, such as "Hall 1" and "hall1".
@@ -136,7 +229,10 @@ func (t *table) end(r *row, start time.Time) (time.Time, error) {
 	switch {
 	case hasTime(c[endColumn]):
 		end, err := t.time(cmp.Or(c[endDateColumn], t.date), c[endColumn], c[zoneColumn])
-		if c[endDateColumn] == "" && start.Sub(end) > day/2 {
+		if endsInAfternoon(c[endColumn], start, end) {
+			t.note(noteAfternoon)
+			end = addHalfDay(end)
+		} else if c[endDateColumn] == "" && start.Sub(end) > day/2 {
 			end = end.AddDate(0, 0, 1) // past midnight
 		}
 		return end, err
@@ -164,12 +260,42 @@ func (t *table) time(dateText, clockText, zoneName string) (time.Time, error) {
 }
 
 // day returns the date in a cell, completed with the user's choices.
-func (t *table) day(text string) (time.Time, error) {
-	near := t.defaults.date
-	d, ok := parseDate(text)
-	if !ok && text != "" {
-		return near, fmt.Errorf("invalid date %q; expected a form such as 2030-05-17", text)
+func (t *table) day(text string) (date time.Time, err error) {
+	if date, ok := t.days[text]; ok {
+		return date, nil
 	}
+	if d, ok := parseDate(text); ok || text == "" {
+		date, err = t.completeDate(d, text)
+		if text != "" && len(t.days) == 0 {
+			t.firstDay = date
+		}
+	} else {
+		date, err = t.relativeDate(text)
+	}
+	t.days[text] = date
+	return date, err
+}
+
+// relativeDate returns the date of a weekday or a day's number.
+func (t *table) relativeDate(text string) (time.Time, error) {
+	first := t.firstDay
+	if first.IsZero() {
+		first = t.defaults.date
+		t.note(noteAssumedDate)
+	}
+	d, ok := parseRelativeDay(text)
+	if ok && first.IsZero() {
+		return first, fmt.Errorf("invalid date %q, unless you choose the event's first day", text)
+	}
+	date, exists := t.dayStyle.resolve(d, first)
+	if !ok || !exists {
+		return first, fmt.Errorf("invalid date %q; expected a form such as 2030-05-17, Friday or Day 1", text)
+	}
+	return date, nil
+}
+
+func (t *table) completeDate(d writtenDate, text string) (time.Time, error) {
+	near := t.defaults.date
 	if d.swappable && t.monthFirst {
 		d.day, d.month = d.month, d.day
 	}
@@ -197,10 +323,9 @@ func (t *table) day(text string) (time.Time, error) {
 	return date, nil
 }
 
-// fillEnds lets each of a room's talks that has no end last until the next one, if that follows soon.
+// fillEnds lets each of a room's sorted talks that has no end last until the next one, if that follows soon.
 func fillEnds(all []talks.Talk) {
 	const maxLength = 4 * time.Hour
-	sortTalks(all)
 	for i := range all {
 		t := &all[i]
 		if t.End.After(t.Start) {

@@ -1,0 +1,91 @@
+package program
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+const noon = day / 2
+
+// bareClock matches a time from 1:00 to 12:59 without AM, PM or an offset.
+var bareClock = regexp.MustCompile(`(?i)^(0?[1-9]|1[0-2])(?:[:.]\d\d){0,2}(?: ?uhr)?$`)
+
+// parseBareClock reads a time that could also be meant twelve hours later.
+func parseBareClock(text string) (time.Duration, bool) {
+	clock, ok := parseClock(text)
+	return clock, ok && bareClock.MatchString(text)
+}
+
+// uses24Hours reports whether a time such as 14:00 shows that 2:00 is at night.
+func uses24Hours(r row) bool {
+	return slices.ContainsFunc([]string{r.cells[startColumn], r.cells[endColumn]}, func(text string) bool {
+		clock, ok := parseClock(text)
+		return ok && clock >= noon+time.Hour && !strings.ContainsAny(text, "pP")
+	})
+}
+
+// halfDayGuesser decides which start times without AM or PM are in the afternoon. It must see the rows in order.
+type halfDayGuesser struct {
+	uses24Hours bool
+	hasMorning  bool // a talk starts between 10:00 and noon
+
+	date     string
+	previous time.Duration            // the start in the row above, on the same date
+	latest   map[string]time.Duration // by room, on that date
+}
+
+func newHalfDayGuesser(rows []row) *halfDayGuesser {
+	return &halfDayGuesser{
+		uses24Hours: slices.ContainsFunc(rows, uses24Hours),
+		hasMorning: slices.ContainsFunc(rows, func(r row) bool {
+			clock, ok := parseClock(r.cells[startColumn])
+			return ok && 10*time.Hour <= clock && clock < noon
+		}),
+		latest: map[string]time.Duration{},
+	}
+}
+
+// next reports whether a row's start is twelve hours later than it is written.
+func (g *halfDayGuesser) next(date string, r *row) bool {
+	if date != g.date {
+		g.date, g.previous = date, 0
+		clear(g.latest)
+	}
+	clock, isBare := parseBareClock(r.cells[startColumn])
+	isAfternoon := isBare && clock < noon && g.isAfternoon(clock, r)
+	if isAfternoon {
+		clock += noon
+	}
+	g.previous, g.latest[r.cells[roomColumn]] = clock, clock
+	return isAfternoon
+}
+
+func (g *halfDayGuesser) isAfternoon(clock time.Duration, r *row) bool {
+	const maxGap = 3 * time.Hour // a longer one suggests that the list starts again in the morning
+	later, before := clock+noon, g.latest[r.cells[roomColumn]]
+	continuesRoom := before > clock && before <= later && later-before <= maxGap
+	isPadded := strings.HasPrefix(r.cells[startColumn], "0")
+	end, hasEnd := parseClock(r.cells[endColumn])
+	switch {
+	case hasEnd && end > later && strings.ContainsAny(r.cells[endColumn], "pP"): // 7:00 to 8:00 PM
+		return true
+	case g.uses24Hours:
+		return continuesRoom && !isPadded && clock < 6*time.Hour
+	case continuesRoom, later == g.previous, clock < 8*time.Hour && g.previous >= noon:
+		return true
+	case isPadded:
+		return clock < 6*time.Hour && g.previous >= 9*time.Hour
+	}
+	return clock < 6*time.Hour || clock < 7*time.Hour && !g.hasMorning
+}
+
+// endsInAfternoon reports whether an end without AM or PM, which is before its start, is twelve hours
+// later. Otherwise it is a mistake, as in 10:00 to 9:45.
+func endsInAfternoon(text string, start, end time.Time) bool {
+	const maxLength = 6 * time.Hour
+	clock, isBare := parseBareClock(text)
+	length := end.Add(noon).Sub(start)
+	return isBare && end.Before(start) && length > 0 && (clock < 8*time.Hour || length <= maxLength)
+}

@@ -1,0 +1,172 @@
+package program
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// weekdayNames holds the days from Sunday on, in each of the UI's languages.
+var weekdayNames = [][]string{
+	strings.Fields("sunday monday tuesday wednesday/weds thursday friday saturday"),
+	strings.Fields("sonntag montag dienstag mittwoch donnerstag freitag samstag/sonnabend"),
+	strings.Fields("dimanche lundi mardi mercredi jeudi vendredi samedi"),
+	strings.Fields("domingo lunes martes miercoles jueves viernes sabado"),
+	strings.Fields("domenica lunedi martedi mercoledi giovedi venerdi sabato"),
+	strings.Fields("domingo segunda terca quarta quinta sexta sabado"),
+}
+
+var (
+	dayWords = strings.Fields("day tag jour journee dia jornada giorno giornata konferenztag d j")
+	// numberWords holds the words for 1 to 5.
+	numberWords = [][]string{
+		strings.Fields("one first i eins erster un premier premiere uno primer primero primera primo prima um primeiro"),
+		strings.Fields("two second ii zwei zweiter deux deuxieme dos segundo segunda due secondo seconda dois"),
+		strings.Fields("three third iii drei dritter trois troisieme tres tercer tercera tre terzo terza terceiro"),
+		strings.Fields("four fourth iv vier vierter quatre quatrieme cuatro cuarto quattro quarto quatro"),
+		strings.Fields("five fifth v funf funfter cinq cinquieme cinco quinto cinque"),
+	}
+	// dayFillers can accompany a day in a row that divides the days.
+	dayFillers = strings.Fields(`st nd rd th er re e eme o a the of morning afternoon evening am pm program programme schedule agenda conference
+		talks sessions workshops vormittag nachmittag abend programm du matin apres midi soir programa el de del por la manana tarde
+		programma di mattina pomeriggio sera feira manha noite`)
+
+	// portugueseWeekday matches "6ª feira", which is the sixth day of the week.
+	portugueseWeekday = regexp.MustCompile(`(?i)^([2-6])\.?(?:ª|a)[ -]?f(?:eira)?\b`)
+	labelSeparator    = regexp.MustCompile(`[:,;|/()–—]| - `)
+)
+
+// relativeDay is a day that depends on the event's first day, such as "Day 2", "Sat" or "Sat 18".
+type relativeDay struct {
+	number    int // after a word for "day", or else alone or beside the weekday
+	hasNumber bool
+	isCounted bool   // the number is that of a day of the event, rather than perhaps of the month
+	weekday   string // in full or abbreviated, as plainWord returns it
+	hasOthers bool   // the text has other words too
+}
+
+// parseRelativeDay reads a text that is not a date.
+func parseRelativeDay(text string) (d relativeDay, ok bool) {
+	if len(text) > maxDateBytes {
+		return d, false
+	}
+	if m := portugueseWeekday.FindStringSubmatch(text); m != nil {
+		return relativeDay{weekday: weekdayNames[len(weekdayNames)-1][m[1][0]-'1']}, true
+	}
+	words := dateToken.FindAllString(text, -1)
+	for i := range words {
+		words[i] = plainWord(words[i])
+	}
+	d.isCounted = slices.ContainsFunc(words, func(word string) bool { return slices.Contains(dayWords, word) })
+	for i, word := range words {
+		n, err := strconv.Atoi(word)
+		spelled := 1 + slices.IndexFunc(numberWords, func(names []string) bool { return slices.Contains(names, word) })
+		switch {
+		case err == nil && (d.hasNumber || n > 31):
+			return d, false
+		case err == nil:
+			d.number, d.hasNumber = n, true
+		case spelled > 0 && d.isCounted && !d.hasNumber:
+			d.number, d.hasNumber = spelled, true
+		case i == 0 && isWeekday(word): // "Th" and "Di" are also fillers
+			d.weekday = word
+		case slices.Contains(dayWords, word), slices.Contains(dayFillers, word):
+		case d.weekday == "" && isWeekday(word):
+			d.weekday = word
+		default:
+			d.hasOthers = true
+		}
+	}
+	d.isCounted = d.isCounted && d.hasNumber
+	const longestAbbreviation = 3 // those are also words, as in "Do it yourself"
+	return d, d.isCounted || len(d.weekday) > longestAbbreviation || !d.hasOthers && (d.weekday != "" || d.hasNumber)
+}
+
+// isNamed reports whether the text was more than a number, which could be anything.
+func (d relativeDay) isNamed() bool { return d.isCounted || d.weekday != "" }
+
+// namesDay reports whether a cell that is meant for a date or a time holds a day.
+func namesDay(text string) bool {
+	if _, isDate := parseDate(text); isDate {
+		return true
+	}
+	d, ok := parseRelativeDay(text)
+	return ok && d.isNamed()
+}
+
+// dayInLabel returns the day in a heading such as "SATURDAY" or "Day 2: Workshops", but not in a title
+// such as "Black Friday".
+func dayInLabel(label string) (string, bool) {
+	if _, isClock := parseClock(label); isClock || len(label) > maxDateBytes { // 9.30 could also be a date
+		return "", false
+	}
+	if _, isDate := parseDate(label); isDate {
+		return label, true
+	}
+	for _, part := range labelSeparator.Split(label, -1) {
+		if d, ok := parseRelativeDay(part); ok && d.isNamed() && !d.hasOthers {
+			return strings.TrimSpace(part), true
+		}
+	}
+	return "", false
+}
+
+// isDayIn reports whether a word is one of a day's names or its beginning.
+func isDayIn(names, word string) bool {
+	return len(word) >= 2 && strings.Contains("/"+names, "/"+word)
+}
+
+func knowsWeekday(week []string, word string) bool {
+	return slices.ContainsFunc(week, func(names string) bool { return isDayIn(names, word) })
+}
+
+func isWeekday(word string) bool {
+	return slices.ContainsFunc(weekdayNames, func(week []string) bool { return knowsWeekday(week, word) })
+}
+
+// dayStyle is what all of a file's days together show about their meaning.
+type dayStyle struct {
+	weeks       [][]string // the languages that have all its weekdays; "Di" is Dienstag or dimanche
+	daysOfMonth bool       // bare numbers are like 17 and 18, rather than 1 and 2
+}
+
+func findDayStyle(days []relativeDay) dayStyle {
+	const maxFirstDay, maxEventDays = 3, 20
+	style := dayStyle{weeks: slices.Clone(weekdayNames)}
+	var numbers []int
+	for _, d := range days {
+		if d.weekday != "" {
+			style.weeks = slices.DeleteFunc(style.weeks, func(week []string) bool { return !knowsWeekday(week, d.weekday) })
+		}
+		if !d.isNamed() {
+			numbers = append(numbers, d.number)
+		}
+	}
+	if len(style.weeks) == 0 {
+		style.weeks = weekdayNames
+	}
+	style.daysOfMonth = len(numbers) > 0 && (slices.Min(numbers) > maxFirstDay || slices.Max(numbers) > maxEventDays)
+	return style
+}
+
+// resolve returns the earliest date from the event's first day on that fits d.
+func (s dayStyle) resolve(d relativeDay, first time.Time) (time.Time, bool) {
+	if d.weekday == "" && (d.isCounted || !s.daysOfMonth) {
+		return first.AddDate(0, 0, d.number-1), true
+	}
+	const maxDays = 2 * 366 // every Friday the 13th follows within 14 months
+	for i := range maxDays {
+		date := first.AddDate(0, 0, i)
+		fitsNumber := !d.hasNumber || date.Day() == d.number
+		if d.isCounted {
+			fitsNumber = i >= d.number-1
+		}
+		fitsWeekday := func(week []string) bool { return isDayIn(week[date.Weekday()], d.weekday) }
+		if fitsNumber && (d.weekday == "" || slices.ContainsFunc(s.weeks, fitsWeekday)) {
+			return date, true
+		}
+	}
+	return first, false
+}

@@ -1,0 +1,106 @@
+package program
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+var (
+	// roomNames are headings of a list's room column that are also names of rooms.
+	roomNames = strings.Fields(`hall stage aula saal buhne scene escenario palco`)
+	// remarkHeadings name the columns that are neither a room nor a title.
+	remarkHeadings = strings.Fields(`id no nr number note notes comment comments remarks status link url notiz notizen bemerkung bemerkungen
+		anmerkungen kommentar remarques commentaire commentaires notas comentarios observaciones commenti observacoes`)
+)
+
+// gridRole returns what a heading means, unless it could be the name of a room.
+func gridRole(heading string) (column, bool) {
+	name, _, _ := strings.Cut(heading, "(")
+	word := plainWord(name)
+	switch {
+	case slices.Contains(roomNames, word):
+		return 0, false
+	case slices.Contains(remarkHeadings, word):
+		return columnCount, true
+	}
+	for c := columnCount - 1; c >= 0; c-- { // "Name" and "Description" are titles only for want of others
+		if slices.Contains(headings[c], word) {
+			return c, true
+		}
+	}
+	return 0, false
+}
+
+// gridBlocks returns a block for each room or day in a grid's headings. The row above may hold the days,
+// or the rooms if the headings repeat "Title" and "Speakers".
+func (h *header) gridBlocks() (blocks []block) {
+	timing := func(title int) layout {
+		columns := layout{titleColumn: title}
+		for _, c := range timingColumns {
+			if h.columns.has(c) {
+				columns[c] = h.columns[c]
+			}
+		}
+		return columns
+	}
+	var date string
+	for _, i := range h.textColumns() {
+		heading, above := cell(h.cells, i), cell(h.above, i)
+		if day, ok := dayInLabel(above); ok {
+			date, above = day, ""
+		}
+		c, hasRole := gridRole(heading)
+		day, isDay := dayInLabel(heading)
+		switch {
+		case heading == "" && i < h.timePosition(): // the rows' numbers
+		case isDay:
+			blocks = append(blocks, block{columns: timing(i), date: day})
+		case !hasRole:
+			blocks = append(blocks, block{columns: timing(i), room: heading, date: date})
+		case c == titleColumn:
+			blocks = append(blocks, block{columns: timing(i), room: cmp.Or(above, heading), date: date})
+		case c != columnCount && len(blocks) > 0:
+			blocks[len(blocks)-1].columns[c] = i
+		}
+	}
+	return blocks
+}
+
+// addGridRow adds a row for each filled cell. If all of those are breaks, the empty cells get the first
+// one too, because a spreadsheet saves merged cells that way.
+func (r *rowReader) addGridRow(rec record) {
+	var pause *row
+	hasTalk := false
+	for _, b := range r.blocks {
+		if title := b.title(rec); title != "" {
+			current := b.read(rec)
+			current.isBreak = isBreak(title, current.cells[speakersColumn]) // with its line breaks
+			r.rows = append(r.rows, current)
+			hasTalk = hasTalk || !current.isBreak
+			pause = cmp.Or(pause, &current)
+		}
+	}
+	switch {
+	case pause == nil && len(r.blocks) > 0: // a new day may still start here
+		r.addDay(rec.line, r.blocks[0].read(rec).cells[dateColumn])
+	case !hasTalk:
+		for _, b := range r.blocks {
+			if b.title(rec) == "" {
+				current := b.read(rec)
+				current.cells[titleColumn], current.isBreak = pause.cells[titleColumn], true
+				r.rows = append(r.rows, current)
+			}
+		}
+	}
+}
+
+// title returns the text of a grid's cell, or nothing for a placeholder such as a dash.
+func (b block) title(rec record) string {
+	isContent := func(r rune) bool { return unicode.In(r, unicode.Letter, unicode.Digit, unicode.So) }
+	if i := b.columns[titleColumn]; i < len(rec.cells) && strings.ContainsFunc(rec.cells[i], isContent) {
+		return strings.TrimSpace(rec.cells[i])
+	}
+	return ""
+}

@@ -1,0 +1,259 @@
+package program
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+const (
+	maxTitleRows  = 30 // above the headings
+	maxSampleRows = 2 * maxTitleRows
+	// everyColumn is the choice of a title column that makes a table a grid.
+	everyColumn = -1
+)
+
+// record is a row of a CSV file that is not empty.
+type record struct {
+	line  int
+	cells []string
+}
+
+// header is the row that names a table's columns. Its line is 0 if the table has none.
+type header struct {
+	record
+	separator rune
+	columns   layout
+	above     []string // the previous row
+	below     []record // the first rows of talks
+}
+
+// findHeader returns the row and the separator with which the most headings are recognized. If those
+// lack a title or a time, it returns the row above the first times.
+func findHeader(text string) (header, error) {
+	var best, guessed, partial header
+	for _, separator := range ",;\t|" {
+		sample := readSample(text, separator)
+		for i := range sample[:min(len(sample), maxTitleRows)] {
+			h := newHeader(sample, i, separator)
+			if h.columns.isComplete() && len(h.columns) > len(best.columns) {
+				best = h
+			} else if len(h.cells) > 1 && len(h.columns) > len(partial.columns) {
+				partial = h
+			}
+		}
+		if h, ok := guessHeader(sample, separator); ok && len(h.cells) > len(guessed.cells) {
+			guessed = h
+		}
+	}
+	switch {
+	case best.columns != nil:
+		best.findTimes()
+		return best, nil
+	case guessed.columns != nil:
+		return guessed, nil
+	case partial.columns.has(titleColumn):
+		return best, fmt.Errorf("line %d: no column has the heading Start", partial.line)
+	case len(partial.columns) > 1:
+		return best, fmt.Errorf("line %d: no column has the heading Title", partial.line)
+	}
+	return best, errFormat
+}
+
+// readSample returns the first rows of a file.
+func readSample(text string, separator rune) (sample []record) {
+	r := newCSVReader(text[:min(len(text), maxRowBytes)], separator)
+	for range maxSampleRows {
+		cells, err := r.next()
+		if err != nil {
+			break
+		}
+		sample = append(sample, record{line: r.line, cells: slices.Clone(cells)})
+	}
+	return sample
+}
+
+func newHeader(sample []record, i int, separator rune) header {
+	h := header{record: sample[i], separator: separator, columns: findColumns(sample[i].cells), below: sample[i+1:]}
+	if i > 0 {
+		h.above = sample[i-1].cells
+	}
+	return h
+}
+
+// guessHeader chooses among the rows above the first time. It prefers one that names the times, and
+// then the one with the most cells.
+func guessHeader(sample []record, separator rune) (h header, ok bool) {
+	first := slices.IndexFunc(sample, func(r record) bool { return countFilled(r.cells) > 1 && timeIndex(r.cells) >= 0 })
+	bestScore := 0
+	for i := range sample[:min(len(sample), maxTitleRows)] {
+		candidate := newHeader(sample, i, separator)
+		score := countFilled(candidate.cells)
+		switch {
+		case first >= 0 && i >= first, len(candidate.cells) < 2:
+			continue
+		case candidate.columns.has(startColumn) && score > 1:
+			score += maxHeadings
+		case first < 0, score < 2:
+			continue
+		}
+		if score > bestScore {
+			h, bestScore = candidate, score
+		}
+	}
+	if bestScore == 0 && first >= 0 {
+		h = header{separator: separator, columns: layout{}, below: sample[first:]}
+		for _, r := range h.below {
+			h.cells = append(h.cells, make([]string, max(0, len(r.cells)-len(h.cells)))...)
+		}
+	}
+	h.findTimes()
+	return h, len(h.below) > 0 && (h.columns.has(startColumn) || h.columns.has(dateColumn))
+}
+
+func countFilled(cells []string) (count int) {
+	for _, cell := range cells {
+		if isFilled(cell) {
+			count++
+		}
+	}
+	return count
+}
+
+// cell returns a row's cell, which a short row may lack.
+func cell(cells []string, i int) string {
+	if i < 0 || i >= len(cells) {
+		return ""
+	}
+	return cleanText(cells[i])
+}
+
+// timeIndex returns the position of a row's first time, or -1.
+func timeIndex(cells []string) int {
+	return slices.IndexFunc(cells[:min(len(cells), maxHeadings)], isTime)
+}
+
+// isTime reports whether a cell is a time or a range, and not just a number.
+func isTime(text string) bool {
+	if len(text) > maxDateBytes || !strings.ContainsAny(text, "0123456789") {
+		return false
+	}
+	var r row
+	r.cells[startColumn] = cleanText(text)
+	r.separateTimes()
+	local, _ := cutOffset(r.cells[startColumn])
+	_, ok := parseClock(local)
+	return ok && (r.cells[endColumn] != "" || strings.Trim(local, "0123456789.") != "" || strings.Contains(strings.Trim(local, "."), "."))
+}
+
+// findTimes recognizes the columns of the start, the end and the day by their content, if their headings
+// are unknown.
+func (h *header) findTimes() {
+	i := slices.IndexFunc(h.below, func(r record) bool { return timeIndex(r.cells) >= 0 })
+	if i < 0 {
+		return
+	}
+	cells := h.below[i].cells
+	start := timeIndex(cells)
+	claim := func(c column, position int, fits bool) {
+		if fits && !h.columns.has(c) && position < len(h.cells) && !h.columns.uses(position) {
+			h.columns[c] = position
+		}
+	}
+	if date, ok := h.columns[dateColumn]; ok && date == start && !h.columns.has(startColumn) {
+		if _, _, hasDate := cutDate(cell(cells, date)); !hasDate { // the heading was "Day 1" or the like
+			delete(h.columns, dateColumn)
+		}
+	}
+	claim(startColumn, start, true)
+	if position, ok := h.columns[startColumn]; ok && position == start && !h.columns.has(titleColumn) {
+		claim(endColumn, start+1, isTime(cell(cells, start+1)))
+		claim(dateColumn, start-1, namesDay(cell(cells, start-1)))
+	}
+}
+
+// textColumns returns the positions of the columns that are not about time, and could hold titles.
+func (h *header) textColumns() (positions []int) {
+	for i := range min(len(h.cells), maxHeadings) {
+		isTiming := slices.ContainsFunc(timingColumns, func(c column) bool { return h.columns.has(c) && h.columns[c] == i })
+		if !isTiming && (isFilled(h.cells[i]) || h.textLength(i) > 0) {
+			positions = append(positions, i)
+		}
+	}
+	return positions
+}
+
+func (h *header) timePosition() int {
+	if position, ok := h.columns[startColumn]; ok {
+		return position
+	}
+	return h.columns[dateColumn]
+}
+
+func (h *header) textLength(position int) (length int) {
+	for _, r := range h.below {
+		length += len(cell(r.cells, position))
+	}
+	return length
+}
+
+// hasFewValues reports whether a column's cells occur twice or more on average.
+func (h *header) hasFewValues(position int) bool {
+	var values []string
+	for _, r := range h.below {
+		if value := cell(r.cells, position); value != "" && !isBreak(value, "") {
+			values = append(values, value)
+		}
+	}
+	slices.Sort(values)
+	count := len(values)
+	return count > 0 && 2*len(slices.Compact(values)) <= count
+}
+
+// guessTitleColumn returns the number of the column with the titles, counted from 1, or everyColumn.
+// It is not sure unless the headings leave no doubt.
+func (h *header) guessTitleColumn() (number int, sure bool) {
+	positions := h.textColumns()
+	var unknown []int
+	counts := map[column]int{}
+	for _, i := range positions {
+		if c, ok := gridRole(h.cells[i]); ok {
+			counts[c]++
+		} else if h.columns.has(roomColumn) && h.columns[roomColumn] == i && h.hasFewValues(i) { // "Stage" above the stages' names
+			counts[roomColumn]++
+		} else if isFilled(h.cells[i]) {
+			unknown = append(unknown, i)
+		}
+	}
+	repeatsHeadings := counts[speakersColumn] > 1 && len(unknown) > 1 && counts[titleColumn] == 0 || h.repeatsTitle()
+	isList := counts[speakersColumn] > 0 || counts[roomColumn] > 0
+	title, hasTitle := h.columns[titleColumn]
+	switch {
+	case repeatsHeadings:
+		return everyColumn, false
+	case hasTitle:
+		return title + 1, isList || len(unknown) == 0
+	case !isList && len(unknown) > 0, len(positions) == 0:
+		return everyColumn, false
+	case len(unknown) == 0 && counts[speakersColumn] > 0:
+		return h.columns[speakersColumn] + 1, false
+	case len(unknown) == 0:
+		unknown = positions
+	}
+	return 1 + slices.MaxFunc(unknown, func(a, b int) int { return h.textLength(a) - h.textLength(b) }), false
+}
+
+// repeatsTitle reports whether the title's heading appears once for each room in the row above.
+func (h *header) repeatsTitle() bool {
+	title, ok := h.columns[titleColumn]
+	return ok && countFilled(h.above) > 1 && slices.Contains(h.cells[title+1:], h.cells[title])
+}
+
+// listBlocks returns the one block of a table that has a row for each talk.
+func (h *header) listBlocks(title int) []block {
+	columns := maps.Clone(h.columns)
+	maps.DeleteFunc(columns, func(_ column, position int) bool { return position == title })
+	columns[titleColumn] = title
+	return []block{{columns: columns}}
+}

@@ -1,0 +1,76 @@
+package program
+
+import (
+	"slices"
+	"strings"
+
+	"shoal/internal/event/talks"
+)
+
+// allRoomsNames holds the ways to write "all rooms", as plainWord returns them.
+var allRoomsNames = strings.Fields(`all allrooms alltracks allstages allhalls allvenues alllocations allareas everyroom everywhere everyone both bothrooms
+	alle alleraume allesale allebuhnen uberall beide beideraume tous toutes toutessalles touteslessalles partout
+	todas todos todaslassalas ambas ambassalas tutte tutti tuttelesale tutteleaule entrambe ovunque todasassalas`)
+
+func meansAllRooms(name string) bool {
+	return name == "*" || slices.Contains(allRoomsNames, plainWord(name))
+}
+
+// shareEntries copies the entries that belong to no single room into the rooms. Those are the entries for
+// all rooms, the breaks without a room, and the breaks in a place without talks, such as a foyer.
+func (im *importer) shareEntries() error {
+	isTalk := func(t talks.Talk) bool { return !im.isBreak[t.ID] }
+	var shared []talks.Talk
+	var rooms []importedRoom
+	for _, room := range im.Rooms {
+		switch {
+		case meansAllRooms(room.Name), !slices.ContainsFunc(room.Talks, isTalk):
+			shared = append(shared, room.Talks...)
+			continue
+		case room.Name == "":
+			shared = append(shared, slices.DeleteFunc(slices.Clone(room.Talks), isTalk)...)
+		}
+		rooms = append(rooms, room)
+	}
+	if len(rooms) == 0 && len(shared) > 0 {
+		im.Rooms = []importedRoom{{Talks: shared}}
+		return nil
+	}
+	im.Rooms = rooms
+	for _, entry := range shared {
+		if isTalk(entry) {
+			im.note(noteAllRooms)
+		}
+		for _, room := range roomsInUse(rooms, entry) {
+			if !isTalk(entry) && slices.ContainsFunc(room.Talks, func(t talks.Talk) bool { return occupies(t, entry) }) {
+				continue
+			}
+			if err := im.checkLimits(entry); err != nil {
+				return err
+			}
+			room.Talks = append(room.Talks, entry)
+		}
+	}
+	return nil
+}
+
+// roomsInUse returns the rooms that have something within half a day of an entry, or else all rooms.
+func roomsInUse(rooms []importedRoom, entry talks.Talk) []*importedRoom {
+	var all, inUse []*importedRoom
+	for i := range rooms {
+		all = append(all, &rooms[i])
+		if slices.ContainsFunc(rooms[i].Talks, func(t talks.Talk) bool { return t.Start.Sub(entry.Start).Abs() < day/2 }) {
+			inUse = append(inUse, &rooms[i])
+		}
+	}
+	if inUse == nil {
+		return all
+	}
+	return inUse
+}
+
+// occupies reports whether a talk takes a break's time, as a long workshop does. The break would make
+// its replay private; see talks.Store.Withheld.
+func occupies(t, pause talks.Talk) bool {
+	return t.Start.Equal(pause.Start) || t.Start.Before(pause.Start) && t.End.After(pause.Start) && !t.End.Before(pause.End)
+}
