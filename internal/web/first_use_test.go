@@ -33,7 +33,8 @@ And when."
 ;09:00;Pottery workshop;Clay;Art class;
 ;10:00;B;Knots;Sailing club;
 ;10:00;Großer Saal;Maps;Library;
-;12:00;;Lunch;;`
+;12:00;All;Lunch;;
+;15:00;Großer Saal;Coffee;Roastery;`
 	p := s.openAs(me, browser.Emulation{})
 	p.Goto(s.URL + "/studio")
 	choose := func(file, effect string) {
@@ -52,7 +53,10 @@ And when."
 	const tabs = `document.querySelector('.tabs').innerText.split('\n').join()`
 	p.Wait(waitTimeout, visible("#create")+` && `+tabs+` === 'Studio,My videos,Crew'`)
 	choose(program, "New room")
+	const coffee = `#import-form [aria-label^="Break: Coffee"]`
+	p.Wait(waitTimeout, visible(coffee+":checked"))
 	auditLayouts(t, p, "import-rooms")
+	p.Click(coffee) // it is a talk
 	save()
 	p.Wait(waitTimeout, tabs+` === 'Studio,All rooms,My videos,Crew'`)
 	auditLayouts(t, p, "rooms")
@@ -64,7 +68,7 @@ And when."
 	me.post("/video-playlists", object{"displayName": "Best talks"})
 	choose(strings.Replace(program, "Maps", "Charts", 1), "Replaces")
 	save()
-	me.get(talks).expect(object{"talks.1.title": "Charts"})
+	me.get(talks).expect(object{"talks.1.title": "Charts", "talks.2.title": "Lunch", "talks.2.doNotRecord": true, "talks.3.doNotRecord": false})
 	p.Wait(waitTimeout, tabs+` === 'Studio,All rooms,My videos,Crew,Playlists'`)
 }
 

@@ -21,7 +21,7 @@ func chooseFiles(p *browser.Page, selector, files string) {
 	}`)
 }
 
-// TestImportSpreadsheet reads the template, and then a file whose dates the organizer has to complete.
+// TestImportSpreadsheet reads the template, a grid, and then a file whose dates the organizer has to complete.
 func TestImportSpreadsheet(t *testing.T) {
 	t.Parallel()
 	s := sharedSite(t)
@@ -37,6 +37,15 @@ func TestImportSpreadsheet(t *testing.T) {
 	p.Wait(waitTimeout, visible(form))
 	chooseFiles(p, form+" [name=file]", `['a.csv', decodeURIComponent(document.querySelector('#import-form [download]').href.split(',')[1])]`)
 	p.Wait(waitTimeout, contains(form, "Organizing team"))
+
+	chooseFiles(p, form+" [name=file]", `['a.csv', 'Time,Hall,Annex\nSaturday\n11:00,Opening,Knots\n12:15,Lunch,\n1:30,Maps,Clay']`)
+	p.Wait(waitTimeout, contains(form, "Maps")+" && "+visible(form+" [name=titleColumn]")+" && "+visible(form+` [aria-label^="Break: Lunch"]:checked`))
+	auditLayouts(t, p, "import-grid")
+	p.Emulate(browser.Emulation{Width: 390, Height: 900, Phone: true})
+	p.Click(form + " [name=afternoon]")
+	p.Wait(waitTimeout, contains(form, "before 6 in the morning"))
+	p.Do(`Object.assign(document.querySelector('[name=titleColumn]'), {value: '2'}).dispatchEvent(new Event('change'))`)
+	p.Wait(waitTimeout, contains(form, "Maps")+" && !("+contains(form, "Annex (")+")")
 
 	chooseFiles(p, form+" [name=file]", `['a.csv', 'Title;Date;Time\n<b>Tides</b>;03/04;12:00Z']`)
 	p.Wait(waitTimeout, contains(form, "<b>Tides</b>")+" && "+contains(form, "could be swapped"))

@@ -32,10 +32,10 @@ export function startTalk(stream: string, talk: string): Promise<Program> {
   return call("PUT", `${base(stream)}/now`, { json: { talk }, patience });
 }
 
-export function readProgramFile(file: Blob, dates: Query<"readProgram">): Promise<ImportedProgram> {
+export function readProgramFile(file: Blob, choices: Query<"readProgram">): Promise<ImportedProgram> {
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   const body = new Blob([file], { type: "application/octet-stream" });
-  return call("POST", `/api/v1/shoal/program/import${query({ ...dates, timeZone })}`, { body, patience: 60_000 });
+  return call("POST", `/api/v1/shoal/program/import${query({ ...choices, timeZone })}`, { body, patience: 60_000 });
 }
 
 export function getCut(replay: string): Promise<Cut> {

@@ -64,9 +64,7 @@ const make: MakePanel = ({ uuid, studio }) => {
   find("#console").before(bar, failure);
 
   const add = button("talkedit.add", { id: "add-talk" }, (p) => editTalk(p.talks, undefined, saver(p)));
-  const importButton = button("talkedit.import", { id: "import-talks" }, (p) =>
-    importTalks(studio.live, p.talks, saver(p)),
-  );
+  const importButton = button("talkedit.import", { id: "import-talks" }, (p) => importTalks(studio.live, p, saver(p)));
   const noReplays = text("p", "talkedit.noReplays", { class: "notice", hidden: true });
   const list = el("div", { id: "talk-program" });
   const replays = el("div");

@@ -7,9 +7,12 @@ import { showFailure } from "../failure.ts";
 import { onSubmit } from "../form.ts";
 import { known, language, t } from "../i18n.ts";
 import { row, text } from "../studio/panel.ts";
+import type { Draft } from "./merge.ts";
 import "../words/talkedit.ts";
 
 const typingDelay = 700; // ms
+/** The choice of a title column that makes a table a grid. */
+const everyColumn = -1;
 
 /** Returns the local date as YYYY-MM-DD. */
 function today(): string {
@@ -24,15 +27,24 @@ function templateLink(): HTMLElement {
   return text("a", "talkedit.template", { href, download: "program.csv" });
 }
 
-export type Room = ImportedProgram["rooms"][number];
+export interface Room extends Draft {
+  name: string;
+}
 
 /** What is done with a file's rooms. */
 export interface ImportTarget {
   fields: Node[];
   preview?: Node;
-  /** @param isNewFile is false if only the dates have changed */
+  /** @param isNewFile is false if only the dates or times have changed */
   show: (rooms: Room[], isNewFile: boolean) => void;
   save: () => Promise<void>;
+}
+
+function columnOptions({ columns = [] }: ImportedProgram): HTMLElement[] {
+  const options = columns.map(({ number, heading }) =>
+    el("option", { value: String(number) }, heading || t("talkedit.import.column", { n: String(number) })),
+  );
+  return [text("option", "talkedit.import.everyColumn", { value: String(everyColumn) }), ...options];
 }
 
 export function openImportDialog(target: ImportTarget): HTMLFormElement {
@@ -42,15 +54,21 @@ export function openImportDialog(target: ImportTarget): HTMLFormElement {
   const monthFirst = el("input", { name: "monthFirst", type: "checkbox" });
   monthFirst.checked = new Intl.DateTimeFormat().formatToParts()[0]?.type === "month";
   const monthFirstRow = row("talkedit.import.monthFirst", monthFirst);
+  const afternoon = el("input", { name: "afternoon", type: "checkbox", checked: true });
+  const afternoonRow = row("talkedit.import.afternoon", afternoon);
+  const titleColumn = el("select", { name: "titleColumn" });
+  const titleColumnRow = row("talkedit.import.titleColumn", titleColumn);
   const failure = el("div", { class: "notice", role: "alert", hidden: true });
   const notes = el("div", { role: "status" });
   const submit = text("button", "talkedit.import", { type: "submit", class: "button strong" });
   const result = el(
     "div",
     { class: "form", hidden: true },
+    titleColumnRow,
     ...target.fields,
     notes,
     monthFirstRow,
+    afternoonRow,
     dateRow,
     el("div", { class: "form-actions" }, submit),
     target.preview,
@@ -64,12 +82,22 @@ export function openImportDialog(target: ImportTarget): HTMLFormElement {
     result,
   );
 
+  let shownColumn: number | undefined;
+
   function show(imported: ImportedProgram): void {
-    target.show(imported.rooms, result.hidden === true);
+    const rooms = imported.rooms.map((room) => ({ ...room, breaks: imported.breaks }));
+    target.show(rooms, result.hidden === true || imported.titleColumn !== shownColumn);
+    shownColumn = imported.titleColumn;
+    titleColumnRow.hidden = shownColumn === undefined;
+    titleColumn.replaceChildren(...columnOptions(imported));
+    titleColumn.value = String(shownColumn);
+    afternoonRow.hidden = !imported.notes.includes("afternoon");
     monthFirstRow.hidden = !imported.notes.includes("date_order");
     dateRow.hidden = !imported.notes.includes("assumed_date");
-    const keys = imported.notes.map((note) => `talkedit.note.${note}`).filter(known);
-    notes.replaceChildren(...keys.map((key) => text("p", key, { class: "notice" })));
+    const names = imported.breaks.length > 0 ? [...imported.notes, "breaks"] : imported.notes;
+    const keys = names.map((note) => `talkedit.note.${note}`).filter(known);
+    const items = keys.map((key) => text("li", key));
+    notes.replaceChildren(items.length > 0 ? el("ul", { class: "notice import-notes" }, ...items) : "");
     result.hidden = false;
   }
 
@@ -84,8 +112,12 @@ export function openImportDialog(target: ImportTarget): HTMLFormElement {
     showFailure(failure, undefined);
     if (!picked || change !== latestChange) return;
     try {
-      const dates = { date: date.value || today(), monthFirst: monthFirst.checked };
-      const imported = await readProgramFile(picked, dates);
+      const imported = await readProgramFile(picked, {
+        date: date.value || today(),
+        monthFirst: monthFirst.checked,
+        clock24: !afternoon.checked,
+        titleColumn: Number(titleColumn.value),
+      });
       if (change !== latestChange) return;
       show(imported);
       submit.disabled = false;
@@ -101,9 +133,11 @@ export function openImportDialog(target: ImportTarget): HTMLFormElement {
   file.addEventListener("change", () => {
     result.hidden = true;
     date.value = date.defaultValue;
+    afternoon.checked = true;
+    titleColumn.replaceChildren();
     void read(0);
   });
-  monthFirst.addEventListener("change", () => read(0));
+  for (const choice of [monthFirst, afternoon, titleColumn]) choice.addEventListener("change", () => read(0));
   date.addEventListener("change", () => read(typingDelay));
   onSubmit(form, {
     send: async () => {

@@ -1,7 +1,7 @@
 // Imports a whole conference: one stream for each room, with its talks.
 import { privacy } from "../api/lives.ts";
 import type { MyChannel } from "../api/session.ts";
-import { getProgram, maxTalks, saveProgram } from "../api/talks.ts";
+import { getProgram, maxTalks, type Program, saveProgram } from "../api/talks.ts";
 import { getMyVideos, stateOf, type Video } from "../api/videos.ts";
 import { fillChannels, PrivacyChoice } from "../choices.ts";
 import { el } from "../dom.ts";
@@ -10,8 +10,8 @@ import { number, plural, say, t } from "../i18n.ts";
 import { createStream, streamDefaults } from "../studio/create.ts";
 import { row, text } from "../studio/panel.ts";
 import { openImportDialog, type Room } from "./import-dialog.ts";
-import { mergeTalks } from "./merge.ts";
-import { listByDay } from "./view.ts";
+import { joinRooms, mergeTalks } from "./merge.ts";
+import { BreakChoices } from "./preview.ts";
 
 /** As many as guests can switch between. */
 const maxRooms = 24;
@@ -46,6 +46,8 @@ const sameTitle = (a: string, b: string) => a.toLowerCase() === b.toLowerCase();
 interface Choice extends Room {
   input: HTMLInputElement;
   effect: HTMLElement;
+  preview: HTMLElement;
+  breakChoices: BreakChoices;
 }
 
 /** Joins rooms that would get the same title, so that one cannot overwrite the other's program. */
@@ -54,24 +56,25 @@ function choicesOf(rooms: Room[]): Choice[] {
   for (const room of rooms) {
     const name = titleOf(room);
     const twin = choices.find((choice) => sameTitle(choice.name, name));
-    // Entries without a room are usually breaks, unless the file names no room at all.
+    // Entries without a room are usually side events, unless the file names no room at all.
     const checked = rooms.length === 1 || (room.name !== "" && rooms.length <= maxRooms);
     const input = el("input", { type: "checkbox", checked });
-    if (twin) twin.talks.push(...room.talks);
-    else choices.push({ name, talks: room.talks, input, effect: el("span") });
+    if (twin) Object.assign(twin, joinRooms([twin, room]));
+    else
+      choices.push({ ...room, name, input, effect: el("span"), preview: el("div"), breakChoices: new BreakChoices() });
   }
   return choices;
 }
 
-function card({ name, talks, input, effect }: Choice): HTMLElement {
-  const count = text("span", plural("talkedit.rooms.talks", talks.length), {}, { n: number(talks.length) });
+function card({ name, talks, breaks, input, effect }: Choice): HTMLElement {
+  const n = talks.filter(({ id }) => !breaks.includes(id)).length;
+  const count = text("span", plural("talkedit.rooms.talks", n), {}, { n: number(n) });
   const hint = el("span", { class: "hint" }, count, " · ", effect);
   return el("label", { class: "option-card" }, input, el("strong", { dir: "auto" }, name), hint);
 }
 
-function talksOf({ name, talks }: Choice, index: number): HTMLElement {
-  const days = listByDay(talks.slice(0, maxTalks), null, () => []);
-  return el("details", { class: "more", open: index === 0 }, el("summary", { dir: "auto" }, name), ...days);
+function talksOf({ name, preview }: Choice, index: number): HTMLElement {
+  return el("details", { class: "more", open: index === 0 }, el("summary", { dir: "auto" }, name), preview);
 }
 
 export async function importRooms(channels: MyChannel[]): Promise<void> {
@@ -95,13 +98,34 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
     return streams.find((s) => s.channel.name === handle && sameTitle(s.name, room.name))?.uuid;
   }
 
+  /** The programs of existing rooms, by UUID. If one cannot be loaded, the preview shows the file's talks. */
+  const programs = new Map<string, Promise<Program | undefined>>();
+
+  async function showTalks(room: Choice): Promise<void> {
+    const uuid = streamOf(room);
+    if (uuid && !programs.has(uuid))
+      programs.set(
+        uuid,
+        getProgram(uuid).catch(() => undefined),
+      );
+    const existing = await programs.get(uuid ?? "");
+    if (uuid !== streamOf(room)) return;
+    room.preview.replaceChildren(...room.breakChoices.draw(mergeTalks(existing ?? { talks: [], breaks: [] }, room)));
+  }
+
   function showEffects(): void {
-    for (const room of choices) say(room.effect, streamOf(room) ? "talkedit.rooms.replace" : "talkedit.rooms.create");
+    for (const room of choices) {
+      say(room.effect, streamOf(room) ? "talkedit.rooms.replace" : "talkedit.rooms.create");
+      void showTalks(room);
+    }
   }
 
   function show(rooms: Room[], isNewFile: boolean): void {
     const previous = isNewFile ? [] : choices;
-    choices = choicesOf(rooms).map((choice, i) => ({ ...choice, input: previous[i]?.input ?? choice.input }));
+    choices = choicesOf(rooms).map((choice) => {
+      const { input, breakChoices } = previous.find(({ name }) => name === choice.name) ?? choice;
+      return { ...choice, input, breakChoices };
+    });
     list.replaceChildren(text("legend", "talkedit.rooms"), ...choices.map(card));
     preview.replaceChildren(...choices.map(talksOf));
     showEffects();
@@ -131,8 +155,8 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
     streams = await getStreams();
     for (const room of chosen) {
       const uuid = streamOf(room) ?? (await create(room));
-      const { revision, talks } = await getProgram(uuid);
-      await saveProgram(uuid, revision, mergeTalks(talks, room.talks));
+      const existing = await getProgram(uuid);
+      await saveProgram(uuid, existing.revision, room.breakChoices.apply(mergeTalks(existing, room)));
     }
     location.assign("/studio");
   }
