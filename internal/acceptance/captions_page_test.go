@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -57,7 +58,8 @@ func TestCaptionPages(t *testing.T) {
 	typist.Click("#caption-text")
 	typist.Press("Testing\r")
 	typist.Wait(waitTimeout, `document.querySelector('#sent .bad')`)
-	end := h.publishUntilEnd(v.UUID, in, clip(t, "25").Loop())
+	var speaking atomic.Bool
+	end := h.publishUntilEnd(v.UUID, in, withRecognizedSpeech(h.tinyClip("-vf fps=25 -bf 0 -g 25").Loop(), &speaking, func() string { return "" }))
 	url := h.captionURL(v.UUID)
 	typist.Wait(waitTimeout, `document.querySelector('[data-state=live]')`)
 
@@ -65,6 +67,8 @@ func TestCaptionPages(t *testing.T) {
 	guest.Goto(h.node.URL("/w/" + v.UUID))
 	guest.Wait(waitTimeout, playsAnything)
 	turnOnCaptions(guest)
+	speaking.Store(true)
+	guest.Wait(waitTimeout, `document.querySelector('.live-captions').textContent === 'good morning and welcome to the hall'`)
 	typist.Press("Hello <b>all</b>\r")
 	awaitShownCaption(guest, "Hello <b>all</b>")
 	shoot("watch", guest, func() {
@@ -78,6 +82,7 @@ func TestCaptionPages(t *testing.T) {
 
 	clickLanguageOption(guest, "#read-captions")
 	awaitShownCaption(guest, "Hello <b>all</b>")
+	guest.Wait(waitTimeout, `document.querySelector('#transcript').textContent.startsWith('good morning and welcome to the hall Hello')`)
 	h.postCaption(url+"&lang=fr", "Bonjour.")
 	typist.Click("#each-word")
 	typist.Click("#caption-text")

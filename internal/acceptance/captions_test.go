@@ -337,3 +337,62 @@ func TestCaptionsOutliveIngestNode(t *testing.T) {
 		t.Errorf("saved %q", vtt)
 	}
 }
+
+// popOn608 returns the frames of a pop-on caption on one row.
+func popOn608(text string) (frames []string) {
+	pairs := "\x14\x2e\x14\x20\x14\x60" + text + "\x00"[:len(text)%2] + "\x14\x2f\x14\x2f"
+	for frame := range slices.Chunk([]byte(pairs), 20) {
+		frames = append(frames, string(frame))
+	}
+	return frames
+}
+
+// withRecognizedSpeech sends screens as speech recognition does, two per second, once started is set.
+// Then it sends the rest in each frame.
+func withRecognizedSpeech(source iter.Seq[encoder.Packet], started *atomic.Bool, rest func() string) iter.Seq[encoder.Packet] {
+	var frames []string
+	for _, screen := range []string{"good mourning", "good morning and well", "good morning and welcome to the hall uh", "good morning and welcome to the hall"} {
+		frames = append(frames, popOn608(screen)...)
+		frames = append(frames, make([]string, 10)...)
+	}
+	return withCEA608(source, func(int64) (pairs string) {
+		switch {
+		case len(frames) == 0:
+			pairs = rest()
+		case started.Load():
+			pairs, frames = frames[0], frames[1:]
+		}
+		return pairs
+	})
+}
+
+// TestCorrectedCaptions saves the last version of recognized speech. It then exceeds the rate limit.
+func TestCorrectedCaptions(t *testing.T) {
+	parallel(t, 10*time.Second)
+	h := newSite(t, node.Options{})
+	v, in := h.createLive("Keynote", nil)
+	var started, flooding atomic.Bool
+	end := h.publishUntilEnd(v.UUID, in, withRecognizedSpeech(h.tinyClip("-vf fps=25 -bf 0 -g 25 -an").Loop(), &started, func() string {
+		if flooding.Load() {
+			return strings.Repeat("1.\x14\x2f2.\x14\x2f", 7)
+		}
+		return ""
+	}))
+	reader := readCaptions(t, h.node, v.UUID, "")
+	started.Store(true)
+	h.awaitCaption(reader, `"text":"welcome to the hall"}]`)
+	flooding.Store(true)
+	h.waitFor("the studio reports dropped captions", func() bool {
+		var reply struct {
+			Problems []struct{ Kind, Subject string }
+		}
+		h.mustCall(http.MethodGet, "/api/v1/shoal/problems/studio", nil, &reply)
+		return slices.Contains(reply.Problems, struct{ Kind, Subject string }{"captions_dropped", v.UUID})
+	})
+	end()
+	vtt := h.savedCaptions(v.UUID)
+	text := regexp.MustCompile(`(?m)^.*(WEBVTT|NOTE|-->).*$`).ReplaceAllString(vtt, "")
+	if got := strings.Join(strings.Fields(text), " "); !strings.HasPrefix(got, "good morning and welcome to the hall 1.") {
+		t.Errorf("the replay's captions begin with %.200q", vtt)
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"shoal/internal/catalog/library"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/event/calendar"
+	"shoal/internal/event/livecaptions"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/capacity"
 	"shoal/internal/live/deadair"
@@ -46,6 +47,7 @@ type Detector struct {
 	Retention *retention.Enforcer
 	Mistakes  *limit.Mistakes
 	Trims     interface{ FailedSplits() map[string]error }
+	Captions  interface{ Losses() []livecaptions.Loss }
 	// NetworkFailures explains which network settings failed to start. It is "" if none did.
 	NetworkFailures string
 	Catalog         *catalog.Catalog

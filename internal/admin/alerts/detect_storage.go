@@ -40,7 +40,7 @@ func (d *Detector) storageProblems() (all []Problem) {
 			all = append(all, Problem{Kind: RecordingStopped, Subject: v.UUID, Name: v.Name, Detail: s.Recording.Err.Error()})
 		}
 	}
-	return slices.Concat(all, d.quotaProblems(), d.episodesAtRisk(), d.failedSplits(), d.backupProblems())
+	return slices.Concat(all, d.quotaProblems(), d.episodesAtRisk(), d.failedSplits(), d.lostCaptions(), d.backupProblems())
 }
 
 // quotaProblems reports the live streams that get no replay because of their owner's quota.
@@ -72,6 +72,24 @@ func (d *Detector) failedSplits() (all []Problem) {
 	for video, cause := range d.Trims.FailedSplits() {
 		if v, ok := d.Library.Video(video); ok {
 			all = append(all, Problem{Kind: SplitFailed, Subject: v.UUID, Name: v.Name, Detail: cause.Error()})
+		}
+	}
+	return all
+}
+
+// lostCaptions reports each stream whose live captions were dropped or are not saved yet.
+func (d *Detector) lostCaptions() (all []Problem) {
+	for _, loss := range d.Captions.Losses() {
+		v, ok := d.Library.Video(loss.Stream)
+		if !ok {
+			continue
+		}
+		p := Problem{Kind: CaptionsWaiting, Warning: true, Subject: v.UUID, Name: v.Name}
+		if !loss.Waiting {
+			p.Kind, p.Event = CaptionsDropped, loss.Session
+		}
+		if !slices.ContainsFunc(all, func(other Problem) bool { return other.Kind == p.Kind && other.Subject == p.Subject }) {
+			all = append(all, p)
 		}
 	}
 	return all

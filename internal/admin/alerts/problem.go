@@ -61,6 +61,9 @@ const (
 	SplitFailed    Kind = "split_failed"     // a replay cannot be split at its codec changes
 	WrongKey       Kind = "wrong_key"        // an encoder has sent a wrong key or URL
 
+	CaptionsDropped Kind = "captions_dropped" // some live captions were lost to a limit
+	CaptionsWaiting Kind = "captions_waiting" // a replay's captions do not fit in its owner's space
+
 	ReviewPending Kind = "review_pending" // grants from a restored backup wait for an administrator
 )
 
@@ -134,6 +137,9 @@ var policies = map[Kind]policy{
 	LoginExpired:   {sendsEmail: true, kindSet: 2, studio: admins, page: "/my/publishing"},
 	SplitFailed:    {sendsEmail: true, kindSet: 2, studio: owners, delay: 5 * time.Minute},
 	WrongKey:       {studio: allUsers}, // anyone can cause it, so it is not emailed
+
+	CaptionsDropped: {studio: owners, isEvent: true},
+	CaptionsWaiting: {studio: owners},
 
 	QueueFilling: {sendsEmail: true, kindSet: 3, studio: allUsers},
 	NodeRejected: {sendsEmail: true, kindSet: 3, studio: admins, delay: time.Minute, localViewOnly: true},

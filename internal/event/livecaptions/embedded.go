@@ -1,7 +1,9 @@
 package livecaptions
 
 import (
+	"cmp"
 	"context"
+	"strconv"
 	"time"
 
 	"shoal/internal/live"
@@ -12,6 +14,7 @@ import (
 // decoder decodes the CEA-608 captions of one epoch.
 type decoder struct {
 	cea608.Decoder
+	id     string // begins the IDs of its cues
 	last   *live.CaptionFrame
 	dataAt time.Time
 }
@@ -35,30 +38,55 @@ func (s *Service) decodeEmbedded(ctx context.Context, decoders map[*live.Stream]
 			continue
 		}
 		p := post{Stream: stream.ID(), Language: language, embedded: true}
-		add := func(texts []string) {
-			for _, text := range texts {
+		add := func(pieces []cea608.Piece) {
+			for _, piece := range pieces {
 				// Encoders without captions may keep clearing the screen.
-				if text != "" || len(p.Fragments) > 0 || s.hasLines(p.Stream) {
-					p.Fragments = append(p.Fragments, fragment{Text: text, frame: d.last, offset: offsetOf(d.last, stream.Window(media.Main))})
+				if f := d.fragmentOf(piece, stream.Window(media.Main)); f.Text != "" || len(p.Fragments) > 0 || s.hasLines(p.Stream) {
+					p.Fragments = append(p.Fragments, f)
 				}
 			}
 		}
 		for _, f := range frames {
 			if d == nil || d.last.Epoch != f.Epoch {
-				d = &decoder{}
+				d = &decoder{id: newID(), last: &f}
 				decoders[stream] = d
 			}
+			add(d.Pause(f.PTS - d.last.PTS))
 			d.last, d.dataAt = &f, time.Now()
-			add(d.Decode(f.Pairs))
+			add(d.Decode(f.Pairs, f.PTS))
 		}
-		if pause := time.Since(d.dataAt); pause > wordTimeout || pause > spaceTimeout && d.AfterSpace() {
-			add(d.Flush())
-		}
+		add(d.Pause(time.Since(d.dataAt)))
 		if len(p.Fragments) > 0 {
-			s.accept(p)
+			s.acceptEmbedded(p)
 		}
 	}
 }
+
+// acceptEmbedded notes if the text exceeds a limit, because the encoder cannot be told.
+func (s *Service) acceptEmbedded(p post) {
+	if r := s.accept(p).Result; r == tooFast || r == tooManyLanguages {
+		status, _ := s.opts.Lives.Get(p.Stream)
+		s.journals.markDropped(journalID{Session: status.Session, Language: p.Language})
+	}
+}
+
+// fragmentOf stamps a piece with the last frame.
+func (d *decoder) fragmentOf(piece cea608.Piece, w *live.Window) fragment {
+	f := fragment{Text: piece.Text, decoded: &cue{
+		ID:       d.cueID(piece.ID),
+		Epoch:    d.last.Epoch,
+		Segment:  d.last.Segment,
+		Offset:   offsetOf(d.last, w),
+		Embedded: true,
+	}}
+	for _, c := range piece.Corrections {
+		f.decoded.Corrections = append(f.decoded.Corrections, correction{ID: d.cueID(c.ID), Text: c.Text})
+		f.Text = cmp.Or(f.Text, noText)
+	}
+	return f
+}
+
+func (d *decoder) cueID(piece int) string { return d.id + strconv.Itoa(piece) }
 
 // EmbeddedLanguage returns the language of a stream's CEA-608 captions, or "" if it has had none.
 func (s *Service) EmbeddedLanguage(id media.LiveID) string {

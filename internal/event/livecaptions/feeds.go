@@ -41,6 +41,8 @@ type line struct {
 	Text     string `json:"text"`
 	Embedded bool   `json:"embedded,omitempty"`
 
+	Corrections []correction `json:"corrections,omitempty"`
+
 	source  entry // not set on a relay
 	shownAt time.Time
 }
@@ -82,7 +84,7 @@ func (f *feed) notify() {
 }
 
 func (f *feed) append(l *line) {
-	f.lines, f.bytes, f.next = append(f.lines, l), f.bytes+len(l.Text), l.Number+1
+	f.lines, f.bytes, f.next = append(f.lines, l), f.bytes+textSize(l.Text, l.Corrections), l.Number+1
 	f.dropBefore(0)
 }
 
@@ -90,7 +92,7 @@ func (f *feed) append(l *line) {
 func (f *feed) dropBefore(number int64) {
 	isOverLimit := func() bool { return len(f.lines) > maxLines || f.bytes > maxFeedBytes }
 	for len(f.lines) > 0 && (f.lines[0].Number < number || isOverLimit()) {
-		f.bytes -= len(f.lines[0].Text)
+		f.bytes -= textSize(f.lines[0].Text, f.lines[0].Corrections)
 		f.lines = f.lines[1:]
 	}
 }
@@ -143,14 +145,15 @@ func (fs *Feeds) publish(e entry) {
 	defer fs.mu.Unlock()
 	f, c := fs.feed(e.Stream), &e.Cue
 	f.append(&line{
-		Number:   f.next,
-		ID:       c.ID,
-		At:       f.now() - e.Age.Milliseconds(),
-		Language: c.Language,
-		Text:     c.Text,
-		Embedded: c.Embedded,
-		source:   e,
-		shownAt:  time.Now().Add(-e.Age),
+		Number:      f.next,
+		ID:          c.ID,
+		At:          f.now() - e.Age.Milliseconds(),
+		Language:    c.Language,
+		Text:        c.Text,
+		Embedded:    c.Embedded,
+		Corrections: c.Corrections,
+		source:      e,
+		shownAt:     time.Now().Add(-e.Age),
 	})
 	f.notify()
 }

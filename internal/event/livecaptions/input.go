@@ -9,7 +9,6 @@ import (
 	"golang.org/x/time/rate"
 
 	"shoal/internal/catalog"
-	"shoal/internal/live"
 	"shoal/internal/media"
 )
 
@@ -22,10 +21,6 @@ const (
 	maxRecent, retryWindow = 64, time.Minute
 	// postedPriority is how long posted text suppresses embedded text in the same language.
 	postedPriority = 30 * time.Second
-	// wordTimeout is the pause after which an embedded word counts as finished.
-	wordTimeout = time.Second
-	// spaceTimeout replaces wordTimeout after a space, which the next frames can turn into an accent.
-	spaceTimeout = 250 * time.Millisecond
 )
 
 // result says what became of a post. The first three are reported to its sender.
@@ -49,11 +44,10 @@ type post struct {
 }
 
 type fragment struct {
-	Text    string             `json:"text"`
-	Age     time.Duration      `json:"age"`               // relative to the post
-	Written int64              `json:"written,omitempty"` // Unix milliseconds on the sender's clock, or 0
-	frame   *live.CaptionFrame // that carried embedded text
-	offset  time.Duration      // of the frame in its segment
+	Text    string        `json:"text"`
+	Age     time.Duration `json:"age"`               // relative to the post
+	Written int64         `json:"written,omitempty"` // Unix milliseconds on the sender's clock, or 0
+	decoded *cue          // set for embedded text, which has its own ID and position
 }
 
 // receipt is the ingest node's answer to a post.
@@ -126,6 +120,9 @@ func (s *Service) accept(p post) receipt {
 	}
 	for _, f := range p.Fragments {
 		cost += len(f.Text) + cueCost
+		if f.decoded != nil {
+			cost += textSize("", f.decoded.Corrections)
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,10 +153,11 @@ func (s *Service) accept(p post) receipt {
 			continue // it was said before Go live, or during a break
 		}
 		e := in.positions.entryBefore(now, age)
-		e.Cue.ID, e.Cue.Language, e.Cue.Text, e.Cue.Embedded = newID(), p.Language, f.Text, p.embedded
-		if f.frame != nil {
-			e.Cue.Epoch, e.Cue.Segment, e.Cue.Offset = f.frame.Epoch, f.frame.Segment, f.offset
+		e.Cue.ID = newID()
+		if f.decoded != nil {
+			e.Cue = *f.decoded
 		}
+		e.Cue.Language, e.Cue.Text = p.Language, f.Text
 		s.outbox.add(e)
 		s.add(e, false)
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -22,6 +23,8 @@ const (
 	// savedExt marks a journal whose replay has had its captions. If they are missing later, the
 	// owner has deleted them.
 	savedExt = ".saved"
+	// droppedExt marks a session of which some captions were lost to a limit.
+	droppedExt = ".dropped"
 	// maxJournalBytes holds the longest replay, two days of speech, even if it is sent word by word.
 	maxJournalBytes = 64 << 20
 	// maxUnwrittenBytes bounds a journal's text in memory while the disk fails.
@@ -50,6 +53,7 @@ type journals struct {
 
 	mu        sync.Mutex
 	unwritten map[journalID][]byte
+	dropped   []journalID // whose marks are not written yet
 }
 
 func (j *journals) path(id journalID, ext string) string {
@@ -72,7 +76,37 @@ func (j *journals) add(session string, c cue) {
 	id := journalID{Session: session, Language: c.Language}
 	if b := j.unwritten[id]; id.isValid() && len(b) < maxUnwrittenBytes {
 		j.unwritten[id] = appendLine(b, c)
+	} else {
+		j.markDroppedLocked(id)
 	}
+}
+
+// markDropped notes that some of a session's captions are lost. The next flush stores that.
+func (j *journals) markDropped(id journalID) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.markDroppedLocked(id)
+}
+
+func (j *journals) markDroppedLocked(id journalID) {
+	if id.isValid() && !slices.Contains(j.dropped, id) {
+		j.dropped = append(j.dropped, id)
+	}
+}
+
+// flushMarks writes the marks of markDropped. Those that it cannot write stay queued.
+func (j *journals) flushMarks() (failure error) {
+	j.mu.Lock()
+	queued := j.dropped
+	j.dropped = nil
+	j.mu.Unlock()
+	for _, id := range queued {
+		if err := j.mark(id, droppedExt); err != nil {
+			failure = errors.Join(failure, err)
+			j.markDropped(id)
+		}
+	}
+	return failure
 }
 
 // flush writes the queued cues. Those that it cannot write stay queued.
@@ -84,14 +118,19 @@ func (j *journals) flush() (failure error) {
 	for id, data := range queued {
 		err := j.write(id, data)
 		failure = errors.Join(failure, err)
-		if err != nil && !errors.Is(err, errJournalFull) {
+		if errors.Is(err, errJournalFull) {
+			j.markDropped(id)
+		} else if err != nil {
 			j.mu.Lock()
 			data = append(data, j.unwritten[id]...)
+			if len(data) > maxUnwrittenBytes {
+				j.markDroppedLocked(id)
+			}
 			j.unwritten[id] = data[:min(len(data), maxUnwrittenBytes)]
 			j.mu.Unlock()
 		}
 	}
-	return failure
+	return errors.Join(failure, j.flushMarks())
 }
 
 func (j *journals) write(id journalID, data []byte) error {
@@ -177,9 +216,13 @@ func (j *journals) wasSaved(id journalID) bool {
 	return err == nil
 }
 
-func (j *journals) markSaved(id journalID) error {
-	if j.wasSaved(id) {
+// mark creates an empty file with the extension, unless there is one.
+func (j *journals) mark(id journalID, ext string) error {
+	if _, err := os.Stat(j.path(id, ext)); err == nil {
 		return nil
 	}
-	return os.WriteFile(j.path(id, savedExt), nil, 0o600)
+	if err := os.MkdirAll(j.dir, 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(j.path(id, ext), nil, 0o600)
 }

@@ -1,6 +1,7 @@
 package livecaptions
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -99,7 +100,7 @@ func (s *saver) sweep(ctx context.Context) error {
 			failure = errors.Join(failure, os.Remove(path))
 		}
 	}
-	return failure
+	return errors.Join(failure, s.journals.flushMarks(), s.listLosses(ctx))
 }
 
 // process saves or deletes a journal whose session has ended. An unknown session may have been
@@ -159,7 +160,7 @@ func (s *saver) save(ctx context.Context, id journalID, from sources) error {
 		if written, err = s.putTrack(ctx, id, cues, timeline.Duration); err != nil {
 			return err
 		}
-		if err := s.journals.markSaved(id); err != nil {
+		if err := s.journals.mark(id, savedExt); err != nil {
 			return err
 		}
 	}
@@ -195,23 +196,35 @@ func (s *saver) putTrack(ctx context.Context, id journalID, cues []placedCue, du
 		return false, err
 	}
 	if omitted > 0 {
+		s.journals.markDropped(id)
 		s.opts.Log.Warn("live captions exceed the size limit; the replay lacks the last ones", "video", video.UUID, "omitted", omitted)
 	}
 	return true, nil
 }
 
-// place returns the cues whose media is in a recording.
+// place returns the cues whose media is in a recording, with their last corrections.
 func (s *saver) place(ctx context.Context, id journalID, t *Timeline) (cues []placedCue, _ error) {
 	first, err := s.firstSafeTime(ctx, id.Session)
 	if err != nil {
 		return nil, err
 	}
+	correctable := map[string]int{} // indexes in cues, by ID
 	err = s.journals.read(id, func(c cue) {
 		start, recorded := t.Starts[SegmentID{Epoch: c.Epoch, Number: c.Segment}]
 		leadingBlank := len(cues) == 0 && (c.Text == "" || c.Text == "\n")
-		if at := start + c.Offset; recorded && at >= first && !leadingBlank {
-			cues = append(cues, placedCue{segment: start, at: at, text: c.Text})
+		at := start + c.Offset
+		if !recorded || at < first || leadingBlank {
+			return
 		}
+		for _, fix := range c.Corrections {
+			if i, ok := correctable[fix.ID]; ok {
+				cues[i].text = cmp.Or(fix.Text, noText)
+			}
+		}
+		if c.Embedded {
+			correctable[c.ID] = len(cues)
+		}
+		cues = append(cues, placedCue{segment: start, at: at, text: c.Text})
 	})
 	return cues, err
 }

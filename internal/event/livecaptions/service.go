@@ -51,6 +51,27 @@ type cue struct {
 	Language string        `json:"l"`
 	Text     string        `json:"t"`
 	Embedded bool          `json:"v,omitempty"` // it came from the video
+	// Corrections change earlier cues. A cue that only corrects has noText.
+	Corrections []correction `json:"c,omitempty"`
+}
+
+// noText adds nothing. Unlike empty text, it does not make a reader that ignores corrections clear its
+// screen.
+const noText = " "
+
+// correction replaces the text of an earlier cue. Empty text removes it.
+type correction struct {
+	ID   string `json:"id"`
+	Text string `json:"text"`
+}
+
+// textSize returns the bytes of a text and its corrections.
+func textSize(text string, corrections []correction) int {
+	size := len(text)
+	for _, c := range corrections {
+		size += len(c.ID) + len(c.Text)
+	}
+	return size
 }
 
 // entry is a cue with the circumstances in which the ingest node accepted it.
@@ -100,6 +121,7 @@ type Service struct {
 	journals journals
 	outbox   outbox
 	links    atomic.Pointer[linkCache]
+	losses   atomic.Pointer[[]Loss]
 	wake     chan struct{} // the outbox has grown
 	saveNow  chan struct{}
 

@@ -82,6 +82,9 @@ func encodeTrack(cues []placedCue, duration time.Duration) (body []byte, omitted
 func group(cues []placedCue, duration, shortest time.Duration) (blocks []block) {
 	var previous time.Duration
 	for _, c := range cues {
+		if c.text == noText {
+			continue
+		}
 		at := max(min(c.at, duration-minDisplay), previous)
 		end := min(at+max(holdTime, time.Duration(utf8.RuneCountInString(c.text))*timePerCharacter), duration)
 		paused := at-previous > maxPause

@@ -1,8 +1,12 @@
 // Package cea608 extracts the text of channel CC1 from CEA-608 closed captions. It ignores colors,
-// styles and the position on the screen.
+// styles and the position on the screen, and reports when the source corrects earlier text.
 package cea608
 
-import "strings"
+import (
+	"slices"
+	"time"
+	"unicode"
+)
 
 // The character sets, from codes 0x20, 0x1130, 0x1220 and 0x1320.
 var (
@@ -14,38 +18,60 @@ var (
 // preambleRows maps the four row bits of a preamble address code to a row.
 var preambleRows = [16]int{10, 10, 0, 1, 2, 3, 11, 12, 13, 14, 4, 5, 6, 7, 8, 9}
 
-// maxRowLength is twice the width of the screen, because encoders overrun it.
-const maxRowLength = 64
+const (
+	screenWidth = 32
+	// maxRowLength is twice the width of the screen, because encoders overrun it.
+	maxRowLength = 2 * screenWidth
+	// maxPaintedRows is how many rows a caption may have.
+	maxPaintedRows = 4
+)
+
+const (
+	// wordTimeout is the pause after which a word, or a screen that is painted again, is finished.
+	wordTimeout = time.Second
+	// codeTimeout is how long a space or an erasure waits for a code that changes its meaning.
+	codeTimeout = 250 * time.Millisecond
+	// finalAfter is how long a screen must stay for its text to count as final. Speech recognition
+	// corrects itself sooner, whereas prepared captions and lyrics stay for seconds.
+	finalAfter = 4 * time.Second
+)
 
 type mode uint8
 
 const (
-	unknown mode = iota // before the first command, or during the text service
-	popOn               // a caption is composed off the screen and then shown whole
-	direct              // roll-up and paint-on: characters appear as they arrive
+	popOn   mode = iota // a caption is composed off the screen and then shown whole
+	rollUp              // characters appear on the last row as they arrive
+	paintOn             // characters appear on any row as they arrive
 )
 
 // Decoder decodes the byte pairs of field 1. The zero value is ready to use.
 type Decoder struct {
 	mode         mode
+	captioning   bool // false before the first command, and during the text service
 	otherChannel bool
 	lastControl  [2]byte
-	rows         [15][]rune // of the pop-on caption that is being composed
+	rows         [15][]rune // the pop-on caption that is being composed, or else the screen
 	row          int
-	word         []rune   // the unfinished word in direct mode
-	shown        []string // the rows of the pop-on caption on the screen
-	// spaced is set if a space follows word. An extended character may still replace the space.
-	spaced    bool
-	growing   bool // the caption on the screen continues the one before it
+	// repainted has a bit for each row on the screen that the source has begun to write again.
+	repainted uint16
+	// spaced is set if a space has ended a word. An extended character may still replace the space.
+	spaced bool
+	// erased is set if the screen has just been erased. A caption that follows at once replaces the
+	// last one, without a blank screen in between.
+	erased    bool
 	justShown bool // the current frame has shown a caption
-	out       []string
+
+	now, shownAt, erasedAt time.Duration
+	text                   transcript
 }
 
-// Decode consumes one frame's pairs, in presentation order, and returns the text that has appeared:
-// whole pop-on captions, or single words in the other modes. An empty string means that the screen
-// was cleared.
-func (d *Decoder) Decode(pairs []byte) []string {
-	d.out, d.justShown = nil, false
+// Decode consumes the pairs of the frame with the given time, in presentation order. It returns the
+// text that has appeared: whole pop-on captions, or single words in the other modes.
+func (d *Decoder) Decode(pairs []byte, at time.Duration) []Piece {
+	d.now, d.justShown = at, false
+	if at-d.erasedAt > codeTimeout {
+		d.finishErasing()
+	}
 	for ; len(pairs) >= 2; pairs = pairs[2:] {
 		a, b := pairs[0]&0x7f, pairs[1]&0x7f
 		previous := d.lastControl
@@ -65,19 +91,23 @@ func (d *Decoder) Decode(pairs []byte) []string {
 			}
 		}
 	}
-	return d.out
+	return d.text.take()
 }
 
-// Flush returns the unfinished word, if any. Call it when the data pauses.
-func (d *Decoder) Flush() []string {
-	d.out, d.lastControl = nil, [2]byte{}
-	d.endWord()
-	return d.out
+// Pause returns the text that counts as finished if no data has followed the last frame for so long.
+func (d *Decoder) Pause(length time.Duration) []Piece {
+	if length > wordTimeout {
+		d.lastControl = [2]byte{}
+		d.finishText()
+	}
+	if length > codeTimeout {
+		if d.spaced {
+			d.endWord()
+		}
+		d.finishErasing()
+	}
+	return d.text.take()
 }
-
-// AfterSpace reports whether the unfinished word is complete, unless the next code replaces the space
-// that follows it.
-func (d *Decoder) AfterSpace() bool { return d.spaced }
 
 func (d *Decoder) control(a, b byte) {
 	isExtended := (a == 0x12 || a == 0x13) && b < 0x40
@@ -86,9 +116,8 @@ func (d *Decoder) control(a, b byte) {
 	}
 	switch {
 	case b >= 0x40:
-		d.row = preambleRows[a&7<<1|b>>5&1]
-		d.endWord()
-		d.write(' ')
+		isIndented := b&0x10 != 0 && b&0x0e != 0
+		d.moveTo(preambleRows[a&7<<1|b>>5&1], isIndented)
 	case a == 0x11 && b >= 0x30:
 		d.write(special[b-0x30])
 	case a == 0x11, a == 0x17 && b <= 0x23: // a change of style or a tab
@@ -104,88 +133,158 @@ func (d *Decoder) control(a, b byte) {
 func (d *Decoder) command(code byte) {
 	switch code {
 	case 0x20: // resume caption loading
-		d.endWord()
-		d.mode = popOn
+		d.setMode(popOn)
 	case 0x21:
 		d.backspace()
-	case 0x25, 0x26, 0x27, 0x29: // roll-up, resume direct captioning
-		d.mode, d.shown = direct, nil
+	case 0x25, 0x26, 0x27:
+		d.setMode(rollUp)
+	case 0x29: // resume direct captioning
+		d.setMode(paintOn)
 	case 0x2a, 0x2b: // text service
-		d.mode = unknown
+		d.captioning = false
 	case 0x2c: // erase displayed memory
-		d.endWord()
-		d.out, d.shown = append(d.out, ""), nil
+		d.finishText()
+		d.erased, d.erasedAt = true, d.now
+		if d.mode != popOn {
+			clear(d.rows[:])
+		}
 	case 0x2d: // carriage return
-		d.endWord()
+		d.startRow()
 	case 0x2e: // erase non-displayed memory
-		clear(d.rows[:])
+		if d.mode == popOn {
+			clear(d.rows[:])
+		}
 	case 0x2f: // end of caption
-		d.endWord()
-		d.mode = popOn
+		d.setMode(popOn)
 		d.show()
+		clear(d.rows[:])
 	}
 }
 
-// cursor returns the text to which characters are added.
-func (d *Decoder) cursor() *[]rune {
-	if d.mode == popOn {
-		return &d.rows[d.row]
+func (d *Decoder) setMode(m mode) {
+	d.captioning = true
+	if m == d.mode {
+		return
 	}
-	return &d.word
+	d.finishText()
+	d.text.commit()
+	clear(d.rows[:])
+	d.mode = m
+}
+
+// moveTo moves the cursor. At the start of a row on the screen, it begins to replace that row.
+func (d *Decoder) moveTo(row int, isIndented bool) {
+	if !d.captioning {
+		return
+	}
+	if d.mode == rollUp {
+		row = d.row // the text moves with the cursor
+	}
+	d.endWord()
+	if d.mode != popOn && !isIndented && hasText(d.rows[row]) {
+		if d.repainted&(1<<row) != 0 {
+			d.finishText()
+		}
+		d.repainted |= 1 << row
+		d.rows[row] = nil
+	}
+	if d.mode == paintOn && !hasText(d.rows[row]) && len(d.screen()) >= maxPaintedRows {
+		d.startRow()
+	}
+	d.row = row
+	d.write(' ')
 }
 
 func (d *Decoder) write(r rune) {
+	if !d.captioning {
+		return
+	}
 	if d.spaced {
 		d.endWord()
 	}
-	if text := d.cursor(); d.mode == direct && r == ' ' {
+	switch {
+	case d.mode == popOn:
+	case r == ' ':
 		d.spaced = true
-	} else if d.mode != unknown && len(*text) < maxRowLength {
-		*text = append(*text, r)
+	case d.erased && d.mode == paintOn:
+		d.erased = false
+		d.repainted |= 1 << d.row
+	default:
+		d.finishErasing()
+	}
+	if len(d.rows[d.row]) < maxRowLength {
+		d.rows[d.row] = append(d.rows[d.row], r)
 	}
 }
 
 func (d *Decoder) backspace() {
-	if d.spaced {
-		d.spaced = false
-	} else if text := d.cursor(); d.mode != unknown && len(*text) > 0 {
-		*text = (*text)[:len(*text)-1]
-	}
-}
-
-func (d *Decoder) endWord() {
 	d.spaced = false
-	if len(d.word) > 0 {
-		d.out, d.word = append(d.out, string(d.word)), nil
+	if row := d.rows[d.row]; d.captioning && len(row) > 0 {
+		d.rows[d.row] = row[:len(row)-1]
 	}
 }
 
-// show outputs the composed caption. A source may imitate roll-up by repeating the last rows with
-// more words, and then only those words are output.
-func (d *Decoder) show() {
-	var rows []string
-	for _, row := range d.rows {
-		if words := strings.Fields(string(row)); len(words) > 0 {
-			rows = append(rows, strings.Join(words, " "))
-		}
-	}
-	clear(d.rows[:])
-	if len(rows) == 0 && d.justShown {
-		return // OBS can put another code between the two copies of "end of caption"
-	}
-	previous := d.shown
-	d.shown, d.justShown = rows, true
-	text := strings.Join(rows, " ")
-	if text == strings.Join(previous, " ") {
+// endWord outputs the changes on the screen, unless the source is in the middle of repainting it.
+func (d *Decoder) endWord() {
+	wasSpaced := d.spaced
+	d.spaced = false
+	if d.mode == popOn || d.erased {
 		return
 	}
-	added, continues := addedText(previous, text, d.growing)
-	d.growing = continues
-	if !continues {
-		d.out = append(d.out, "")
-		added = strings.Join(rows, "\n")
+	if d.repainted == 0 {
+		d.text.edit(d.screen())
 	}
-	if added != "" {
-		d.out = append(d.out, added)
+	if wasSpaced && len(d.rows[d.row]) > screenWidth*3/2 { // the source sends no carriage returns
+		d.startRow()
 	}
+}
+
+// finishText outputs all changes on the screen.
+func (d *Decoder) finishText() {
+	if d.repainted != 0 {
+		d.repainted = 0
+		d.show()
+	}
+	d.spaced = false
+	d.endWord()
+}
+
+// startRow makes the text on the screen final, except in pop-on mode.
+func (d *Decoder) startRow() {
+	if d.mode != popOn {
+		d.finishText()
+		d.text.commit()
+		clear(d.rows[:])
+	}
+}
+
+func (d *Decoder) finishErasing() {
+	if d.erased {
+		d.erased = false
+		d.text.clear()
+	}
+}
+
+// show outputs a screen that replaces the last one.
+func (d *Decoder) show() {
+	screen := d.screen()
+	if len(screen) == 0 && d.justShown {
+		return // OBS can put another code between the two copies of "end of caption"
+	}
+	d.text.show(screen, d.now-d.shownAt >= finalAfter, d.erased)
+	d.shownAt, d.justShown, d.erased = d.now, true, false
+}
+
+// screen returns the rows that have text.
+func (d *Decoder) screen() (rows []string) {
+	for _, row := range d.rows {
+		if hasText(row) {
+			rows = append(rows, string(row))
+		}
+	}
+	return rows
+}
+
+func hasText(row []rune) bool {
+	return slices.ContainsFunc(row, func(r rune) bool { return !unicode.IsSpace(r) })
 }

@@ -3,83 +3,172 @@ package cea608
 import (
 	"slices"
 	"strings"
-	"unicode"
 )
 
-// These limits are in words.
+// Speech recognition resends the screen with more words, corrects some that it has sent, and scrolls
+// by rows or by words. Separate captions can also begin alike, and a speaker can repeat words. Nothing
+// in CEA-608 tells these apart, so this file decides by how much two screens have in common.
+
+// These are levels of similarity.
 const (
-	maxCompared   = 48 // more than the four rows that a caption may have
-	maxCorrection = 3  // replaced or inserted in one place
-	anchorLength  = 3  // must match after a correction
-	longMatch     = 5  // unlikely to be shared by two separate captions
+	roughlyAlike = 0.5
+	mostlyAlike  = 0.7
+	nearlySame   = 0.8
 )
 
-// addedText reports whether text continues the rows on the screen, and returns its new part. Speech
-// recognition resends the screen with more words, and corrects some that it has sent. Separate
-// captions can also begin alike, so they need more in common unless the screen was already growing.
-func addedText(rows []string, text string, growing bool) (added string, continues bool) {
-	for i := range rows {
-		if added, ok := strings.CutPrefix(text, strings.Join(rows[i:], " ")+" "); ok {
-			return added, true
+// findStart reports whether a screen continues the text, and returns the index of its first word.
+func (t *transcript) findStart(next []word, wasFinal bool) (start int, ok bool) {
+	if len(next) == 0 || t.screen == len(t.words) {
+		return 0, false
+	}
+	if start, ok := t.findUnchanged(next); ok {
+		return start, true
+	}
+	a := newAlignment(t.words, next)
+	for _, start := range []int{t.bestStart(a), t.screen} {
+		r := revision{
+			old:      t.words[start:],
+			next:     next,
+			alike:    similarity(t.words[start:], next),
+			scrolled: start != t.screen,
+			isFull:   t.words[start].startsRow && countRows(next) >= max(2, countRows(t.words[t.screen:])),
+			wasFinal: wasFinal,
+		}
+		r.words, r.letters = a.overlap(start)
+		if r.isLikely() || t.growth > 0 && r.isLikelyFromRecognizer() {
+			return start, true
 		}
 	}
-	screen := strings.Join(rows, " ")
-	endsSentence := strings.TrimRight(screen, ".!?♪") != screen
-	old, next := plainWords(screen), plainWords(text)
-	for scrolled := max(0, len(old)-maxCompared); scrolled < len(old); scrolled++ {
-		kept := old[scrolled:]
-		matched, end := align(kept, next)
-		needed := longMatch
-		switch {
-		case growing && scrolled == 0:
-			needed = 2
-		case growing, scrolled == 0 && !endsSentence && len(next) > len(kept):
-			needed = anchorLength
-		case endsSentence && len(next) <= len(kept):
+	return 0, false
+}
+
+// findUnchanged looks for a screen that adds words to the last one, or to its last rows. It scrolls as
+// little as possible, so that repeated words stay.
+func (t *transcript) findUnchanged(next []word) (start int, ok bool) {
+	isFull := countRows(next) >= countRows(t.words[t.screen:])
+	for start := t.screen; start < len(t.words); start++ {
+		kept := t.words[start:]
+		if !kept[0].startsRow || len(kept) >= len(next) || !slices.EqualFunc(kept, next[:len(kept)], sameText) {
 			continue
 		}
-		if matched >= needed && 2*matched >= len(kept) {
-			return strings.Join(strings.Fields(text)[end:], " "), true
+		keepsRow := countRows(next[:len(kept)+1]) > 1
+		if start == t.screen || isFull && keepsRow {
+			return start, true
 		}
 	}
-	return "", false
+	return 0, false
 }
 
-// plainWords returns the words of a text without capitals and punctuation, which recognizers add late.
-func plainWords(text string) []string {
-	words := strings.Fields(strings.ToLower(text))
-	for i, word := range words {
-		words[i] = strings.TrimFunc(word, unicode.IsPunct)
-	}
-	return words
-}
-
-// align counts the words that next repeats from the start of old, and returns where they end in next.
-func align(old, next []string) (matched, end int) {
-	for len(old) > 0 && end < len(next) {
-		if old[0] != next[end] {
-			removed, inserted, ok := findAnchor(old, next[end:])
-			if !ok || matched == 0 && len(old)-removed < longMatch {
-				break
-			}
-			old = old[removed:]
-			end += inserted
-		}
-		old = old[1:]
-		end++
-		matched++
-	}
-	return matched, end
-}
-
-// findAnchor returns the positions at which two texts agree again after a correction.
-func findAnchor(old, next []string) (i, j int, ok bool) {
-	for i := range min(maxCorrection, len(old)-anchorLength) + 1 {
-		for j := range min(maxCorrection, len(next)-anchorLength) + 1 {
-			if slices.Equal(old[i:i+anchorLength], next[j:j+anchorLength]) {
-				return i, j, true
-			}
+func countRows(words []word) (n int) {
+	for _, w := range words {
+		if w.startsRow {
+			n++
 		}
 	}
-	return 0, 0, false
+	return n
+}
+
+// bestStart returns the index at which the new screen fits best. It may be before the last screen,
+// which scrolls back when a correction shortens the text.
+func (t *transcript) bestStart(a alignment) int {
+	best, first := t.screen, 0
+	if beginAlike(t.words[t.screen:], a.next) {
+		first = t.screen // an earlier match would be a repetition
+	}
+	for i := first; i < len(t.words); i++ {
+		if a.score(i, 0) > a.score(best, 0) {
+			best = i
+		}
+	}
+	if t.words[best].plain == a.next[0].plain {
+		return best
+	}
+	// The first word is a correction, perhaps of several words at the start of a row.
+	for i := best; i >= max(best-2, 0); i-- {
+		if t.words[i].startsRow {
+			return i
+		}
+	}
+	return best
+}
+
+// revision is the guess that a screen is a later version of the last words.
+type revision struct {
+	old, next      []word
+	words, letters int     // that have stayed
+	alike          float64 // see similarity
+	scrolled       bool
+	isFull         bool // the new screen begins with an old row, and has no fewer rows than the last one
+	wasFinal       bool // the last screen stayed for long
+}
+
+func (r *revision) grew() bool { return len(r.next) > len(r.old) }
+
+// isLong reports whether the screens share more than two separate captions are likely to.
+func (r *revision) isLong() bool { return r.words >= 5 || r.letters >= 20 }
+
+// isLate reports whether the revision would change text that is final.
+func (r *revision) isLate() bool { return r.wasFinal && (r.alike < 1 || !r.grew()) }
+
+// isLikelyFromRecognizer judges a screen from a source whose screens have been growing. Such a source
+// begins a new sentence with a few words.
+func (r *revision) isLikelyFromRecognizer() bool {
+	keepsHalf := 2*r.words >= len(r.old)
+	switch {
+	case r.isLong() && (keepsHalf || r.alike > roughlyAlike):
+		return true
+	case r.isLate():
+		return false
+	case r.scrolled:
+		isEnough := r.isFull || r.grew() && (r.words >= 3 || r.letters >= 10)
+		return isEnough && (keepsHalf || r.alike > mostlyAlike)
+	case endsSentence(r.old):
+		return r.alike > mostlyAlike && (r.grew() || endsSentence(r.next))
+	case len(r.next) >= 4 && beginAlike(r.old, r.next):
+		return true
+	case len(r.next) < len(r.old):
+		return r.alike > mostlyAlike
+	}
+	return r.alike > roughlyAlike || keepsHalf && r.grew()
+}
+
+// isLikely judges a screen from a source that may send prepared captions.
+func (r *revision) isLikely() bool {
+	switch {
+	case r.isLate():
+		return false
+	case r.scrolled:
+		return r.isLong() && r.alike > mostlyAlike && (r.grew() || !endsSentence(r.old))
+	case r.changesNumber():
+		return false
+	case len(r.old) == 1:
+		return !endsSentence(r.old) && r.grew() && r.alike > roughlyAlike && strings.HasPrefix(r.next[0].plain, r.old[0].plain)
+	case r.grew():
+		return r.alike >= nearlySame
+	}
+	return r.alike >= nearlySame && !endsSentence(r.old) && r.onlyRespells()
+}
+
+func beginAlike(a, b []word) bool {
+	return len(a) > 1 && len(b) > 1 && a[0].plain == b[0].plain && a[1].plain == b[1].plain
+}
+
+func endsSentence(words []word) bool {
+	last := words[len(words)-1].text
+	return strings.TrimRight(last, ".!?♪") != last
+}
+
+// changesNumber reports whether a number is gone, as in "Hymn 12" and "Hymn 13".
+func (r *revision) changesNumber() bool {
+	return slices.ContainsFunc(r.old, func(old word) bool {
+		isKept := func(w word) bool { return w.plain == old.plain }
+		return strings.ContainsAny(old.plain, "0123456789") && !slices.ContainsFunc(r.next, isKept)
+	})
+}
+
+// onlyRespells reports whether each word resembles the one in its place.
+func (r *revision) onlyRespells() bool {
+	return slices.EqualFunc(r.old, r.next, func(old, next word) bool {
+		return old.plain == next.plain || similarity([]word{old}, []word{next}) > roughlyAlike
+	})
 }

@@ -33,6 +33,8 @@ function pageOf(p: Problem): string | undefined {
     quota_exceeded: studio,
     recording_failed: studio,
     replay_incomplete: studio,
+    captions_dropped: studio,
+    captions_waiting: "/my/videos",
     change_dropped: "/studio",
     queue_filling: "/admin/nodes",
     node_rejected: "/setup#join",

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Rows } from "./rows.ts";
+import { type Line, Rows } from "./rows.ts";
 
 function screen(...lines: [at: number, text: string][]): (now: number) => string {
   const rows = new Rows();
@@ -21,4 +21,17 @@ test("rows roll up, but not before they can be read", () => {
 test("empty text clears the screen", () => {
   const at = screen([0, "one"], [1000, ""], [2000, "two"]);
   assert.deepEqual([500, 1500, 2000].map(at), ["one", "", "two"]);
+});
+
+test("corrections replace and remove earlier words", () => {
+  const rows = new Rows();
+  const add = (id: string, text: string, corrections: Line["corrections"] = []) => {
+    rows.add({ id, at: 0, text, corrections, language: "en" });
+    return rows.text(() => 0);
+  };
+  add("1", "good mourning");
+  assert.equal(add("2", "morning uh", [{ id: "1", text: "good" }]), "good morning uh");
+  assert.equal(add("3", " ", [{ id: "2", text: "morning" }]), "good morning");
+  assert.equal(add("4", "evening", [{ id: "2", text: "" }]), "good evening");
+  assert.equal(add("5", "all", [{ id: "unknown", text: "x" }]), "good evening all");
 });

@@ -9,10 +9,17 @@ export interface Line {
   text: string;
   /** Set if the text came with the video, and is thus already in step with it. */
   embedded?: boolean;
+  /** New texts for earlier lines. Empty text removes the line. */
+  corrections?: { id: string; text: string }[];
 }
+
+/** The text of a line that adds nothing, and only corrects others. */
+const noText = " ";
 
 const rowLength = 42;
 const maxRows = 4;
+/** The server corrects nothing that is further back. */
+const correctableRows = 100;
 // Times are in ms.
 const holdTime = 5000;
 const timePerCharacter = 80;
@@ -35,6 +42,8 @@ export class Rows {
   private rows: Line[][] = [];
 
   add(line: Line): void {
+    for (const { id, text } of line.corrections ?? []) this.correct(id, text);
+    if (line.text === noText) return;
     const row = this.rows.at(-1);
     const last = row?.at(-1);
     const continues = last?.text && line.text && !last.text.endsWith("\n") && line.at - last.at < holdTime;
@@ -42,6 +51,19 @@ export class Rows {
       row.push(line);
     else this.rows.push([line]);
     if (this.rows.length > 20_000) this.rows = this.rows.slice(10_000);
+  }
+
+  private correct(id: string, text: string): void {
+    for (let i = this.rows.length - 1; i >= Math.max(0, this.rows.length - correctableRows); i--) {
+      const row = this.rows[i] ?? [];
+      const index = row.findIndex((line) => line.id === id);
+      const line = row[index];
+      if (!line) continue;
+      if (text) row[index] = { ...line, text };
+      else row.splice(index, 1);
+      if (row.length === 0) this.rows.splice(i, 1);
+      return;
+    }
   }
 
   /** Returns the text to show. ageOf tells how long ago a line became due, and is negative until then. */

@@ -47,11 +47,11 @@ async function deliver(text: string, deadline: number): Promise<void> {
     if (state === "offline") await new Promise((resolve) => setTimeout(resolve, retryDelay));
   }
   if (state === "live" || state === "rehearsal") {
-    sent.add([text]);
+    sent.add([{ text }]);
   } else if (text.trim()) {
     const notice = el("p", { class: "outcome bad" });
     say(notice, "captioner.lost", { text: text.trim() });
-    sent.add(["\n"]);
+    sent.add([{ text: "\n" }]);
     find("#sent").append(notice);
     sent.scrollToEnd();
   }

@@ -96,7 +96,7 @@ function receive(received: Line[]): void {
 }
 
 function append(added: Line[]): void {
-  transcript.add(added.filter((line) => line.language === log.lang).map((line) => line.text));
+  transcript.add(added.filter((line) => line.language === log.lang));
 }
 
 function statusKey(): Key | undefined {

@@ -8,6 +8,8 @@ const streamKinds = [
   "recording_stopped",
   "recording_failed",
   "replay_incomplete",
+  "captions_dropped",
+  "captions_waiting",
   "quota_exceeded",
   "source_missing",
   "clock_unconfirmed",

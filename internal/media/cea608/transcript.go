@@ -1,0 +1,158 @@
+package cea608
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// maxHistory is how many words before the screen can still be corrected.
+const maxHistory = 32
+
+// Piece is text that follows the earlier pieces. Without text and corrections, it clears the screen.
+type Piece struct {
+	ID          int // unique within a Decoder
+	Text        string
+	Corrections []Correction
+}
+
+// Correction replaces the text of an earlier Piece. Empty text removes it.
+type Correction struct {
+	ID   int
+	Text string
+}
+
+type word struct {
+	text string
+	// plain has no capitals and punctuation, which speech recognition adds late.
+	plain     string
+	startsRow bool
+	piece     int
+}
+
+func wordsOf(rows []string) (all []word) {
+	for _, row := range rows {
+		for i, text := range strings.Fields(row) {
+			plain := strings.TrimFunc(strings.ToLower(text), unicode.IsPunct)
+			all = append(all, word{text: text, plain: plain, startsRow: i == 0})
+		}
+	}
+	return all
+}
+
+func sameText(a, b word) bool { return a.text == b.text }
+
+// transcript turns screens into pieces of text, so that each word that was said appears once.
+type transcript struct {
+	words  []word // those that can still be corrected
+	screen int    // index of the first word on the screen
+	// continued is set if the screen continues the one before it.
+	continued bool
+	// growth rises with each screen that continues the one before, and falls with each that does not.
+	// It is positive for speech recognition.
+	growth int
+	lastID int
+	out    []Piece
+}
+
+func (t *transcript) take() []Piece {
+	out := t.out
+	t.out = nil
+	return out
+}
+
+// commit makes all text final.
+func (t *transcript) commit() { t.words, t.screen, t.continued = nil, 0, false }
+
+func (t *transcript) clear() {
+	t.commit()
+	t.lastID++
+	t.out = append(t.out, Piece{ID: t.lastID})
+}
+
+// edit accepts a screen that the source has changed in place.
+func (t *transcript) edit(rows []string) { t.replace(t.screen, wordsOf(rows)) }
+
+// show accepts a screen that is either a new caption or a later version of the text. The last screen
+// may have stayed long enough to be final, and may have been erased just before.
+func (t *transcript) show(rows []string, wasFinal, wasErased bool) {
+	const maxGrowth = 3
+	next := wordsOf(rows)
+	if slices.EqualFunc(t.words[t.screen:], next, sameText) {
+		saidAgain := len(next) > 0 && !t.continued && (wasFinal || wasErased)
+		if !saidAgain {
+			return
+		}
+	} else if start, ok := t.findStart(next, wasFinal); ok {
+		t.replace(start, next)
+		t.continued, t.growth = true, min(t.growth+1, maxGrowth)
+		return
+	}
+	t.growth = max(t.growth-1, 0)
+	t.clear()
+	t.replace(0, next)
+}
+
+// replace puts a screen in the place of the words from start on. Corrected words stay in their pieces,
+// and so keep their times. The words after the last one that has stayed become a new piece.
+func (t *transcript) replace(start int, next []word) {
+	old := t.words
+	sources := newAlignment(old[start:], next).sources(0)
+	for i := range next {
+		next[i].piece = t.lastID + 1
+		if i < len(sources) {
+			next[i].piece = old[start+sources[i]].piece
+		}
+	}
+	t.words, t.screen = slices.Concat(old[:start], next), start
+	p := Piece{ID: t.lastID + 1, Text: join(next[len(sources):], len(old) == 0)}
+	for i, w := range old {
+		if i > 0 && old[i-1].piece == w.piece {
+			continue
+		}
+		if now := inPiece(t.words, w.piece); !slices.EqualFunc(inPiece(old, w.piece), now, sameText) {
+			p.Corrections = append(p.Corrections, Correction{ID: w.piece, Text: join(now, false)})
+		}
+	}
+	if p.Text != "" || p.Corrections != nil {
+		t.lastID++
+		t.out = append(t.out, p)
+	}
+	t.forgetOldPieces()
+}
+
+func (t *transcript) forgetOldPieces() {
+	for len(t.words) > 0 {
+		n := len(inPiece(t.words, t.words[0].piece))
+		if t.screen-n < maxHistory {
+			return
+		}
+		t.words, t.screen = t.words[n:], t.screen-n
+	}
+}
+
+// inPiece returns the words of a piece, which are consecutive.
+func inPiece(words []word, id int) []word {
+	start := 0
+	for start < len(words) && words[start].piece != id {
+		start++
+	}
+	end := start
+	for end < len(words) && words[end].piece == id {
+		end++
+	}
+	return words[start:end]
+}
+
+func join(words []word, keepRows bool) string {
+	var text strings.Builder
+	for i, w := range words {
+		if i > 0 && keepRows && w.startsRow {
+			text.WriteByte('\n')
+		} else if i > 0 {
+			text.WriteByte(' ')
+		}
+		text.WriteString(w.text)
+	}
+	return text.String()
+}
