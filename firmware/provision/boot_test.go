@@ -210,10 +210,9 @@ func TestNodeConfigFromCard(t *testing.T) {
 	b.write(path, "\ufeffhttps:\u00a0“:443”\r\n")
 	b.ok(os.Link(b.path(path), b.path("/clusters"))) // shows what remains on the card after the unlink
 	b.boot()
-	if got := b.read(configFile); got != "https: \":443\"\n" || strings.Trim(b.read("/clusters"), "\x00") != "" {
+	if got := b.read(configFile); got != "https: \":443\"\nhttp: \":80\"\n" || strings.Trim(b.read("/clusters"), "\x00") != "" {
 		t.Errorf("installed %q, and left %q", got, b.read("/clusters"))
 	}
-	b.wantFile(logPath, "does not set http")
 	b.wantMissing(path, errorsPath, stagedConfig)
 
 	b.write(path, b.read("/clusters")) // a power cut before the unlink

@@ -15,8 +15,6 @@ import (
 // base name as the file on the card, because that name appears in the error messages.
 const stagedConfig = runDir + "/shoal.yaml"
 
-var httpKeyPattern = regexp.MustCompile(`(?m)^["']?http["']?\s*:`)
-
 // configSecret matches a setting that may hold a secret, unless it is commented out.
 var configSecret = regexp.MustCompile(`(?im)^[^#\n]*(key|secret|pass|token|invitation)`)
 
@@ -42,15 +40,12 @@ func (s *System) importNodeConfig(ctx context.Context) error {
 	// Skip a blank file, which is left if the power fails between overwriting and removing the
 	// file.
 	if strings.TrimSpace(content) != "" {
-		if err := s.installNodeConfig(ctx, []byte(content), true); err != nil {
+		if err := s.replaceNodeConfig(ctx, []byte(content)); err != nil {
 			err = fmt.Errorf("%s was not applied: %w", name, err)
 			if configSecret.MatchString(content) {
 				return errors.Join(err, s.discardCardFile(name))
 			}
 			return err
-		}
-		if !httpKeyPattern.MatchString(content) {
-			s.logToCard(`%s does not set http, so Shoal listens on port 8080. Add http: ":80" for the usual address.`, name)
 		}
 		s.logToCard("Installed %s as the configuration and removed it from the card.", name)
 	}
@@ -61,17 +56,42 @@ func (s *System) importNodeConfig(ctx context.Context) error {
 	return nil
 }
 
-// installNodeConfig replaces the node's configuration file, optionally after checking it.
-func (s *System) installNodeConfig(ctx context.Context, content []byte, shouldCheck bool) error {
-	if shouldCheck {
-		if _, err := s.writeFile(stagedConfig, content, 0o600); err != nil {
-			return err
-		}
-		defer os.Remove(s.path(stagedConfig))
-		if _, err := s.runWithTimeout(ctx, "shoal", "config", "check", "--config", s.path(stagedConfig)); err != nil {
-			return err
-		}
+// replaceNodeConfig installs a configuration if the node accepts it. The site keeps its port and its
+// protocols, unless the configuration sets them.
+func (s *System) replaceNodeConfig(ctx context.Context, content []byte) error {
+	// The first check names the lines of the user's own file.
+	if err := s.checkNodeConfig(ctx, content); err != nil {
+		return err
 	}
+	image, err := os.ReadFile(s.path(defaultConfigFile))
+	if err != nil {
+		return err
+	}
+	current, err := os.ReadFile(s.path(configFile))
+	if err != nil {
+		current = image
+	}
+	content, err = keepListeners(content, current, image)
+	if err != nil {
+		return err
+	}
+	if err := s.checkNodeConfig(ctx, content); err != nil {
+		return fmt.Errorf("with the board's port and protocols added: %w", err)
+	}
+	return s.installNodeConfig(ctx, content)
+}
+
+func (s *System) checkNodeConfig(ctx context.Context, content []byte) error {
+	if _, err := s.writeFile(stagedConfig, content, 0o600); err != nil {
+		return err
+	}
+	defer os.Remove(s.path(stagedConfig))
+	_, err := s.runWithTimeout(ctx, "shoal", "config", "check", "--config", s.path(stagedConfig))
+	return err
+}
+
+// installNodeConfig replaces the node's configuration file.
+func (s *System) installNodeConfig(ctx context.Context, content []byte) error {
 	// The group is set before the rename, so that the node can read the file after any power cut.
 	const tempPath = configFile + ".new"
 	if _, err := s.writeFile(tempPath, content, 0o640); err != nil {

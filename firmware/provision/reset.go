@@ -32,7 +32,7 @@ func (s *System) factoryReset(ctx context.Context, st state) error {
 	}
 	fresh, err := os.ReadFile(s.path(defaultConfigFile))
 	if err == nil {
-		err = s.installNodeConfig(ctx, fresh, false)
+		err = s.installNodeConfig(ctx, fresh)
 	}
 	if st.ResetDisk {
 		diskErr := s.resetDisk(ctx)

@@ -1,0 +1,80 @@
+package provision
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+const (
+	// installerComment marks a protocol that the browser may change. See internal/config/overlay.go.
+	installerComment = "# Admin can change this while it is "
+	// sampleHTTP is the address of the site in the sample configuration.
+	sampleHTTP = ":8080"
+)
+
+// keepListeners adds to a new configuration the site's port and the protocols of the current one,
+// where it does not set them. Their defaults are not the board's. The image's configuration names the
+// protocols.
+func keepListeners(next, current, image []byte) ([]byte, error) {
+	document, nextErr := parseConfig(next)
+	defaults, imageErr := parseConfig(image)
+	if err := errors.Join(nextErr, imageErr); err != nil {
+		return nil, err
+	}
+	old, err := parseConfig(current)
+	if err != nil {
+		old = defaults
+	}
+	// Whoever edits a copy of the sample has not chosen its other values.
+	isSampleCopy := 2*len(document.Content) > len(defaults.Content)
+	for pair := range slices.Chunk(defaults.Content, 2) {
+		key := pair[0].Value
+		isProtocol := strings.HasPrefix(pair[1].LineComment, installerComment)
+		address := valueOf(old, key)
+		if !isProtocol && key != "http" || address == nil || address.Value == "" {
+			continue
+		}
+		kept := yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: address.Value}
+		sampleValue := sampleHTTP
+		if isProtocol {
+			kept.LineComment, sampleValue = installerComment+address.Value, ""
+		}
+		switch value := valueOf(document, key); {
+		case value == nil:
+			document.Content = append(document.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: key}, &kept)
+		case value.Tag == "!!null", isSampleCopy && value.Value == sampleValue:
+			*value = kept
+		}
+	}
+	document.Style = 0 // a comment needs a line of its own
+	var text bytes.Buffer
+	encoder := yaml.NewEncoder(&text)
+	encoder.SetIndent(2)
+	err = errors.Join(encoder.Encode(document), encoder.Close())
+	return text.Bytes(), err
+}
+
+// parseConfig returns a configuration's mapping, which is empty if the text has only comments.
+func parseConfig(text []byte) (*yaml.Node, error) {
+	var document yaml.Node
+	if err := yaml.Unmarshal(text, &document); err != nil {
+		return nil, err
+	}
+	if len(document.Content) == 0 || document.Content[0].Kind != yaml.MappingNode {
+		return &yaml.Node{Kind: yaml.MappingNode}, nil
+	}
+	return document.Content[0], nil
+}
+
+func valueOf(mapping *yaml.Node, key string) *yaml.Node {
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		if pair[0].Value == key {
+			return pair[1]
+		}
+	}
+	return nil
+}
