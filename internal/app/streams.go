@@ -238,7 +238,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	n.offline.Broadcasts = n.lives
 	n.replicas.Running = n.lives.RecordingNodes
 	n.retention.TrackRunning(retention.RunningRecordings{
-		Catalog: n.catalog, Store: n.store, Talks: reg.Talks, KeepsAllReplays: replay.KeepsAll(n.settings, n.lives),
+		Catalog: n.catalog, Store: n.store, Talks: reg.Talks, Trims: n.trims, KeepsAllReplays: replay.KeepsAll(n.settings, n.lives),
 	})
 	n.closeBroadcasts = sync.OnceFunc(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)

@@ -11,6 +11,7 @@ import (
 	"shoal/internal/catalog/stations"
 	"shoal/internal/event/talks"
 	"shoal/internal/storage/blob"
+	"shoal/internal/storage/trim"
 )
 
 // continuousAfter is how long a broadcast must last to count as continuous, like a 24/7 camera.
@@ -31,6 +32,7 @@ type RunningRecordings struct {
 		Disk() blob.Disk
 	}
 	Talks *talks.Store
+	Trims *trim.Store
 	// KeepsAllReplays reports whether this node must pause a stream's recording instead of deleting
 	// its replays.
 	KeepsAllReplays func(ctx context.Context, stream string) (bool, error)
@@ -81,14 +83,18 @@ func (e *Enforcer) FreeDisk(ctx context.Context, now time.Time) error {
 	if e.running == nil || shortfall(e.running.Store.Disk()) == 0 {
 		return nil
 	}
-	deletable, err := e.diskCandidates(ctx, now)
+	sessions, err := e.diskCandidates(ctx, now)
+	if err != nil {
+		return err
+	}
+	deletable, err := e.withParts(ctx, sessions)
 	if err != nil {
 		return err
 	}
 	disk := e.running.Store.Disk()
 	reclaimable := disk.Free
 	for i := range deletable {
-		reclaimable += e.running.Store.Size(deletable[i].UUID)
+		reclaimable += e.running.Store.Size(deletable[i].session)
 	}
 	if reclaimable <= disk.Reserve {
 		return nil // other files fill the disk, so deleting replays would not resume recording
@@ -96,12 +102,12 @@ func (e *Enforcer) FreeDisk(ctx context.Context, now time.Time) error {
 	// Add up the deleted bytes instead of querying the disk again, because some file systems report
 	// freed space only after a delay.
 	for i, missingBytes := 0, shortfall(disk); i < len(deletable) && missingBytes > 0; i++ {
-		size := e.running.Store.Size(deletable[i].UUID)
+		size := e.running.Store.Size(deletable[i].session)
 		if size == 0 {
 			continue // this replay is stored only on other nodes
 		}
 		missingBytes -= size
-		if err := e.deleteReplay(ctx, deletable[i].Replay, "the disk was nearly full"); err != nil {
+		if err := e.deleteReplay(ctx, deletable[i].video, "the disk was nearly full"); err != nil {
 			return err
 		}
 	}

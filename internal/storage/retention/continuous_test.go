@@ -13,6 +13,7 @@ import (
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/talks"
 	"shoal/internal/storage/blob"
+	"shoal/internal/storage/trim"
 
 	"github.com/google/uuid"
 )
@@ -99,7 +100,7 @@ func TestFreeDisk(t *testing.T) {
 
 			k := New(c, stations.New(db, db), disk, upgraded(t), slog.New(slog.DiscardHandler))
 			keepsAll := func(context.Context, string) (bool, error) { return tt.keepAll, nil }
-			k.TrackRunning(RunningRecordings{Catalog: c, Store: disk, Talks: programs, KeepsAllReplays: keepsAll})
+			k.TrackRunning(RunningRecordings{Catalog: c, Store: disk, Talks: programs, Trims: trim.NewStore(db, db), KeepsAllReplays: keepsAll})
 			must(nil, k.FreeDisk(ctx, db.Now()))
 			for i, session := range sessions[:tt.replays] {
 				_, err := c.Recording(ctx, session)

@@ -18,6 +18,7 @@ import (
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/talks"
 	"shoal/internal/storage/blob"
+	"shoal/internal/storage/trim"
 	"shoal/internal/sys/clock"
 )
 
@@ -74,7 +75,7 @@ func TestFullDiskSparesEpisodes(t *testing.T) {
 
 			e := New(c, radio, disk, upgraded(t), slog.New(slog.DiscardHandler))
 			keepsAll := func(context.Context, string) (bool, error) { return false, nil }
-			e.TrackRunning(RunningRecordings{Catalog: c, Store: disk, Talks: talks.New(db, db), KeepsAllReplays: keepsAll})
+			e.TrackRunning(RunningRecordings{Catalog: c, Store: disk, Talks: talks.New(db, db), Trims: trim.NewStore(db, db), KeepsAllReplays: keepsAll})
 			must(nil, e.FreeDisk(ctx, db.Now()))
 			got := []byte(tt.recorded)
 			for i := range got {

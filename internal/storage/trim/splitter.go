@@ -98,12 +98,15 @@ func (s *Splitter) Run(ctx context.Context) error {
 // scan checks the local recordings that are new or have grown, and all parts of earlier splits,
 // including those on other nodes.
 func (s *Splitter) scan(ctx context.Context) {
-	local, err := s.Files.Sessions()
-	parts, partsErr := s.partSessions(ctx)
+	sessions, err := s.Files.Sessions()
+	parts, partsErr := s.Parts(ctx)
 	if err = errors.Join(err, partsErr); err != nil && ctx.Err() == nil {
 		s.Log.Warn("failed to list recordings", "error", err)
 	}
-	for _, session := range append(local, parts...) {
+	for _, part := range parts {
+		sessions = append(sessions, part.Session)
+	}
+	for _, session := range sessions {
 		seen, ok := s.checked[session]
 		switch {
 		case !ok && s.isPrivateTrack(ctx, session):

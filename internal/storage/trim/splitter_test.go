@@ -279,9 +279,12 @@ func TestSplitAgain(t *testing.T) {
 	for range 2 {
 		s.expect(n, "Video: 6s, Video (44.1 kHz): 2s", 2)
 	}
-	parts, err := n.partSessions(t.Context())
+	parts, err := n.Parts(t.Context())
 	s.check(err)
-	for session, want := range map[string]string{showSession: "[{2s 4s}]", parts[0]: "[{0s 4s} {6s 4s}]"} {
+	if len(parts) != 1 || parts[0].Origin != showSession || parts[0].Video == showVideo {
+		t.Fatalf("the parts are %+v", parts)
+	}
+	for session, want := range map[string]string{showSession: "[{2s 4s}]", parts[0].Session: "[{0s 4s} {6s 4s}]"} {
 		if trim, err := n.Get(t.Context(), session); err != nil || fmt.Sprint(trim.Gaps) != want {
 			t.Errorf("the gaps are %v (%v), want %s", trim.Gaps, err, want)
 		}

@@ -133,10 +133,22 @@ func (s *Store) FailedSplits() map[string]error {
 	return s.failedSplits
 }
 
-// partSessions returns the sessions of all parts that a Splitter has created.
-func (s *Store) partSessions(ctx context.Context) ([]string, error) {
-	return state.Get(ctx, s.reader, func(q state.Querier) ([]string, error) {
-		return state.List(ctx, q, "parts of replays", state.ScanColumn[string], `SELECT session FROM trim WHERE instr(section, '"origin":')`)
+// Part is a video that a split has created.
+type Part struct {
+	Video, Session string
+	Origin         string // the session of the replay that was split
+}
+
+// Parts returns the parts of all split replays.
+func (s *Store) Parts(ctx context.Context) ([]Part, error) {
+	scan := func(r state.Row) (p Part, err error) {
+		err = r.Scan(&p.Video, &p.Session, &p.Origin)
+		return p, err
+	}
+	return state.Get(ctx, s.reader, func(q state.Querier) ([]Part, error) {
+		return state.List(ctx, q, "videos of parts", scan, `SELECT v.uuid, t.session, t.section ->> 'origin'
+			FROM trim t CROSS JOIN recording r ON r.session = t.session CROSS JOIN video v ON v.id = r.video_id
+			WHERE instr(t.section, '"origin":') ORDER BY v.id`)
 	})
 }
 
