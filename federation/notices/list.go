@@ -84,7 +84,7 @@ const storedSQL = `SELECT n.id * 2, n.kind, n.at <= coalesce((SELECT at FROM not
 		coalesce(f.local, q.name, h.host, u.name, l.text, '')
 	FROM notice n
 	LEFT JOIN remark r ON n.kind IN (2, 11) AND r.id = n.ref AND r.state <> 2
-	LEFT JOIN video v ON v.id = CASE WHEN n.kind IN (6, 8, 101, 102, 103, 104, 105, 106) THEN n.ref ELSE (SELECT id FROM video WHERE uuid = r.video) END
+	LEFT JOIN video v ON v.id = CASE WHEN n.kind IN (6, 8, 101, 102, 103, 104, 105, 106, 107) THEN n.ref ELSE (SELECT id FROM video WHERE uuid = r.video) END
 	LEFT JOIN follow f ON n.kind IN (10, 13, 14) AND f.id = n.ref
 	LEFT JOIN moderation_report m ON n.kind IN (3, 15, 16) AND m.id = n.ref
 	LEFT JOIN moderation_request q ON n.kind = 20 AND q.id = n.ref

@@ -7,7 +7,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// Notification kinds for a stream's owner. PeerTube has no equivalent.
+// Notification kinds for the owner of a stream or video. PeerTube has no equivalent.
 const (
 	NoSource Kind = 101 // dead air: the stream has no source
 	Silence  Kind = 102 // dead air: its source sends silence
@@ -17,6 +17,8 @@ const (
 	LinksReplaced Kind = 104 // the secret links were replaced because a crew member lost access
 	PullUnlisted  Kind = 105 // a stream from another server became unlisted because the instance began to federate
 	Suspended     Kind = 106 // a restream target or a source was turned off because its author lost access
+
+	TrackLeftOut Kind = 107 // an uploaded file had more tracks than its video has
 )
 
 // streamInterval is the minimum time between two notifications of one kind about a stream. A Raft

@@ -74,7 +74,7 @@ func (c *call) notificationOf(n *notices.Notice) (reply shape.Notification, err 
 	}
 	switch n.Kind {
 	case notices.NewVideo, notices.NewLive, notices.Ready, notices.NoSource, notices.Silence, notices.RungDropped,
-		notices.LinksReplaced, notices.PullUnlisted, notices.Suspended:
+		notices.LinksReplaced, notices.PullUnlisted, notices.Suspended, notices.TrackLeftOut:
 		reply.Video = v
 	case notices.Failed:
 		reply.VideoImport = &shape.NoticedImport{ID: v.ID, Video: v, TargetURL: v.Name}

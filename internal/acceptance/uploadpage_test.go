@@ -15,7 +15,7 @@ import (
 )
 
 // TestUploadPage uploads a file in the browser, waits for processing, and plays it to the end
-// despite its long last frame.
+// despite its long last frame. The page reports that its second audio track is left out.
 func TestUploadPage(t *testing.T) {
 	parallelHeavy(t, 10*time.Second)
 	h := newSite(t, node.Options{})
@@ -35,9 +35,10 @@ func TestUploadPage(t *testing.T) {
 		files.items.add(new File([Uint8Array.from(atob(%q), (c) => c.charCodeAt(0))], "summer_fair.mp4"));
 		document.querySelector("#upload-file").files = files.files;
 		document.querySelector("#upload-file").dispatchEvent(new Event("change", { bubbles: true }));
-	})()`, base64.StdEncoding.EncodeToString(encodeFile(t, "fair.mp4", nil, short+sound+x264+"-t 12 -c:a aac"))))
+	})()`, base64.StdEncoding.EncodeToString(encodeFile(t, "fair.mp4", nil, short+sound+x264+"-map 0 -map 1 -map 1 -t 12 -c:a aac"))))
 	p.Click("#upload-form button[type=submit]")
 	p.Wait(2*time.Minute, `document.querySelector("#making-said").textContent === "The video is ready." && document.querySelector("#see").pathname.startsWith("/w/")`)
+	p.Wait(waitTimeout, `!document.querySelector("#making-track").hidden`)
 	keepScreenshot(t, "uploaded.png", p)
 	p.Click("#see")
 	p.Wait(waitTimeout, `document.querySelector("#player video")?.duration > 3 && document.title.startsWith("summer fair")`)

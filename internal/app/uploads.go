@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/cluster/agent"
+	"shoal/federation/notices"
 	"shoal/ingest/file"
 	"shoal/ingest/normalize"
 	"shoal/internal/media"
@@ -40,6 +41,9 @@ func (n *services) newUploads() (*uploads.Uploads, error) {
 		},
 		OnCover: n.gallery.SetDefault, OnTags: n.tracks.SetTags, OnLoudness: n.stations.SetLoudness,
 		OnSilence: n.tracks.SetSilence,
+		OnTrackLost: func(ctx context.Context, video string) error {
+			return n.notices().AboutStream(ctx, video, notices.TrackLeftOut)
+		},
 		OnReady: func(video string) {
 			n.replicas.Wake()
 			n.gallery.Want(video) // queues a thumbnail

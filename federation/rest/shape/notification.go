@@ -5,7 +5,7 @@ import "time"
 // Notification is one of the caller's notifications. Type determines which optional field is set.
 type Notification struct {
 	ID             int64                 `json:"id"`
-	Type           int64                 `json:"type" doc:"PeerTube notification type. Specific to Shoal are 100 (a new instance is awaiting approval), 101 (a stream has no source), 102 (a stream is silent), 103 (a transcoded rendition was dropped), 104 (a stream's secret links were replaced), 105 (a pulled stream became unlisted) and 106 (a former crew member's restream target or source was turned off)."`
+	Type           int64                 `json:"type" doc:"PeerTube notification type. Specific to Shoal are 100 (a new instance is awaiting approval), 101 (a stream has no source), 102 (a stream is silent), 103 (a transcoded rendition was dropped), 104 (a stream's secret links were replaced), 105 (a pulled stream became unlisted), 106 (a former crew member's restream target or source was turned off) and 107 (a track of an upload was left out)."`
 	Read           bool                  `json:"read"`
 	Video          *NoticedVideo         `json:"video,omitempty"`
 	VideoImport    *NoticedImport        `json:"videoImport,omitempty" doc:"An upload or replay that failed to process."`

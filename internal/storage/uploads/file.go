@@ -51,6 +51,8 @@ type Metadata struct {
 	// here because committing it to the catalog can take minutes, and a failure during that time
 	// must not repeat hours of conversion.
 	Film *catalog.Recording `json:",omitempty"`
+	// LostTrack is set if Film lacks one of the file's tracks.
+	LostTrack bool `json:",omitempty"`
 	// Failed is when processing failed, for a file that is kept for a retry.
 	Failed time.Time `json:",omitzero"`
 	// Of is set only for a replica. It is the ID of the node that owns the original file.

@@ -148,6 +148,21 @@ func (r *probeResult) defaultStream(kind string) (found *probedStream) {
 	return found
 }
 
+// losesTrack reports whether the file has audio, video or subtitles besides its default streams.
+func (r *probeResult) losesTrack() bool {
+	for i := range r.Streams {
+		t := &r.Streams[i]
+		switch {
+		case t.Kind == "subtitle":
+			return true
+		case t.Kind != "audio" && t.Kind != "video", t.Disposition.Attached != 0:
+		case t != r.defaultStream(t.Kind):
+			return true
+		}
+	}
+	return false
+}
+
 // duration returns the duration that the file declares, or 0.
 func (r *probeResult) duration() time.Duration {
 	seconds, err := strconv.ParseFloat(r.Format.Duration, 64)

@@ -87,3 +87,25 @@ func TestCopyOrTranscode(t *testing.T) {
 		}
 	}
 }
+
+func TestLosesTrack(t *testing.T) {
+	const (
+		video = `{"codec_type":"video","codec_name":"h264"}`
+		audio = `{"codec_type":"audio","codec_name":"aac"}`
+	)
+	for streams, want := range map[string]bool{
+		video + "," + audio:                    false,
+		video + "," + audio + "," + audio:      true,
+		video + "," + video:                    true,
+		video + `,{"codec_type":"audio"}`:      true, // an unknown codec
+		video + `,{"codec_type":"subtitle"}`:   true,
+		video + `,{"codec_type":"data"}`:       false, // such as a timecode
+		video + `,{"codec_type":"attachment"}`: false,
+		audio + `,{"codec_type":"video","codec_name":"png","disposition":{"attached_pic":1}}`: false,
+	} {
+		var r probeResult
+		if err := json.Unmarshal([]byte(`{"streams":[`+streams+`]}`), &r); err != nil || r.losesTrack() != want {
+			t.Errorf("%s: got %v, %v; want %v", streams, !want, err, want)
+		}
+	}
+}

@@ -229,6 +229,11 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 			return err
 		}
 	}
+	if meta.LostTrack && u.OnTrackLost != nil {
+		if err := u.OnTrackLost(ctx, video); err != nil && !errors.Is(err, state.ErrNotYet) {
+			return err
+		}
+	}
 	_, err = u.Catalog.FinishUpload(ctx, video, *meta.Film)
 	deleted := errors.Is(err, catalog.ErrNotFound) // deleted meanwhile
 	if deleted {
@@ -275,6 +280,7 @@ func (u *Uploads) probeOrConvert(ctx context.Context, f *file, l lane, meta *Met
 		return u.fail(ctx, f, meta, err)
 	}
 	meta.Film = new(lifecycle.CatalogEntry(meta.Video.Session, summary))
+	meta.LostTrack = f.probed.losesTrack()
 	u.mu.Lock()
 	f.Metadata = *meta
 	u.mu.Unlock()

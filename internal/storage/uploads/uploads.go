@@ -64,7 +64,7 @@ type Store interface {
 	Err() error
 }
 
-// Options configures Uploads. All fields but OnTags, OnLoudness and OnSilence are required.
+// Options configures Uploads. All fields but OnTags, OnLoudness, OnSilence and OnTrackLost are required.
 type Options struct {
 	Folder  string // created if necessary
 	Self    string // this node's ID
@@ -100,6 +100,8 @@ type Options struct {
 	OnLoudness func(ctx context.Context, video string, loudness, peak float64) error
 	// OnSilence is called after OnLoudness if the file has silence that can be left out.
 	OnSilence func(ctx context.Context, video string, silence tracks.Silence) error
+	// OnTrackLost is called before a video is published that lacks one of its file's tracks.
+	OnTrackLost func(ctx context.Context, video string) error
 	// OnReady is called when a video is ready to watch.
 	OnReady func(video string)
 	Now     func() time.Time

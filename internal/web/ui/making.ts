@@ -6,6 +6,7 @@ import { find } from "./dom.ts";
 import { explain } from "./failure.ts";
 import { hush, percent, say, span } from "./i18n.ts";
 import { whileSeen } from "./pages/common.ts";
+import { lostTrack } from "./upload/tracks.ts";
 import "./words/upload.ts";
 
 /** ms between two looks. */
@@ -22,6 +23,7 @@ export function showMaking(uuid: string, made: () => void, onStage?: (failed: bo
       show(now);
       onStage?.(now.stage === "failed");
       if (now.stage === "made") made();
+      if (now.stage === "made") find("#making-track").hidden = !(await lostTrack(uuid));
       return now.stage !== "made" && now.stage !== "failed";
     } catch (e) {
       return !failed(e, 404) && !failed(e, 403); // what is out of reach comes back

@@ -27,6 +27,7 @@ export const happened = {
   linksReplaced: 104,
   pullUnlisted: 105,
   suspended: 106,
+  trackLeftOut: 107,
 } as const;
 
 export interface Noticed {

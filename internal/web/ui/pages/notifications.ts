@@ -41,6 +41,8 @@ function tell({ type, video, videoImport, videoBlacklist, comment, abuse, actorF
       return video && { key: type === happened.newVideo ? "notice.video" : "notice.live", args: { who: video.channel ? nameOf(video.channel) : "", name: video.name }, href: watch(video.uuid) };
     case happened.ready:
       return video && { key: "notice.ready", args: { name: video.name }, href: watch(video.uuid) };
+    case happened.trackLeftOut:
+      return video && { key: "notice.track", args: { name: video.name }, href: watch(video.uuid) };
     case happened.rungDropped:
       return video && { key: "notice.rung", args: { name: video.name }, href: `/studio/${encodeURIComponent(video.uuid)}` };
     case happened.linksReplaced:

@@ -9,6 +9,7 @@ import { explain } from "../failure.ts";
 import { type Args, bytes, type Key, label, number, remember, say } from "../i18n.ts";
 import { whileSeen } from "../pages/common.ts";
 import "../words/upload.ts";
+import { lostTrack } from "./tracks.ts";
 import { isTemporary, nameOf, pause, Transfer } from "./transfer.ts";
 
 const pollInterval = 2000; // ms
@@ -71,9 +72,10 @@ class Row {
       if (stage !== "made") return this.say(`making.${stage}`, { node });
       const { name } = await call<{ name: string }>("GET", path`/api/v1/videos/${uuid}`);
       this.name.replaceChildren(el("a", { href: path`/my/videos/${uuid}` }, name));
+      const isIncomplete = await lostTrack(uuid);
       if (this.outcome) return; // it could not be added to the playlist
       this.outcome = "ready";
-      this.say("upload.batch.ready");
+      this.say(isIncomplete ? "making.track" : "upload.batch.ready");
     } catch (error) {
       if (failed(error, 404)) this.fail(explain(error)); // anything else is retried
     }
