@@ -44,6 +44,10 @@ type Service struct {
 	//
 	// Deprecated: Grants revokes links and relays.
 	ReplaceLinks, RevokeRelays func(context.Context) error
+	// Music returns the sessions of the recordings that a backup includes by default. It may be nil.
+	Music func(context.Context) (map[string]bool, error)
+	// Settings returns the value for backup.Source.Settings. It may be nil.
+	Settings func() string
 	// ReplaceACMEKeys starts replacing the ACME account keys. It may be nil.
 	ReplaceACMEKeys func(context.Context) error
 }

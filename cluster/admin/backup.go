@@ -20,25 +20,57 @@ import (
 
 // Backup implements control.Node.
 func (s *Service) Backup(ctx context.Context, w io.Writer, includeRecordings bool) error {
-	src := backup.Source{
-		Generation: s.Node().Generation(), Program: s.Version, Now: time.Now(), State: s.Node().WriteCopy,
-		Pictures:   thumbnails(ctx, s.Catalog, s.Replicas),
-		Recordings: s.Store.FS(), Include: includeRecordings,
+	if !includeRecordings {
+		return s.backUpWithMusic(ctx, w)
 	}
 	if err := s.Store.Err(); err != nil {
-		if includeRecordings {
-			return fmt.Errorf("%w; reconnect it, or back up without recordings", err)
-		}
-		src.Recordings = nil
+		return fmt.Errorf("%w; reconnect it, or back up without recordings", err)
 	}
-	if includeRecordings {
-		err := s.Store.Err()
-		if err != nil {
-			return fmt.Errorf("read the recordings disk: %w; reconnect it, or back up without --recordings", err)
-		}
-		if src.Remote, err = s.remoteRecordings(ctx); err != nil {
-			return err
-		}
+	remote, err := s.remoteRecordings(ctx, nil)
+	if err != nil {
+		return err
+	}
+	if err := s.writeBackup(ctx, w, backup.Source{Include: true, Remote: remote}); err != nil {
+		return err
+	}
+	if err := s.Store.Err(); err != nil {
+		return fmt.Errorf("the recordings disk failed during the backup: %w", err)
+	}
+	return nil
+}
+
+// BackupState implements control.Node.
+func (s *Service) BackupState(ctx context.Context, w io.Writer) error {
+	return s.writeBackup(ctx, w, backup.Source{})
+}
+
+// backUpWithMusic leaves out the music whose disk or node is offline, because a backup of the state
+// matters most then.
+func (s *Service) backUpWithMusic(ctx context.Context, w io.Writer) error {
+	if s.Music == nil || s.Store.Err() != nil {
+		return s.BackupState(ctx, w)
+	}
+	music, err := s.Music(ctx)
+	if err != nil || len(music) == 0 { // the copy of the database reports its damage
+		return errors.Join(s.BackupState(ctx, w), err)
+	}
+	remote, err := s.remoteRecordings(ctx, music)
+	if _, isOffline := errors.AsType[*replica.OfflineError](err); err != nil && !isOffline {
+		return err
+	}
+	return s.writeBackup(ctx, w, backup.Source{Selected: music, Remote: remote})
+}
+
+// writeBackup completes a source that selects the media, and writes it.
+func (s *Service) writeBackup(ctx context.Context, w io.Writer, src backup.Source) error {
+	src.Generation, src.State = s.Node().Generation(), s.Node().WriteCopy
+	src.Program, src.Now = s.Version, time.Now()
+	src.Pictures = thumbnails(ctx, s.Catalog, s.Replicas)
+	if s.Store.Err() == nil {
+		src.Recordings = s.Store.FS()
+	}
+	if s.Settings != nil {
+		src.Settings = s.Settings()
 	}
 	creds := s.Credentials()
 	if s.Standalone() {
@@ -53,11 +85,6 @@ func (s *Service) Backup(ctx context.Context, w io.Writer, includeRecordings boo
 	if _, err := backup.Write(ctx, w, src); err != nil {
 		return err
 	}
-	if includeRecordings {
-		if err := s.Store.Err(); err != nil {
-			return fmt.Errorf("the recordings disk failed during the backup: %w", err)
-		}
-	}
 	if err := s.CheckSecret(ctx, src.Secret); err != nil {
 		return fmt.Errorf("the cluster CA may have been replaced during the backup: %w", err)
 	}
@@ -65,15 +92,15 @@ func (s *Service) Backup(ctx context.Context, w io.Writer, includeRecordings boo
 }
 
 // remoteRecordings lists the recordings that a backup has to fetch from other nodes or from the S3
-// bucket.
-func (s *Service) remoteRecordings(ctx context.Context) ([]backup.Remote, error) {
+// bucket: all of them, or else the selected ones. If some are offline, it returns the rest with the error.
+func (s *Service) remoteRecordings(ctx context.Context, selected map[string]bool) ([]backup.Remote, error) {
 	s.Node().CatchUp(ctx)
-	exports, err := s.Replicas.Exports(ctx)
+	exports, err := s.Replicas.Exports(ctx, selected)
 	if offline := (*replica.OfflineError)(nil); errors.As(err, &offline) {
 		for i, id := range offline.Nodes {
 			offline.Nodes[i] = s.Board.NameOf(id)
 		}
-		return nil, fmt.Errorf("%w; restore the connection, remove a node that is lost for good, or back up without --recordings", offline)
+		err = fmt.Errorf("%w; restore the connection, remove a node that is lost for good, or back up without --recordings", offline)
 	}
 	var remotes []backup.Remote
 	for _, e := range exports {

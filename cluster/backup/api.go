@@ -23,8 +23,10 @@ func IsUpload(r *http.Request) bool {
 // Routes lets administrators download a backup and restore a backup on a new node.
 type Routes struct {
 	// Write writes a backup of the running node.
-	Write  func(ctx context.Context, to io.Writer, recordings bool) error
-	Target Target
+	Write func(ctx context.Context, to io.Writer, recordings bool) error
+	// WriteState, if set, writes a backup without any media, not even music.
+	WriteState func(ctx context.Context, to io.Writer) error
+	Target     Target
 	// IsNew reports whether the node is unused, so that a restore would destroy no data.
 	IsNew func(context.Context) (bool, error)
 	// Restart restarts the node. During startup, the node must call Complete before it opens its
@@ -35,7 +37,8 @@ type Routes struct {
 }
 
 type downloadQuery struct {
-	Recordings bool `json:"recordings" doc:"Include the recordings' files."`
+	Recordings bool `json:"recordings" doc:"Include the files of all recordings."`
+	NoMusic    bool `json:"noMusic" doc:"Leave out uploaded audio, unless recordings is set."`
 	Check      bool `json:"check" doc:"Only check that the backup can begin, and respond with 204."`
 }
 
@@ -67,7 +70,7 @@ func (r *Routes) download(c *api.Call) error {
 		}
 	}
 	w := &downloadWriter{call: c, checkOnly: q.Check}
-	switch err := r.Write(c.Context(), w, q.Recordings); {
+	switch err := r.write(c.Context(), w, q); {
 	case err == nil:
 		return nil
 	case errors.Is(err, errChecked):
@@ -84,6 +87,13 @@ func (r *Routes) download(c *api.Call) error {
 	default:
 		return api.CodeErrorf(http.StatusServiceUnavailable, "backup_failed", "The backup could not be made: %v", err)
 	}
+}
+
+func (r *Routes) write(ctx context.Context, w io.Writer, q downloadQuery) error {
+	if q.NoMusic && !q.Recordings && r.WriteState != nil {
+		return r.WriteState(ctx, w)
+	}
+	return r.Write(ctx, w, q.Recordings)
 }
 
 // downloadWriter is the io.Writer for a backup download. It sends the headers at the first write,

@@ -34,6 +34,10 @@ type Source struct {
 	Recordings fs.FS
 	// Include adds the recordings' files to the backup. Otherwise they are only listed.
 	Include bool
+	// Selected names the directories of the recordings whose files are added even without Include.
+	Selected map[string]bool
+	// Settings holds the node's settings that are outside the database. It must be under 32 KiB.
+	Settings string
 	// Remote lists the recordings to fetch from other nodes or a bucket. If Recordings has a
 	// directory with the same name, the backup contains the remote recording instead.
 	Remote []Remote
@@ -70,7 +74,7 @@ type Summary struct {
 // the meantime. Each recording file is copied with the contents that it has when Write reaches it,
 // and is omitted if it has been deleted by then. The backup is complete only if the error is nil.
 func Write(ctx context.Context, out io.Writer, s Source) (summary Summary, err error) {
-	summary.Header = Header{Format: formatVersion, Cluster: s.Cluster, Generation: s.Generation, Made: s.Now.UTC().Truncate(time.Second), Program: s.Program}
+	summary.Header = Header{Format: formatVersion, Cluster: s.Cluster, Generation: s.Generation, Made: s.Now.UTC().Truncate(time.Second), Program: s.Program, Settings: s.Settings}
 	// The buffer holds back the header, so that nothing is written if the database cannot be copied.
 	buffered := bufio.NewWriter(out)
 	records, err := newWriter(ctx, buffered)
@@ -122,7 +126,7 @@ func (bw *writer) writeBytes(s section, content []byte) error {
 	return err
 }
 
-// writeRecordings writes the list of recordings and, if src.Include is set, their files.
+// writeRecordings writes the list of recordings and the files that src asks for.
 func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 	isRemoteDir := map[string]bool{}
 	for _, r := range src.Remote {
@@ -163,7 +167,7 @@ func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 		}
 		list.Write(append(raw, '\n'))
 	}
-	if err := bw.writeBytes(section{What: recordingsSection}, list.Bytes()); err != nil || !src.Include {
+	if err := bw.writeBytes(section{What: recordingsSection}, list.Bytes()); err != nil {
 		return err
 	}
 	addFile := func(name string, write func(io.Writer) error) error {
@@ -176,6 +180,9 @@ func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 		return nil
 	}
 	for _, r := range localFiles {
+		if dir, _, _ := strings.Cut(r.Name, "/"); !src.Include && !src.Selected[dir] {
+			continue
+		}
 		f, err := src.Recordings.Open(r.Name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -189,6 +196,9 @@ func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 		}
 	}
 	for _, r := range src.Remote {
+		if !src.Include && !src.Selected[r.Dir] {
+			continue
+		}
 		if err := r.Fetch(addFile); err != nil {
 			return err
 		}

@@ -1,6 +1,6 @@
 // Package backup writes and restores backups. A backup is one stream that holds the replicated
-// state, the secret for the cluster's certificate authority, video thumbnails, the list of
-// recordings and, optionally, their files.
+// state, the secret for the cluster's certificate authority, video thumbnails, the node's own
+// settings, the list of recordings, and the files of all, some or none of them.
 //
 // Restoring creates a single-node cluster with a new node ID, a new certificate and the next
 // generation, so that surviving nodes of the old cluster are rejected. A restore never replaces

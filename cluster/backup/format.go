@@ -49,6 +49,9 @@ type Header struct {
 	Generation uint64    `json:"generation"`
 	Made       time.Time `json:"made"`    // creation time
 	Program    string    `json:"program"` // the version that wrote the backup
+	// Settings is Source.Settings, and may hold secrets. It is not a section, because earlier releases
+	// refuse an unknown section.
+	Settings string `json:"settings,omitempty"`
 }
 
 // Section types.

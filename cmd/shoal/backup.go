@@ -17,23 +17,30 @@ func backUp(ctx context.Context, c *invocation) (err error) {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected a file name, or - for standard output", errUsage)
 	}
-	withRecordings := c.opts["recordings"] == "true"
-	if !withRecordings {
-		defer func() {
-			if err == nil {
-				fmt.Fprintln(c.errOut, "Not included: replays, uploaded videos and a station's music. Add --recordings to include them.")
-			}
-		}()
+	withRecordings, noMusic := c.opts["recordings"] == "true", c.opts["no-music"] == "true"
+	write := func(w io.Writer) error { return c.node.Backup(ctx, w, withRecordings) }
+	omitted := "replays, uploaded videos, and music whose disk or node is offline"
+	switch {
+	case withRecordings && noMusic:
+		return fmt.Errorf("%w: --recordings includes the music, so it cannot be combined with --no-music", errUsage)
+	case noMusic:
+		write = func(w io.Writer) error { return c.node.BackupState(ctx, w) }
+		omitted = "replays, uploaded videos and music"
 	}
+	defer func() {
+		if err == nil && !withRecordings {
+			fmt.Fprintf(c.errOut, "Not included: %s. Use --recordings to include everything.\n", omitted)
+		}
+	}()
 	if c.args[0] == "-" {
-		return c.node.Backup(ctx, c.out, withRecordings)
+		return write(c.out)
 	}
 	partialPath := c.args[0] + ".part"
 	f, err := os.OpenFile(partialPath, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return fmt.Errorf("write the backup: %w", err)
 	}
-	summary, err := writeVerified(ctx, f, func() error { return c.node.Backup(ctx, f, withRecordings) })
+	summary, err := writeVerified(ctx, f, func() error { return write(f) })
 	if err = errors.Join(err, f.Close()); err == nil {
 		err = os.Rename(partialPath, c.args[0])
 	}
@@ -95,6 +102,8 @@ func restore(ctx context.Context, c *invocation) (err error) {
 	}
 	if restored.Included == 0 {
 		fmt.Fprintln(c.errOut, "The backup has no recordings. Any replays, uploaded videos and music are marked as missing until their disk or bucket is connected.")
+	} else if restored.Included < len(restored.Recordings) {
+		fmt.Fprintln(c.errOut, "The backup lacks some recordings. They are marked as missing until their disk or bucket is connected.")
 	}
 	// Made is the backup's creation time.
 	_, err = fmt.Fprintf(c.out, "Restored the state at index %d (backed up %s) to %s as a new single-node cluster.\n%s\nStart the node, then join any other nodes to it.\n",

@@ -18,6 +18,7 @@ func TestBackupReportsOmittedMedia(t *testing.T) {
 		warns bool
 	}{
 		{[]string{"backup", file, "--recordings", "--data", cfg.Data}, false},
+		{[]string{"backup", file, "--no-music", "--data", cfg.Data}, true},
 		{[]string{"backup", "-", "--data", cfg.Data}, true},
 		{[]string{"backup", file, "--data", cfg.Data}, true},
 		{[]string{"restore", file, "--data", t.TempDir()}, true},

@@ -22,13 +22,17 @@ var root = command{
 		example: "shoal password root",
 	}, {
 		name: "shoal backup", args: "FILE", run: backUp,
-		summary: "Back up accounts, settings, video metadata and thumbnails",
+		summary: "Back up accounts, settings, video metadata, thumbnails and music",
 		details: "Use - for standard output. The node must be running. A backup contains keys: keep it private.",
 		example: "shoal backup shoal.backup --recordings",
 		flags: []option{{
 			name:        "recordings",
 			placeholder: "",
-			help:        "include replays, uploads and a station's music, also from other nodes or S3",
+			help:        "include replays and uploaded videos, also from other nodes or S3",
+		}, {
+			name:        "no-music",
+			placeholder: "",
+			help:        "leave out a station's music and other uploaded audio",
 		}},
 	}, {
 		name: "shoal restore", args: "FILE", run: restore,

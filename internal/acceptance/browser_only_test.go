@@ -293,4 +293,6 @@ func restoreOnSetupPage(p adminTab, backup string) {
 	p.logIn()
 	p.awaitText("#federation-state", "has federated as https://live.example")
 	p.checkLayout("restored")
+	p.press("#network-restored button")
+	p.Wait(waitTimeout, `document.querySelector("#public-url").value === "https://live.example" && document.querySelector("#protocol-srt").checked`)
 }

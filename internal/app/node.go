@@ -81,6 +81,9 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		unlock()
 		return nil, err
 	}
+	if err := adoptSettings(cfg.Data); err != nil {
+		o.Log.Error("failed to restore the network settings", "error", err)
+	}
 	settings, ports := netconfig.Open(cfg, o.Log), listen.TakePorts(cfg.Data)
 	// If the network settings keep the node from starting, try again without the faulty settings.
 	for {

@@ -48,6 +48,9 @@ func restoreTarget(cfg *config.Config, version string) backup.Target {
 		Data: cfg.Data, Recordings: "recordings", Pictures: "posters", Registry: reg, Adopt: prepareRestored,
 		Self: agent.WithVersions(self, reg), Log: slog.New(slog.DiscardHandler),
 		Staged: func(dataDir string, s backup.Summary) error {
+			if err := stageSettings(dataDir, s.Settings); err != nil {
+				return err
+			}
 			return recovery.MarkBehind(dataDir, recovery.Position{Generation: s.Generation, Index: s.Index})
 		},
 	}
@@ -78,10 +81,14 @@ func (n *services) attachBackups(ctx context.Context) error {
 		n.backups.PrepareBackup(ctx)
 		return n.admin().Backup(ctx, w, withRecordings)
 	}
-	files := &backup.Routes{Write: write, Target: restoreTarget(n.cfg, n.opts.Version), Restart: n.requestRestart, IsNew: n.isNew}
+	writeState := func(ctx context.Context, w io.Writer) error {
+		n.backups.PrepareBackup(ctx)
+		return n.admin().BackupState(ctx, w)
+	}
+	files := &backup.Routes{Write: write, WriteState: writeState, Target: restoreTarget(n.cfg, n.opts.Version), Restart: n.requestRestart, IsNew: n.isNew}
 	n.backups = recovery.NewScheduler(store, recovery.Source{
 		Node: n.agent.ID(), Index: n.cluster.Index, IsNew: n.isNew, DiskErr: n.store.Err, WorksOffline: n.queuesChanges,
-		Write: func(ctx context.Context, w io.Writer) error { return files.Write(ctx, w, false) },
+		Write: writeState,
 
 		BucketWaits: n.bucketUploadsWait,
 		Generation:  n.cluster.Generation(),

@@ -135,6 +135,8 @@ func (n *services) admin() *admin.Service {
 		Agent: n.agent, Data: n.cfg.Data, Version: n.opts.Version, Catalog: n.catalog, Auth: n.auth, Store: n.store,
 		Replicas: n.replicas, Broadcasts: n.controller, Board: n.statusBoard, Restart: n.requestRestart, Revoker: n.revoker,
 		Grants:     n.grants,
+		Music:      n.tracks.Sessions,
+		Settings:   n.exportSettings,
 		FloatingIP: floating.API{Manager: n.floating, Board: n.statusBoard}.ControlStatus,
 	}
 }

@@ -25,6 +25,8 @@ type State struct {
 	// ConfirmWithin is at least 1 for as long as a change awaits its confirmation.
 	ConfirmWithin int     `json:"confirmWithin" doc:"Seconds until an unconfirmed change is undone, or 0 if there is none."`
 	Undone        *Undone `json:"undone,omitempty"`
+
+	Restored *RestoredSettings `json:"restored,omitempty" doc:"The settings in the restored backup, unless they are in use."`
 }
 
 // ProtocolState describes an optional listener.
@@ -128,6 +130,7 @@ func (s *Service) State(ctx context.Context) (State, error) {
 	case s.node.FederationSuspended:
 		st.Federation.Status = "suspended"
 	}
+	st.Restored = s.store.restored()
 	if s.needsConfirmation() {
 		st.ConfirmWithin = max(1, int(math.Ceil(time.Until(s.deadline).Seconds())))
 	}

@@ -35,3 +35,16 @@ func (s *Store) Find(ctx context.Context, playlist, account int64, class Class, 
 			AND EXISTS (SELECT 1 FROM recording WHERE video_id = v.id) ORDER BY e.place LIMIT ?`, playlist, account, limit)
 	})
 }
+
+// Sessions returns the sessions of the recordings of all uploaded audio files.
+func (s *Store) Sessions(ctx context.Context) (map[string]bool, error) {
+	sessions := map[string]bool{}
+	return sessions, s.reader.Read(ctx, func(q state.Querier) error {
+		return state.Each(ctx, q, "recordings of tracks", func(r state.Row) error {
+			var session string
+			err := r.Scan(&session)
+			sessions[session] = true
+			return err
+		}, `SELECT r.session FROM recording r`+audioUploads)
+	})
+}

@@ -153,7 +153,16 @@ func (c *Client) nodeAction(ctx context.Context, node, action string) error {
 
 // Backup implements Node.
 func (c *Client) Backup(ctx context.Context, w io.Writer, recordings bool) error {
-	res, err := c.request(ctx, http.MethodGet, fmt.Sprintf("/backup?recordings=%t", recordings), nil)
+	return c.copyBackup(ctx, w, fmt.Sprintf("/backup?recordings=%t", recordings))
+}
+
+// BackupState implements Node.
+func (c *Client) BackupState(ctx context.Context, w io.Writer) error {
+	return c.copyBackup(ctx, w, "/backup?noMusic=true")
+}
+
+func (c *Client) copyBackup(ctx context.Context, w io.Writer, path string) error {
+	res, err := c.request(ctx, http.MethodGet, path, nil)
 	if err != nil {
 		return err
 	}

@@ -55,6 +55,8 @@ func (f *fakeNode) Password(_ context.Context, p Password) (Password, error) {
 	return Password{User: p.User, Password: "made"}, f.record("password of " + p.User)
 }
 
+func (f *fakeNode) BackupState(context.Context, io.Writer) error { return f.record("backup state") }
+
 func (f *fakeNode) Backup(_ context.Context, w io.Writer, recordings bool) error {
 	if recordings { // fails in the middle
 		_, _ = w.Write([]byte("half"))

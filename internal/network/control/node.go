@@ -36,8 +36,10 @@ type Node interface {
 	// Password sets a user's password and ends the user's sessions. If no password is given, it
 	// generates and returns one.
 	Password(context.Context, Password) (Password, error)
-	// Backup writes the instance's state to w, and optionally all recordings.
+	// Backup writes the instance's state and its music to w, and optionally all recordings.
 	Backup(ctx context.Context, w io.Writer, recordings bool) error
+	// BackupState writes a backup without any media.
+	BackupState(ctx context.Context, w io.Writer) error
 }
 
 // TokenRequest holds the parameters of a new join token.

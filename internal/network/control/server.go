@@ -188,7 +188,12 @@ func (s *Server) nodeAction(w http.ResponseWriter, r *http.Request) {
 func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	out := &startedWriter{ResponseWriter: w}
-	err := s.node.Backup(r.Context(), out, r.URL.Query().Get("recordings") == "true")
+	var err error
+	if query := r.URL.Query(); query.Get("noMusic") == "true" {
+		err = s.node.BackupState(r.Context(), out)
+	} else {
+		err = s.node.Backup(r.Context(), out, query.Get("recordings") == "true")
+	}
 	switch {
 	case err == nil:
 	case !out.started:

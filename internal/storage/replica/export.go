@@ -39,10 +39,10 @@ func (e *OfflineError) Error() string {
 	return fmt.Sprintf("cannot fetch %d of the recordings: no response from %s", e.Recordings, strings.Join(e.Nodes, ", "))
 }
 
-// Exports finds a source for each finished recording that this node cannot supply in full. It
-// returns an *OfflineError if any of them has no reachable source. Recordings that exist nowhere
-// are logged.
-func (m *Manager) Exports(ctx context.Context) ([]Export, error) {
+// Exports finds a source for each finished recording that this node cannot supply in full. A
+// selection that is not nil limits that to its sessions. If any recording has no reachable source,
+// Exports returns the others with an *OfflineError. Recordings that exist nowhere are logged.
+func (m *Manager) Exports(ctx context.Context, selected map[string]bool) ([]Export, error) {
 	members, err := m.members(ctx)
 	if err != nil {
 		return nil, err
@@ -59,6 +59,9 @@ func (m *Manager) Exports(ctx context.Context) ([]Export, error) {
 		}
 		after = page[len(page)-1].Session
 		for _, r := range page {
+			if selected != nil && !selected[r.Session] {
+				continue
+			}
 			e, unreachable := m.export(ctx, r.Session, r.Duration, members)
 			if e != nil {
 				all = append(all, *e)
@@ -71,7 +74,7 @@ func (m *Manager) Exports(ctx context.Context) ([]Export, error) {
 	if offline.Recordings > 0 {
 		slices.Sort(offline.Nodes)
 		offline.Nodes = slices.Compact(offline.Nodes)
-		return nil, &offline
+		return all, &offline
 	}
 	return all, ctx.Err()
 }

@@ -131,11 +131,11 @@ func TestExports(t *testing.T) {
 	c := newCluster(t, "a", "b", "c")
 	session := interrupted(c).session
 	c.end(c.begin(), time.Minute) // stored nowhere, which must not block backups
-	if all, err := c.nodes["b"].Exports(t.Context()); err != nil || len(all) != 0 {
+	if all, err := c.nodes["b"].Exports(t.Context(), nil); err != nil || len(all) != 0 {
 		t.Errorf("b, which has everything: %v, %v", all, err)
 	}
 	for _, id := range []string{"a", "c"} {
-		all, err := c.nodes[id].Exports(t.Context())
+		all, err := c.nodes[id].Exports(t.Context(), nil)
 		if err != nil || len(all) != 1 {
 			t.Fatalf("%s: %v, %v", id, all, err)
 		}
@@ -165,7 +165,7 @@ func TestExports(t *testing.T) {
 
 	c.setUnreachable("b", true)
 	var offline *OfflineError
-	if _, err := c.nodes["c"].Exports(t.Context()); !errors.As(err, &offline) || !slices.Equal(offline.Nodes, []string{"b"}) {
+	if _, err := c.nodes["c"].Exports(t.Context(), nil); !errors.As(err, &offline) || !slices.Equal(offline.Nodes, []string{"b"}) {
 		t.Errorf("with b offline: %v", err)
 	}
 }

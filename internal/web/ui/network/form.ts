@@ -78,6 +78,24 @@ export class NetworkForm {
     this.showMode();
   }
 
+  /** Puts a restored backup's settings into the fields that are not locked. */
+  suggest(restored: NonNullable<NetworkSettings["restored"]>, protocols: Protocol[]): void {
+    if (!this.url.disabled) this.url.value = restored.publicUrl;
+    if (!this.federation.disabled) this.federation.checked = restored.federation;
+    if (!this.mode.disabled) {
+      this.mode.value = restored.httpsMode;
+      this.email.value = restored.email;
+      if (restored.httpsPort) this.port.value = String(restored.httpsPort);
+    }
+    for (const protocol of protocols.filter(({ lockedBy }) => !lockedBy)) {
+      const { on, port } = this.row(protocol);
+      const old = restored.protocols.find(({ name }) => name === protocol.name);
+      on.checked = old !== undefined;
+      if (old?.port) port.value = String(old.port);
+    }
+    this.showMode();
+  }
+
   /** Shows what works, and leaves the fields alone. */
   showStates({ publicUrl, https, federation, protocols }: NetworkSettings, check?: Reachability): void {
     showState(find("#public-url-state"), [publicUrl, check], () => urlState(publicUrl, check));

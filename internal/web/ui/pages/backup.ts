@@ -11,12 +11,19 @@ import { isAdmin, startMyPage } from "./common.ts";
 await startMyPage(isAdmin);
 const form = find<HTMLFormElement>("#backup-form");
 
+const music = field(form, "music");
+const recordings = field(form, "recordings");
+recordings.addEventListener("change", () => {
+  music.checked ||= recordings.checked;
+  music.disabled = recordings.checked;
+});
+
 onSubmit(form, {
   send: async () => {
-    const recordings = field(form, "recordings").checked;
+    const media = { recordings: recordings.checked, noMusic: !music.checked };
     // The browser saves the file itself, because it may not fit into memory, but would not say why it failed.
-    await call("GET", `/api/v1/shoal/backup${query({ recordings, check: true })}`, { patience: backupTimeout });
-    el("a", { href: `/api/v1/shoal/backup${query({ recordings })}`, download: true }).click();
+    await call("GET", `/api/v1/shoal/backup${query({ ...media, check: true })}`, { patience: backupTimeout });
+    el("a", { href: `/api/v1/shoal/backup${query(media)}`, download: true }).click();
   },
   done: "backup.started",
 });

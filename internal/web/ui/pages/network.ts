@@ -43,6 +43,7 @@ function show(settings: NetworkSettings): void {
   filled = settings;
   form.showStates(settings, check);
   showUndone(settings);
+  find("#network-restored").hidden = !settings.restored;
   const { confirmWithin, https, publicUrl } = settings;
   if (confirmWithin === 0) progress.hidden = true;
   else if (https.mode === "public" && !https.ready) showProgress(words("p", "network.confirm.certificate"));
@@ -121,6 +122,10 @@ onSubmit(element, {
     }
   },
   explain: ({ code }) => (code === "not_listening" ? { key: "network.failed.saved" } : undefined),
+});
+
+find("#network-restored button").addEventListener("click", () => {
+  if (filled?.restored) form.suggest(filled.restored, filled.protocols);
 });
 
 showNodeTabs(find("#network-nodes"), node).catch(console.warn); // the selected node works without the list
