@@ -145,7 +145,7 @@ func (n *services) admin() *admin.Service {
 func (n *streams) newUpdates() *rollout.Service {
 	return rollout.New(rollout.Options{
 		Self: n.agent.ID(), Helper: n.helper, URL: n.cfg.Appliance.UpdateURL, State: n.cluster,
-		Members: n.rolloutMembers, Alive: n.agent.Alive,
+		Members: n.rolloutMembers, Alive: n.agent.Alive, CheckReady: n.agent.CheckReady,
 		Open: func(ctx context.Context, node string) (net.Conn, error) {
 			return n.agent.Open(ctx, node, rollout.PeerService)
 		},

@@ -187,6 +187,26 @@ func TestUpdateWithoutCertificate(t *testing.T) {
 	n.expect("503", http.MethodGet, "/readyz", "", nil)
 }
 
+// Without its voter, a board would fail the trial of any version.
+func TestUpdateNamesUnreachableServer(t *testing.T) {
+	t.Parallel()
+	signer := updatetest.NewSigner(t)
+	jar, _ := cookiejar.New(nil)
+	client := &http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true}}
+	server := startRolloutNode(t, client, "server", nil)
+	board := startRolloutNode(t, client, "board", signer.NewBoard("pi", "1"))
+	board.join(server)
+	board.expect("200", http.MethodPost, "/api/v1/shoal/session", `{"username": "root", "password": "`+apptest.RootPassword+`"}`, nil)
+	board.awaitUpdates("board=ready/1/;", "server=not_appliance//;")
+	var stored shape.UpdateBundle
+	board.expect("200", http.MethodPut, updatesAPI+"/bundle", string(signer.Bundle("pi", "2", 20_000)), &stored)
+	server.stop()
+	board.awaitUpdates("server=offline")
+	if got := board.call(http.MethodPost, updatesAPI+"/rollout", `{"sha256": "`+stored.SHA256+`"}`, nil); got != "409 update_node_offline" {
+		t.Errorf("got %s, want 409 update_node_offline", got)
+	}
+}
+
 func TestRollout(t *testing.T) {
 	signer := updatetest.NewSigner(t)
 	bundle := string(signer.Bundle("pi", "2", 6<<20)) // more than other request bodies may have

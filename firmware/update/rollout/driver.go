@@ -165,9 +165,9 @@ func (d *driver) copyBundle(ctx context.Context) error {
 	return fmt.Errorf("copy bundle: %w", err)
 }
 
-// runIfUnblocked runs an action with callTimeout. It skips the action if any node is offline, or if
-// the plan has changed since it was read. Unless the rollout is forced, it also skips the action
-// while a stream is live.
+// runIfUnblocked runs an action with callTimeout. It skips the action if any node is offline, if
+// this one would fail its trial, or if the plan has changed since it was read. Unless the rollout is
+// forced, it also skips the action while a stream is live.
 func (d *driver) runIfUnblocked(ctx context.Context, action func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -177,6 +177,9 @@ func (d *driver) runIfUnblocked(ctx context.Context, action func(context.Context
 		return err
 	case slices.ContainsFunc(members, func(m Member) bool { return !d.opts.Alive(m.ID) }):
 		d.setWaiting(WaitOffline)
+		return nil
+	case d.problem(ctx) != "":
+		d.setWaiting(WaitNotReady)
 		return nil
 	case !d.plan.Force && d.opts.Streaming():
 		d.setWaiting(WaitStream)

@@ -24,6 +24,7 @@ const (
 	CodeStreaming    = "update_streaming"
 	CodeUpToDate     = "update_up_to_date"
 	CodeNodeOffline  = "update_node_offline"
+	CodeNotReady     = "update_not_ready"
 	CodeNodeLost     = "update_node_lost"
 	CodeNotAppliance = "update_not_appliance"
 	CodeNotRunning   = "update_not_running"
@@ -40,8 +41,9 @@ const (
 
 // Values of Node.Waiting.
 const (
-	WaitStream  = "stream"       // a stream is live, and the rollout is not forced
-	WaitOffline = "node_offline" // a node of the cluster is offline
+	WaitStream   = "stream"       // a stream is live, and the rollout is not forced
+	WaitOffline  = "node_offline" // a node of the cluster is offline
+	WaitNotReady = "not_ready"    // the node would fail the new version's trial
 )
 
 // callTimeout limits a call to a helper or another node that transfers no bundle.
@@ -74,8 +76,10 @@ type Options struct {
 	ErrNoService error
 	// Streaming reports whether any node has a broadcast.
 	Streaming func() bool
-	Log       *slog.Logger
-	Metrics   prometheus.Registerer
+	// CheckReady returns why this node would fail a trial now, whatever its version. It may be nil.
+	CheckReady func(context.Context) error
+	Log        *slog.Logger
+	Metrics    prometheus.Registerer
 }
 
 // Node is one node's update status.
@@ -86,6 +90,8 @@ type Node struct {
 	URL      string        `json:"url"`     // where the node downloads bundles; may be empty
 	Waiting  string        `json:"waiting"` // why the node's step is paused, or empty
 	Transfer *Transfer     `json:"transfer,omitempty"`
+	// Problem is why the node would fail a trial now, or empty.
+	Problem string `json:"problem,omitempty"`
 }
 
 // Overview is the update status of the cluster.
@@ -212,6 +218,14 @@ type Request struct {
 
 // Start starts a rollout on every node whose board matches the bundle.
 func (s *Service) Start(ctx context.Context, req Request) error {
+	// This comes first because, without the other nodes, reading the plan fails without naming them.
+	nodes, err := s.nodes(ctx)
+	if err != nil {
+		return err
+	}
+	if err := checkNodes(nodes); err != nil {
+		return err
+	}
 	previous, err := s.loadLatestPlan(ctx)
 	switch {
 	case err != nil:
@@ -221,10 +235,6 @@ func (s *Service) Start(ctx context.Context, req Request) error {
 	case !req.Force && s.opts.Streaming():
 		return update.Errorf(CodeStreaming, "A stream is live. Wait until it ends, or force the update.")
 	}
-	nodes, err := s.nodes(ctx)
-	if err != nil {
-		return err
-	}
 	plan, err := newPlan(nodes, req)
 	if err != nil {
 		return err
@@ -233,15 +243,40 @@ func (s *Service) Start(ctx context.Context, req Request) error {
 	return s.storePlan(ctx, plan)
 }
 
+// checkNodes returns an error if an update would now cost the quorum or be rolled back.
+func checkNodes(nodes []Node) error {
+	for _, n := range nodes {
+		switch n.Status {
+		case Offline:
+			return update.Errorf(CodeNodeOffline, "Node %s is offline. Start it or remove it before you update.", n.Name)
+		case HelperUnavailable:
+			return update.Errorf(CodeNodeOffline, "shoal-helper is not responding on node %s. Restart that node.", n.Name)
+		}
+	}
+	for _, n := range nodes {
+		if n.Status == Ready && n.Problem != "" {
+			return update.Errorf(CodeNotReady, "The update would be rolled back, because node %s has a problem (%s). Fix that first.", n.Name, n.Problem)
+		}
+	}
+	return nil
+}
+
+// problem returns the value for Node.Problem.
+func (s *Service) problem(ctx context.Context) string {
+	if s.opts.CheckReady == nil {
+		return ""
+	}
+	if err := s.opts.CheckReady(ctx); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
 // newPlan returns a plan with a step for each node, or an error if a rollout cannot start now.
 func newPlan(nodes []Node, req Request) (Plan, error) {
 	p := Plan{ID: rand.Text(), State: Running, Force: req.Force, Started: time.Now()}
 	for _, n := range nodes {
 		switch b := n.System.Bundle; {
-		case n.Status == Offline: // rebooting another node could cost the quorum
-			return p, update.Errorf(CodeNodeOffline, "Node %s is offline. Start it or remove it before you update.", n.Name)
-		case n.Status == HelperUnavailable:
-			return p, update.Errorf(CodeNodeOffline, "shoal-helper is not responding on node %s. Restart that node.", n.Name)
 		case n.System.Busy(), n.Transfer != nil && n.Transfer.Active:
 			return p, update.ErrBusy
 		case b != nil && b.SHA256 == req.SHA256:

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -108,6 +109,31 @@ func TestRebootWaitsForStreamsAndNodes(t *testing.T) {
 		t.Fatalf("with another node offline the node is %+v", n)
 	}
 	f.offline.Store(false)
+	f.step()
+	f.board.AwaitReboot()
+}
+
+func TestUpdateWaitsWhileTrialWouldFail(t *testing.T) {
+	f := newFixture(t)
+	problem := errors.New("disk is full")
+	f.opts.CheckReady = func(context.Context) error { return problem }
+	request := f.store()
+	f.wantCode(f.Start(t.Context(), request), CodeNotReady)
+	for _, want := range []*update.Attempt{nil, {State: update.Installed}} {
+		problem = nil
+		if want == nil {
+			f.must(f.Start(t.Context(), request))
+		} else {
+			f.step()
+			f.board.AwaitState(update.Installed)
+		}
+		problem = errors.New("cluster has no leader")
+		n, _ := f.step()
+		if last := n.System.Last; n.Waiting != WaitNotReady || (last == nil) != (want == nil) || last != nil && last.State != want.State {
+			t.Fatalf("without a leader the node is %+v", n)
+		}
+	}
+	problem = nil
 	f.step()
 	f.board.AwaitReboot()
 }
@@ -235,13 +261,15 @@ func TestNewPlan(t *testing.T) {
 		{[]Node{source, onTrial}, false, []string{update.CodeBusy}},
 		{[]Node{source, {Status: Offline}}, true, []string{CodeNodeOffline}},
 		{[]Node{source, {Status: HelperUnavailable}}, true, []string{CodeNodeOffline}},
+		{[]Node{source, {Status: Ready, Problem: "disk is full"}}, true, []string{CodeNotReady}},
+		{[]Node{{Status: Ready, Problem: "no quorum"}, {Status: Offline}}, true, []string{CodeNodeOffline}},
 	} {
 		plan, err := newPlan(tc.nodes, Request{SHA256: "sum", Reinstall: tc.reinstall})
 		var got []string
 		for _, s := range plan.Steps {
 			got = append(got, s.State)
 		}
-		if err != nil {
+		if err := cmp.Or(checkNodes(tc.nodes), err); err != nil {
 			got = []string{toError(err).Code}
 		}
 		if !slices.Equal(got, tc.want) {

@@ -50,6 +50,7 @@ func (s *Service) status(ctx context.Context) Node {
 		return Node{Status: HelperUnavailable}
 	}
 	n.URL = s.bundleURL(n.System.Board)
+	n.Problem = s.problem(ctx)
 	return n
 }
 

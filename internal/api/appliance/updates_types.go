@@ -21,7 +21,7 @@ type UpdateNode struct {
 	Slot     string          `json:"slot"`
 	Trial    bool            `json:"trial" doc:"Whether the running image can still be rolled back."`
 	URL      string          `json:"url" doc:"The configured URL of a bundle; empty if there is none."`
-	Waiting  string          `json:"waiting" doc:"Why the rollout is paused at this node: stream, node_offline or empty."`
+	Waiting  string          `json:"waiting" doc:"Why the rollout is paused at this node: stream, node_offline, not_ready or empty."`
 	Bundle   *UpdateBundle   `json:"bundle" doc:"The bundle that the node stores."`
 	Transfer *UpdateTransfer `json:"transfer" doc:"The active transfer of a bundle, or the last one if it failed."`
 	Last     *UpdateAttempt  `json:"last" doc:"The node's latest update."`

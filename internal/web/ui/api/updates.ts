@@ -32,7 +32,7 @@ export interface UpdateNode {
   version: string;
   slot: string;
   url: string;
-  waiting: "" | "stream" | "node_offline";
+  waiting: "" | "stream" | "node_offline" | "not_ready";
   bundle: Bundle | null;
   transfer: {
     source: "upload" | "url" | "node";
