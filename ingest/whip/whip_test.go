@@ -112,6 +112,7 @@ func newFixture(t *testing.T) *fixture {
 func (f *fixture) request(method, path, authorization, contentType, body string, want int) *httptest.ResponseRecorder {
 	f.Helper()
 	r, w := httptest.NewRequest(method, path, strings.NewReader(body)), httptest.NewRecorder()
+	r.RemoteAddr = "127.0.0.1:9" // a client on the Internet is not offered the loopback address
 	r.Header.Set("Authorization", authorization)
 	r.Header.Set("Content-Type", contentType)
 	if f.server.ServeHTTP(w, r); w.Code != want || w.Header().Get("Access-Control-Allow-Origin") != "*" {

@@ -44,7 +44,7 @@ func FuzzOffer(f *testing.F) {
 		offer, k, err := parseOffer([]byte(text))
 		if err == nil {
 			v := &session{server: s, kinds: k, cancel: func() {}}
-			_, err = v.negotiate(t.Context(), offer)
+			_, err = v.negotiate(&http.Request{RemoteAddr: "127.0.0.1:9"}, offer)
 			if err == nil {
 				// The offer's own credentials are not an ICE restart.
 				r := httptest.NewRequest(http.MethodPatch, "/", strings.NewReader(text))

@@ -20,7 +20,7 @@ function describeLink(key: string, origins: LinkOrigin[]): HTMLElement[] {
   const entries = actions.flatMap(([name, path]) => [text("dt", name), el("dd", {}, el("code", {}, path))]);
   return [
     ...origins.map(({ origin, place }) =>
-      secretField(`control.link${place}`, `${origin}/api/v1/shoal/control/${key}`, key),
+      secretField(place ? `control.link.${place}` : "control.link", `${origin}/api/v1/shoal/control/${key}`, key),
     ),
     text("p", "control.actions"),
     el("dl", { class: "control-actions" }, ...entries),

@@ -73,14 +73,14 @@ type Use = "watching" | "presenters" | "sharing";
 function useState(use: Use, seen: string | null | undefined, isOff = false): HTMLElement {
   const status = isOff ? "off" : seen ? "seen" : "unseen";
   const kinds = { off: "", seen: "good", unseen: "warn" };
-  const explanation = isOff ? "internet.use.needsPort" : (`internet.${use}.${seen ? "seen" : "unseen"}` as const);
+  const explanation = isOff ? "internet.use.needsPort" : (`internet.use.${use}.${seen ? "seen" : "unseen"}` as const);
   return el(
     "div",
     { "data-use": use, "data-status": status },
     el(
       "div",
       { class: "use-head" },
-      words("strong", `internet.${use}`),
+      words("strong", `internet.use.${use}`),
       badge(`internet.use.${status}`, kinds[status]),
     ),
     words("p", explanation, { date: seen ? day(new Date(seen)) : "" }, "hint"),

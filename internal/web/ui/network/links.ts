@@ -4,8 +4,8 @@ import type { Reply } from "../api/types.ts";
 
 export interface LinkOrigin {
   origin: string;
-  /** Where the link works, as the ending of its label's key. It is empty if there is only one form. */
-  place: "" | ".hall" | ".outside";
+  /** Where the link works. It is missing unless the line is open. */
+  place?: "hall" | "outside";
 }
 
 /** Treats a failure like a closed line, because the page's own origin still works for most. */
@@ -16,10 +16,10 @@ function ask(): Promise<Reply<"getLinkOrigins">> {
 /** @param own the origin to use for those who are on the same network as this page */
 export async function linkOrigins(own: string): Promise<LinkOrigin[]> {
   const { outside, hall } = await ask();
-  if (outside === "") return [{ origin: own, place: "" }];
+  if (outside === "") return [{ origin: own }];
   const all: LinkOrigin[] = [
-    { origin: own === outside ? hall : own, place: ".hall" },
-    { origin: outside, place: ".outside" },
+    { origin: own === outside ? hall : own, place: "hall" },
+    { origin: outside, place: "outside" },
   ];
   return all.filter(({ origin }) => origin !== "");
 }

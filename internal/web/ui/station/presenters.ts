@@ -30,7 +30,7 @@ function connection({ uuid, studio }: Station, origins: LinkOrigin[]): HTMLEleme
           text("p", "presenters.connection.off"),
           text("a", "nav.studio", { class: "button", href: path`/studio/${uuid}` }),
         ];
-  const isOpen = origins.some(({ place }) => place === ".outside");
+  const isOpen = origins.some(({ place }) => place === "outside");
   const limit = isOpen ? [text("p", "presenters.connection.local", { class: "hint" })] : [];
   return card("connection", "presenters.connection", ...content, ...limit);
 }
@@ -92,7 +92,12 @@ export async function showPresenters(station: Station): Promise<Node[]> {
       el("div", { dir: "auto" }, el("strong", {}, name), hint),
       revoke,
       ...origins.map(({ origin, place }) =>
-        secretField(`presenter.link${place}`, `${origin}/present#${password}`, password, args),
+        secretField(
+          place ? `presenter.link.${place}` : "presenter.link",
+          `${origin}/present#${password}`,
+          password,
+          args,
+        ),
       ),
       secretField("presenters.password", password, password, args),
     );

@@ -84,7 +84,7 @@ class LanguagesPanel {
     this.form,
   );
   private readonly url: string;
-  private origins: LinkOrigin[] = [{ origin: location.origin, place: "" }];
+  private origins: LinkOrigin[] = [{ origin: location.origin }];
   private nextPoll = 0;
   private saves = 0;
 
@@ -174,7 +174,7 @@ class LanguagesPanel {
     const links = this.origins.flatMap(({ origin, place }) => {
       const link = `${origin}/interpret#${l.key}`;
       return [
-        secretField(`interpreter.panel.link${place}`, link, l.key),
+        secretField(place ? `interpreter.panel.link.${place}` : "interpreter.panel.link", link, l.key),
         el("details", { class: "more" }, text("summary", "interpreter.panel.code"), qrCode(link)),
       ];
     });
