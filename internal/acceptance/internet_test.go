@@ -115,6 +115,8 @@ func TestInternetJourney(t *testing.T) {
 
 	p.press("#name-form [type=button]")
 	p.press("#confirm-yes")
+	p.awaitText("#confirm-yes", "Interrupt and apply") // the station is still on the air
+	p.press("#confirm-yes")
 	p.awaitText("#hall-state", "First save a deSEC name")
 
 	p.Goto("about:blank")
