@@ -172,6 +172,9 @@ func TestGrids(t *testing.T) {
 		{file: "Friday,Hall,Annex\n9:00,A,B\nSaturday,Annex,Hall\n9:00,D,C", want: twoDays},
 		{file: "Friday\n,Hall,Annex\n9:00,A,B\nSaturday\n,Annex,Hall\n9:00,D,C", want: twoDays},
 		{file: ",Friday,,Saturday,\nTime,Hall,Annex,Hall,Annex\n9:00,A,B,C,D", want: twoDays},
+		{file: "Room;9:00-9:45;10:00-10:45\nHall;A;B\nAnnex;;C", want: want},
+		{file: "Friday,9:00,10:00\nHall,A\nAnnex,B\nSaturday,9:00,10:00\nHall,C\nAnnex,D", want: twoDays},
+		{file: "Day 1\n,9:00,10:00\nHall,A\nAnnex,B\nDay 2\n,9:00,10:00\nHall,C\nAnnex,D", want: twoDays},
 		{file: "Time,Fri 17 May,Sat 18 May\n9:00,A,B", want: ": 17 09:00-09:30 A, 18 09:00-09:30 B"},
 		{file: "Time,Hall,Speaker,Annex,Speaker\n9:00,A,Library,B,Museum", want: speaker},
 		{file: ",Hall,,Annex,\nTime,Title,Speaker,Title,Speaker\n9:00,A,Library,B,Museum", want: speaker},
@@ -183,7 +186,9 @@ func TestGrids(t *testing.T) {
 	for i := range cases {
 		cases[i].notes = "column=-1"
 	}
-	checkPrograms(t, cases)
+	checkPrograms(t, append(cases, programCase{
+		"Time,Hall,Annex\n9:00,A,B\n,Library,Museum", "Hall: 17 09:00-09:30 A; Annex: 17 09:00-09:30 B", "no_time column=-1",
+	}))
 
 	for column, want := range map[int]string{
 		0:           ": 17 09:00-09:30 A",
@@ -198,6 +203,7 @@ func TestGrids(t *testing.T) {
 
 func FuzzGrid(f *testing.F) {
 	f.Add([]byte(",Fri,,Day 2,\nTime,Hall,Speaker,Annex,Speaker\n11-1,A,B,Lunch,\nSat,Annex,,Hall\n1:30,Tea,,,"), everyColumn)
+	f.Add([]byte("Fri\nRoom,9:00,10:00\nHall,A,Tea\nSat,2-3,3-4\nAnnex,,B"), 0)
 	f.Add([]byte("<Event>\nDay,Time,Room,Title\n6ª feira,9:00,All,A\n,,Annex,B"), 3)
 	f.Fuzz(func(t *testing.T, file []byte, titleColumn int) {
 		checkSavable(t, file, defaults{zone: time.UTC, date: friday, titleColumn: titleColumn})

@@ -39,6 +39,12 @@ func (im *importer) readTable(text string) error {
 	if err != nil {
 		return err
 	}
+	if turned, ok := transpose(text, h); ok {
+		text = turned
+		if h, err = findHeader(text); err != nil {
+			return err
+		}
+	}
 	rows, err := readRows(text, h, im.chooseTitleColumn(&h))
 	if err != nil {
 		return err
@@ -192,8 +198,10 @@ func (t *table) fillMergedTime(r *row) {
 	c, above := &r.cells, &t.slot.cells
 	switch room := c[roomColumn]; {
 	case c[startColumn] != "":
+		if r.line != t.slot.line { // a grid's line has several rooms
+			clear(t.slotRooms)
+		}
 		t.slot = *r
-		clear(t.slotRooms)
 	case c[titleColumn] != "" && room != "" && !t.slotRooms[room] && hasTime(above[startColumn]):
 		t.note(noteMergedTime)
 		c[startColumn], c[zoneColumn] = above[startColumn], cmp.Or(c[zoneColumn], above[zoneColumn])

@@ -1,0 +1,62 @@
+package program
+
+import (
+	"encoding/csv"
+	"slices"
+	"strings"
+)
+
+// transpose rewrites a grid with the times across the top and a row for each room, so that the times
+// run down the side. It reports false for any other table.
+func transpose(text string, h header) (string, bool) {
+	records := readSample(text, h.separator)
+	first := slices.IndexFunc(records, isTimesRow)
+	isWhole := len(text) < maxRowBytes && len(records) < maxSampleRows
+	if !isWhole || findColumns(h.cells).isComplete() || first < 0 || first+1 == len(records) || timeIndex(records[first+1].cells) >= 0 {
+		return "", false
+	}
+	var rows [][]string
+	for len(records) > 0 {
+		end := 1
+		if isTimesRow(records[0]) {
+			for end < len(records) && !isTimesRow(records[end]) && !isDayRecord(records[end]) {
+				end++
+			}
+			rows = append(rows, columnsOf(records[:end])...)
+		} else if isDayRecord(records[0]) {
+			rows = append(rows, records[0].cells)
+		}
+		records = records[end:]
+	}
+	var out strings.Builder
+	err := csv.NewWriter(&out).WriteAll(rows)
+	return out.String(), err == nil
+}
+
+// isTimesRow reports whether a record has only times after its first cell.
+func isTimesRow(r record) bool {
+	isOther := func(text string) bool { return isFilled(text) && !isTime(text) }
+	return countFilled(r.cells[1:]) > 1 && !isTime(r.cells[0]) && !slices.ContainsFunc(r.cells[1:], isOther)
+}
+
+func isDayRecord(r record) bool {
+	_, ok := dayInRecord(r.cells)
+	return ok
+}
+
+// columnsOf returns the columns of a row of times and the rooms below it.
+func columnsOf(records []record) [][]string {
+	columns := make([][]string, min(len(records[0].cells), maxHeadings))
+	for i := range columns {
+		columns[i] = make([]string, len(records))
+		for j, r := range records {
+			if i < len(r.cells) {
+				columns[i][j] = r.cells[i]
+			}
+		}
+	}
+	if _, isDay := dayInLabel(cleanText(columns[0][0])); !isDay {
+		columns[0][0] = "Time"
+	}
+	return columns
+}
