@@ -10,6 +10,7 @@ import (
 
 	"shoal/cluster/fsm"
 	"shoal/cluster/state"
+	"shoal/internal/sys/effect/precondition"
 	"shoal/internal/sys/effect/watch"
 )
 
@@ -52,7 +53,7 @@ func unknownOutcome(cause error) error { return fmt.Errorf("%w: %w", state.ErrUn
 func (n *Node) Propose(ctx context.Context, c state.Command) (any, error) {
 	watch.Note(ctx, c)
 	start := time.Now()
-	v, err := n.propose(ctx, c)
+	v, err := precondition.Proposer{Commit: n.propose, Reader: n, Registry: n.reg}.Propose(ctx, c)
 	n.metrics.proposals.WithLabelValues(resultLabel(err)).Inc()
 	if err == nil {
 		n.metrics.propose.Observe(time.Since(start).Seconds())
@@ -72,7 +73,8 @@ func (n *Node) propose(ctx context.Context, c state.Command) (any, error) {
 	}
 	// Reject a command whose command set is not active yet. The active version only increases, so a
 	// lagging node may reject a command for slightly too long, but never accepts it too early.
-	if n.reg.Since(c.Kind()) > n.machine.Versions().Commands {
+	since := max(n.reg.Since(c.Kind()), n.reg.Since(precondition.Unwrap(c).Kind()))
+	if since > n.machine.Versions().Commands {
 		return nil, state.ErrNotYet
 	}
 	data, err := n.reg.Encode(c, n.Now())
@@ -120,7 +122,7 @@ func (n *Node) checkWritable(c state.Command) error {
 	if err := n.checkAvailable(); err != nil {
 		return err
 	}
-	if err := n.checkSpaceFor(c); err != nil {
+	if err := n.checkSpaceFor(precondition.Unwrap(c)); err != nil {
 		return unavailable(err)
 	}
 	return nil

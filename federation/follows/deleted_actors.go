@@ -3,9 +3,10 @@ package follows
 import "shoal/cluster/state"
 
 // RegisterDepartures adds the triggers that remove the followers of a deleted local account or
-// channel. The tables of catalog, delivery and this package must be registered first.
+// channel. The tables of catalog (with its former owners), delivery and this package must be
+// registered first.
 func RegisterDepartures(reg *state.Registry) {
-	reg.AddSchema(state.Schema{Package: "departures", Steps: []string{departureTables}})
+	reg.AddSchema(state.Schema{Package: "departures", Steps: []string{departureTables, movedSubjectsTriggers}})
 }
 
 // departureTables is schema version 1. Accepted followers of a deleted actor remain until their
@@ -33,4 +34,22 @@ CREATE TRIGGER follow_inbox_told AFTER UPDATE OF seen ON delivery_inbox WHEN NEW
 const removeDepartedSQL = `
 	DELETE FROM follow WHERE ours = 0 AND via = NEW.url AND local IN (
 		SELECT account || channel FROM news WHERE video > 'actor/' AND video < 'actor0' AND gone = 1 AND seq <= NEW.seen);
+`
+
+// movedSubjectsTriggers is schema version 2. The followers of a deleted actor also remain while they may
+// have a video or playlist that had moved elsewhere, so that its withdrawal reaches them.
+const movedSubjectsTriggers = `
+DROP TRIGGER follow_inbox_joined;
+DROP TRIGGER follow_inbox_told;
+CREATE TRIGGER follow_inbox_joined AFTER INSERT ON delivery_inbox BEGIN` + removeUnneededSQL + `END;
+CREATE TRIGGER follow_inbox_told AFTER UPDATE OF seen ON delivery_inbox WHEN NEW.seen > OLD.seen BEGIN` + removeUnneededSQL + `END;
+`
+
+// removeUnneededSQL is like removeDepartedSQL, with that exception.
+const removeUnneededSQL = `
+	DELETE FROM follow WHERE ours = 0 AND via = NEW.url AND local IN (
+		SELECT d.account || d.channel FROM news d
+		WHERE d.video > 'actor/' AND d.video < 'actor0' AND d.gone = 1 AND d.seq <= NEW.seen AND NOT EXISTS (
+			SELECT 1 FROM news_former f JOIN news n ON n.video = f.video
+			WHERE (f.account = d.account OR f.channel = d.channel) AND (n.gone = 0 OR n.seq > NEW.seen)));
 `

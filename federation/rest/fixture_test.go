@@ -43,6 +43,7 @@ import (
 	"shoal/internal/live/audience"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/sys/effect/precondition"
 )
 
 func TestMain(m *testing.M) {
@@ -114,7 +115,8 @@ type fixture struct {
 // countingState counts reads and can inject failures.
 type countingState struct {
 	*fsmtest.State
-	reads atomic.Int64
+	registry *state.Registry
+	reads    atomic.Int64
 	// failAt, if not 0, is the value of reads at which a read fails.
 	failAt atomic.Int64
 	// refuse, if set, can fail a proposal.
@@ -127,7 +129,7 @@ func (c *countingState) Propose(ctx context.Context, cmd state.Command) (any, er
 			return nil, err
 		}
 	}
-	return c.State.Propose(ctx, cmd)
+	return precondition.Proposer{Commit: c.State.Propose, Reader: c.State, Registry: c.registry}.Propose(ctx, cmd)
 }
 
 func (c *countingState) Read(ctx context.Context, f func(state.Querier) error) error {
@@ -140,7 +142,9 @@ func (c *countingState) Read(ctx context.Context, f func(state.Querier) error) e
 // newFixture returns a fixture with the users root (an admin), mod (a moderator), alice and bob.
 func newFixture(t testing.TB, change ...func(*Options)) *fixture {
 	t.Helper()
-	fsmState := &countingState{State: fsmtest.New(t, func(r *state.Registry) {
+	fsmState := new(countingState)
+	fsmState.State = fsmtest.New(t, func(r *state.Registry) {
+		fsmState.registry = r
 		catalog.Register(r)
 		follows.Register(r)
 		moderation.Register(r)
@@ -155,7 +159,8 @@ func newFixture(t testing.TB, change ...func(*Options)) *fixture {
 		siteconfig.Register(r)
 		catalog.RegisterEvents(r)
 		catalog.RegisterCrew(r)
-	})}
+		precondition.Register(r)
+	})
 	reg := prometheus.NewRegistry()
 	cat := catalog.New(fsmState, fsmState)
 	s := &fixture{

@@ -2,11 +2,13 @@ package webhooks
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/sys/effect/precondition"
 )
 
 // authorPrefix and a webhook's ID name the instance-wide setting that holds its authorship.
@@ -73,6 +75,7 @@ func (s *Store) grant(ctx context.Context, id string) (grants.Grant, error) {
 }
 
 // recordAuthor makes the caller the author of a webhook that has got a new URL, or was enabled again.
+// If that fails, it disables the webhook, which would otherwise outlast its author's departure.
 func (s *Store) recordAuthor(c *api.Call, id string, before grants.Grant) error {
 	ctx := context.WithoutCancel(c.Context())
 	after, err := s.grant(ctx, id)
@@ -80,5 +83,9 @@ func (s *Store) recordAuthor(c *api.Call, id string, before grants.Grant) error 
 	if err != nil || after.Item == before.Item && !isResumed {
 		return err
 	}
-	return c.Server.SiteConfig.Set(ctx, authorPrefix+id, authorship{AddedBy: c.User.ID, URL: after.Item})
+	err = c.Server.SiteConfig.Set(ctx, authorPrefix+id, authorship{AddedBy: c.User.ID, URL: after.Item})
+	if err == nil {
+		return nil
+	}
+	return errors.Join(err, s.Update(precondition.Without(ctx), id, Change{Enabled: new(false)}))
 }

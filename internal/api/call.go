@@ -67,6 +67,10 @@ func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request, us
 	if c.Origin, err = s.Origin(r); err != nil {
 		return err
 	}
+	login, err := c.readLogin()
+	if err != nil {
+		return err
+	}
 	if err := c.authenticate(); err != nil {
 		return err
 	}
@@ -77,6 +81,10 @@ func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request, us
 		if err := op.Subject.Load(c, r.PathValue("id")); err != nil {
 			return err
 		}
+	}
+	if c.User != nil && c.isChange() {
+		release := c.requireAccess(login)
+		defer release()
 	}
 	return op.Run(c)
 }

@@ -128,8 +128,7 @@ func (s Setting[In, Stored, Out]) put(c *Call, _ *None, in *In) (settingReply[Ou
 			return nil, false, err
 		}
 		reply.Value = redactSetting(s.Show, stored)
-		// Save may have waited for the network, while the caller lost access.
-		return &stored, request.Admin, c.CheckConfigure()
+		return &stored, request.Admin, nil
 	})
 	if errors.Is(err, fetch.ErrForbidden) {
 		return reply, CodeErrorf(http.StatusForbidden, CodePrivateAddress, "Only an administrator can use an address on a private network.")

@@ -38,6 +38,7 @@ import (
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/trim"
 	"shoal/internal/sys/effect"
+	"shoal/internal/sys/effect/precondition"
 )
 
 // commands registers every command and schema of the replicated state.
@@ -57,6 +58,7 @@ func commands(version string) *state.Registry {
 	subscriptions.Register(reg)
 	mirrors.Register(reg)
 	notices.Register(reg)
+	catalog.RegisterFormerOwners(reg)
 	follows.RegisterDepartures(reg)
 	avatars.Register(reg)
 	playlists.Register(reg)
@@ -93,9 +95,9 @@ func commands(version string) *state.Registry {
 	apitokens.Register(reg)
 	catalog.RegisterDeletions(reg)
 	withdrawals.Register(reg)
-	catalog.RegisterFormerOwners(reg)
 	catalog.RegisterAudienceMarks(reg)
 	offline.RegisterStaging(reg)
+	precondition.Register(reg)
 	markEssential(reg)
 	return reg
 }

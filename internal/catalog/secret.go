@@ -18,11 +18,16 @@ func (createSecret) Kind() string { return "catalog.secret.create/1" }
 // Secret returns an instance secret, such as "media.token". If it does not exist, Secret calls the
 // create function and stores its result. Concurrent callers on all nodes get the same value.
 func (c *Catalog) Secret(ctx context.Context, name string, create func() string) (string, error) {
-	v, err := state.Get(ctx, c.reader, func(q state.Querier) (string, error) { return readSecret(ctx, q, name) })
+	v, err := c.StoredSecret(ctx, name)
 	if !isNotFound(err) {
 		return v, err
 	}
 	return state.Do[string](ctx, c.proposer, createSecret{name, create()})
+}
+
+// StoredSecret is like Secret, but returns ErrNotFound instead of creating the secret.
+func (c *Catalog) StoredSecret(ctx context.Context, name string) (string, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (string, error) { return readSecret(ctx, q, name) })
 }
 
 func (s createSecret) Apply(tx *state.Tx) (any, error) {

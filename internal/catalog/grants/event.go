@@ -10,6 +10,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/media"
+	"shoal/internal/sys/effect/precondition"
 )
 
 // EventType is a reason to end grants.
@@ -76,7 +77,8 @@ func (o *Outcome) Add(later Outcome) {
 // Run applies each kind's action for an event. It continues after an error, returns the first, and
 // can be repeated. It needs quorum, because the grants would still work on the other nodes.
 func (r *Registry) Run(ctx context.Context, e Event) (Outcome, error) {
-	ctx = auth.WithUser(ctx, 0) // only changes that name their user are queued
+	ctx = auth.WithUser(ctx, 0)     // only changes that name their user are queued
+	ctx = precondition.Without(ctx) // the event must finish even if the caller loses access
 	run := run{Registry: r, event: e, notices: map[notice]bool{}}
 	var err error
 	for _, kind := range r.Kinds {

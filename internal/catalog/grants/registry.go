@@ -14,6 +14,7 @@ import (
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
+	"shoal/internal/sys/effect/precondition"
 )
 
 // Registry lists and revokes the grants of all kinds. It is safe for concurrent use.
@@ -48,21 +49,40 @@ func (r *Registry) Revoke(ctx context.Context, id string) (Grant, error) {
 	if i < 0 {
 		return Grant{}, catalog.ErrNotFound
 	}
-	return all[i], all[i].Kind.Revoke(ctx, Revocation{Registry: r, Grant: all[i]})
+	g := all[i]
+	ctx, release := precondition.Require(ctx, g.checkCurrent)
+	defer release()
+	return g, g.Kind.Revoke(ctx, Revocation{Registry: r, Grant: g})
+}
+
+// checkCurrent is a precondition.Check that fails once the grant has been revoked or replaced.
+func (g Grant) checkCurrent(ctx context.Context, q state.Querier) (rows []precondition.Rows, err error) {
+	view := newView(q)
+	all, err := list(ctx, view, []*Kind{g.Kind})
+	if err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(all, func(current Grant) bool { return current.ID == g.ID && current.works() }) {
+		return nil, catalog.ErrNotFound
+	}
+	for table := range view.tables {
+		rows = append(rows, precondition.Rows{Table: table})
+	}
+	return rows, nil
 }
 
 // read returns all stored grants of some kinds.
 func (r *Registry) read(ctx context.Context, kinds ...*Kind) ([]Grant, error) {
-	return state.Get(ctx, r.Reader, func(q state.Querier) ([]Grant, error) { return list(ctx, q, kinds) })
+	return state.Get(ctx, r.Reader, func(q state.Querier) ([]Grant, error) { return list(ctx, newView(q), kinds) })
 }
 
-func list(ctx context.Context, q state.Querier, kinds []*Kind) (all []Grant, err error) {
-	key, err := ReadSiteKey(ctx, q)
+func list(ctx context.Context, v View, kinds []*Kind) (all []Grant, err error) {
+	key, err := ReadSiteKey(ctx, v.Querier)
 	if err != nil {
 		return nil, err
 	}
 	for _, kind := range kinds {
-		found, err := kind.List(ctx, View{q})
+		found, err := kind.List(ctx, v)
 		if err != nil {
 			return nil, fmt.Errorf("list grants of kind %q: %w", kind.Name, err)
 		}
@@ -79,7 +99,7 @@ func list(ctx context.Context, q state.Querier, kinds []*Kind) (all []Grant, err
 // It includes the grants of ended streams, because a board that is cut off may still be using them.
 func (r *Registry) Snapshot(ctx context.Context, q state.Querier) (ids []string, err error) {
 	kinds := slices.DeleteFunc(slices.Clone(r.Kinds), func(k *Kind) bool { return k.Restore.Others == Kept })
-	all, err := list(ctx, q, kinds)
+	all, err := list(ctx, newView(q), kinds)
 	for _, g := range all {
 		if !g.Off {
 			ids = append(ids, g.ID)

@@ -10,10 +10,17 @@ import (
 )
 
 // View is a consistent view of the replicated state.
-type View struct{ state.Querier }
+type View struct {
+	state.Querier
+	tables map[string]bool // those that were passed to Rows
+}
+
+func newView(q state.Querier) View { return View{Querier: q, tables: map[string]bool{}} }
 
 // Rows lists the results of a query, or none if its newest table is missing, as during an upgrade.
+// That table must change whenever one of the grants is replaced; see Registry.Revoke.
 func Rows[T any](ctx context.Context, v View, table string, scan func(state.Row) (T, error), query string, args ...any) ([]T, error) {
+	v.tables[table] = true
 	exists, err := state.HasTable(ctx, v.Querier, table)
 	if err != nil || !exists {
 		return nil, err

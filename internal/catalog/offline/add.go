@@ -11,6 +11,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/sys/clock"
 	"shoal/internal/sys/effect"
+	"shoal/internal/sys/effect/precondition"
 )
 
 // addition is an entry on its way into the queue.
@@ -38,7 +39,8 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (a
 	if err := q.Read(ctx, func(db state.Querier) error { return a.readBefore(db, user) }); err != nil {
 		return nil, err
 	}
-	err = q.extend(ctx, a)
+	// The checks follow readBefore, so the entry's guard was read while they still passed.
+	err = precondition.Locally(ctx, q, c, func() error { return q.extend(ctx, a) })
 	if errors.Is(err, ErrFull) && a.found == effect.AlreadyWithdrawn {
 		return a.value, q.save(withdrawal) // the first attempt may have failed to save it
 	}

@@ -41,6 +41,31 @@ func readGuard(q state.Querier, user int64, video, setting string) (guard, error
 	}, err
 }
 
+// checkCrew returns errConflict if a video has moved out of the channels of the crews that gave its user
+// access. A move within one account changes none of the digests.
+func (g *guard) checkCrew(tx *state.Tx, video string) error {
+	if tx.Versions().Commands < state.CommandSet060 {
+		return nil // earlier releases must get the same result
+	}
+	ctx := context.Background()
+	crew, err := catalog.CrewChannels(ctx, tx, g.By.User)
+	if err != nil || crew == "" {
+		return err
+	}
+	leastRole := catalog.Moderator
+	if g.Setting != "" {
+		leastRole = catalog.Admin
+	}
+	hasMoved, err := state.Value[bool](ctx, tx, "the video's channel", `SELECT EXISTS (SELECT 1 FROM video v, user u
+		WHERE v.uuid = ?1 AND u.id = ?2 AND u.role > ?3 AND v.channel_id NOT IN (SELECT value FROM json_each(?4))
+		AND v.account_id IN (SELECT account_id FROM channel WHERE id IN (SELECT value FROM json_each(?4))))`,
+		video, g.By.User, leastRole, crew.JSON())
+	if hasMoved {
+		return errConflict
+	}
+	return err
+}
+
 func digest(s string) string {
 	if s == "" {
 		return ""

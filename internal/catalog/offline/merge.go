@@ -79,6 +79,9 @@ func (m *merge) run(c queued) (any, error) {
 		if current != *g {
 			return nil, errConflict
 		}
+		if err := g.checkCrew(m.tx, c.Video); err != nil {
+			return nil, err
+		}
 	}
 	return c.command.Apply(m.tx)
 }

@@ -1,0 +1,153 @@
+// Package precondition makes Raft commands depend on what their proposer has checked, such as a user's
+// access or the version of a grant.
+//
+// A check runs on the proposing node, and names the rows on which it relies. The command carries their
+// checksums, and is applied only if they are unchanged. Otherwise the check runs again.
+package precondition
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"shoal/cluster/state"
+	"shoal/internal/sys/effect"
+)
+
+const maxAttempts = 10
+
+// Check returns an error if a change must not be made, and otherwise the rows that it has relied on.
+// It must read only through the Querier.
+type Check func(context.Context, state.Querier) ([]Rows, error)
+
+type requirement struct {
+	check    Check
+	released atomic.Bool
+}
+
+type key struct{}
+
+// Require returns a context whose commands need the check to pass, until release is called or one of
+// them changes the check's rows. A user who leaves a crew can thus finish that request.
+func Require(ctx context.Context, check Check) (_ context.Context, release func()) {
+	r := &requirement{check: check}
+	all, _ := ctx.Value(key{}).([]*requirement)
+	return context.WithValue(ctx, key{}, append(slices.Clip(all), r)), func() { r.released.Store(true) }
+}
+
+// Without returns a context that has no checks.
+func Without(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, nil) }
+
+// requirementsOf returns the checks that apply to a command.
+func requirementsOf(ctx context.Context, c state.Command) []*requirement {
+	all, _ := ctx.Value(key{}).([]*requirement)
+	if len(all) == 0 || isExempt(effect.Of(c)) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(r *requirement) bool { return r.released.Load() })
+}
+
+// isExempt reports whether a command only records or cleans up after what has already happened.
+func isExempt(d effect.Declaration) bool {
+	switch d.Subject {
+	case effect.Log, effect.Session, effect.Queue:
+		return true
+	}
+	return d.Withdraws == effect.FreesSpace
+}
+
+// evaluate runs the checks, and returns a condition for each.
+func evaluate(ctx context.Context, r state.Reader, all []*requirement) ([]condition, error) {
+	return state.Get(ctx, r, func(q state.Querier) (conditions []condition, err error) {
+		for _, required := range all {
+			rows, err := required.check(ctx, q)
+			if err != nil {
+				return nil, err
+			}
+			sum, err := checksum(ctx, q, rows)
+			if err != nil {
+				return nil, err
+			}
+			conditions = append(conditions, condition{Rows: rows, Checksum: sum})
+		}
+		return conditions, nil
+	})
+}
+
+func releaseChanged(all []*requirement, changed []bool) {
+	for i := range changed {
+		if changed[i] {
+			all[i].released.Store(true)
+		}
+	}
+}
+
+// Proposer is a state.Proposer that enforces the checks of each context.
+type Proposer struct {
+	// Commit is like state.Proposer.Propose. Reader must see a command once Commit has returned.
+	Commit   func(context.Context, state.Command) (any, error)
+	Reader   state.Reader
+	Registry *state.Registry
+}
+
+// Propose implements state.Proposer. Until all nodes are upgraded, the checks run only on this node.
+func (p Proposer) Propose(ctx context.Context, c state.Command) (value any, err error) {
+	all := requirementsOf(ctx, c)
+	if len(all) == 0 {
+		return p.Commit(ctx, c)
+	}
+	for range maxAttempts {
+		value, err = p.attempt(ctx, c, all)
+		if !errors.Is(err, errChanged) {
+			break
+		}
+	}
+	switch {
+	case errors.Is(err, errChanged):
+		err = errBusy
+	case errors.Is(err, state.ErrNotYet):
+		err = Locally(ctx, p.Reader, c, func() (err error) {
+			value, err = p.Commit(ctx, c)
+			return err
+		})
+	}
+	return value, err
+}
+
+func (p Proposer) attempt(ctx context.Context, c state.Command, all []*requirement) (any, error) {
+	wrapper, err := wrap(p.Registry, c)
+	if err != nil {
+		return nil, err
+	}
+	if wrapper.Conditions, err = evaluate(ctx, p.Reader, all); err != nil {
+		return nil, err
+	}
+	value, err := p.Commit(ctx, wrapper)
+	if err != nil {
+		return nil, err
+	}
+	applied := value.(result)
+	releaseChanged(all, applied.Changed)
+	return applied.Value, nil
+}
+
+// Locally calls apply if the checks for a command pass on this node. It is for changes that are not
+// committed now, and the caller must notice a conflict with later ones.
+func Locally(ctx context.Context, r state.Reader, c state.Command, apply func() error) error {
+	all := requirementsOf(ctx, c)
+	if len(all) == 0 {
+		return apply()
+	}
+	conditions, err := evaluate(ctx, r, all)
+	if err != nil {
+		return err
+	}
+	if err := apply(); err != nil {
+		return err
+	}
+	// If this read fails, the change is still made, and the checks stay.
+	changed, _ := state.Get(ctx, r, func(q state.Querier) ([]bool, error) { return findChanged(ctx, q, conditions) })
+	releaseChanged(all, changed)
+	return nil
+}
