@@ -1,7 +1,6 @@
 package discussion
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -60,7 +59,7 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 	if !ok {
 		return d.o.Teller.Tell(ctx, change, cursor)
 	}
-	message := publish.Message{Locals: []string{activitypub.InstanceName, change.Channel, change.Account}}
+	message := publish.Message{Locals: append([]string{activitypub.InstanceName}, change.Owners()...)}
 	c, err := d.Comment(ctx, id)
 	if errors.Is(err, comments.ErrNotFound) {
 		return nil, nil // the video was deleted, which has its own entry
@@ -80,14 +79,7 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 	var a *activitypub.Activity
 	switch {
 	case change.Gone:
-		// Mastodon accepts a Delete only from the author. PeerTube also accepts it from the video's
-		// account.
-		author, err := d.FormerAuthor(ctx, id)
-		if err != nil {
-			return nil, err
-		}
-		actor := d.o.At.Account(cmp.Or(author, change.Account))
-		a = d.build.Delete(actor, d.commentID(&c), activitypub.Followers(actor))
+		return d.buildDeletes(ctx, &change, &c, message.Locals)
 	case c.URL != "": // a remote comment, which is forwarded unchanged
 		// Letter returns the original activity.
 		if message.Body, err = d.Letter(ctx, id); err != nil || message.Body == nil {
@@ -103,6 +95,28 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 	message.Actor = a.Actor
 	message.Body, err = activitypub.Encode(a)
 	return []publish.Message{message}, err
+}
+
+// buildDeletes builds the Deletes of a comment. Mastodon accepts one only from the author. PeerTube also
+// accepts it from the account that it knows as the video's owner, and it may have missed a move.
+func (d *Discussion) buildDeletes(ctx context.Context, change *catalog.News, c *comments.Comment, locals []string) (all []publish.Message, err error) {
+	author, err := d.FormerAuthor(ctx, c.ID)
+	if err != nil {
+		return nil, err
+	}
+	senders := []string{author}
+	if author == "" {
+		senders = change.Accounts()
+	}
+	for _, name := range senders {
+		actor := d.o.At.Account(name)
+		body, err := activitypub.Encode(d.build.Delete(actor, d.commentID(c), activitypub.Followers(actor)))
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, publish.Message{Actor: actor, Locals: locals, Body: body})
+	}
+	return all, nil
 }
 
 // Object returns a local comment as a *Note, or as a *Tombstone if it was deleted. The arguments

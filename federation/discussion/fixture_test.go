@@ -56,7 +56,11 @@ type fixture struct {
 
 func start(t testing.TB) *fixture {
 	t.Helper()
-	st := fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); comments.Register(reg) })
+	st := fsmtest.New(t, func(reg *state.Registry) {
+		catalog.Register(reg)
+		catalog.RegisterFormerOwners(reg)
+		comments.Register(reg)
+	})
 	s := &fixture{t: t, catalog: catalog.New(st, st), state: st}
 	at, _ := activitypub.NewAddresses(localURL)
 	s.remote.At, _ = activitypub.NewAddresses(remoteURL)

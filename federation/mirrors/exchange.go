@@ -167,6 +167,6 @@ func (x *Exchange) Tell(ctx context.Context, change catalog.News, cursor int64) 
 		return nil, err
 	}
 	return []publish.Message{{
-		Actor: x.o.At.Instance(), Locals: []string{activitypub.InstanceName, change.Channel, change.Account}, Body: body, Except: host,
+		Actor: x.o.At.Instance(), Locals: append([]string{activitypub.InstanceName}, change.Owners()...), Body: body, Except: host,
 	}}, nil
 }

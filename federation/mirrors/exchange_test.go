@@ -52,7 +52,7 @@ type fixture struct {
 func start(t testing.TB) *fixture {
 	t.Helper()
 	st := fsmtest.New(t, func(reg *state.Registry) {
-		for _, register := range []func(*state.Registry){catalog.Register, follows.Register, moderation.Register, Register} {
+		for _, register := range []func(*state.Registry){catalog.Register, catalog.RegisterFormerOwners, follows.Register, moderation.Register, Register} {
 			register(reg)
 		}
 	})
@@ -366,3 +366,21 @@ func TestInvalidOffers(t *testing.T) {
 }
 
 func errorOf[T any](_ T, err error) error { return err }
+
+// TestMirrorOfMovedVideo relies on sentAfter, which requires alice_channel among the recipients.
+func TestMirrorOfMovedVideo(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.accept(Anybody)
+	gigs, err := s.catalog.CreateChannel(t.Context(), catalog.NewChannel{AccountID: s.localVideo.Channel.Account.ID, Name: "gigs"})
+	s.ok(err)
+	_, err = s.catalog.UpdateVideo(t.Context(), s.localVideo.UUID, catalog.VideoChange{ChannelID: &gigs.ID})
+	s.ok(err)
+	create, undo := s.offer(remoteURL, localURL+"/videos/watch/"+s.localVideo.UUID, s.state.Now().Add(time.Hour))
+	s.receive(create.Actor, create)
+	before := s.last()
+	s.receive(create.Actor, undo)
+	if got := s.sentAfter(before); !slices.Equal(got, []string{"Undo but to far.example"}) {
+		t.Errorf("sent: %q", got)
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -222,7 +221,7 @@ func (b *messageBatch) addDeletes(change *catalog.News, object string) {
 
 // recipients returns the local actors whose followers may have a video or playlist.
 func recipients(change *catalog.News) []string {
-	return slices.Concat([]string{activitypub.InstanceName}, change.Channels(), change.Accounts())
+	return append([]string{activitypub.InstanceName}, change.Owners()...)
 }
 
 // addLivePost adds the "is live" Note for the channel's followers. Its delivery is not tracked, so

@@ -29,13 +29,15 @@ func RegisterFormerOwners(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "former_owners", Steps: []string{formerOwnersTable}})
 }
 
-// formerOwnersColumns returns the SQL for News.formerAccounts and News.formerChannels.
+// formerOwnersColumns returns the SQL for News.formerAccounts and News.formerChannels. An entry
+// whose key starts with a video's UUID, such as a comment, also gets all owners of that video.
 func formerOwnersColumns(ctx context.Context, q state.Querier) (string, error) {
 	migrated, err := state.HasTable(ctx, q, "news_former")
 	if err != nil || !migrated {
 		return `'', ''`, err
 	}
-	const rows = ` FROM news_former f WHERE f.video = news.video)`
+	const rows = ` FROM (SELECT account, channel FROM news_former WHERE video IN (news.video, substr(news.video, 1, 36))
+		UNION ALL SELECT account, channel FROM news parent WHERE parent.video = substr(news.video, 1, 36)) f)`
 	return `(SELECT coalesce(group_concat(f.account, ' '), '')` + rows + `, (SELECT coalesce(group_concat(f.channel, ' '), '')` + rows, nil
 }
 
@@ -44,6 +46,9 @@ func (n *News) Accounts() []string { return withFormer(n.Account, n.formerAccoun
 
 // Channels returns n.Channel, followed by the other channels that have published the subject.
 func (n *News) Channels() []string { return withFormer(n.Channel, n.formerChannels) }
+
+// Owners returns the channels and accounts whose followers may have the subject.
+func (n *News) Owners() []string { return append(n.Channels(), n.Accounts()...) }
 
 func withFormer(current, former string) []string {
 	names := []string{current}
