@@ -43,6 +43,9 @@ func (n *features) attachAlerts(deadAir *deadair.Monitor) {
 	if doctor := n.opts.Doctor; doctor != nil {
 		o.Doctor = func(ctx context.Context, thorough bool) []alerts.Problem { return doctor(ctx, n.cfg, thorough) }
 	}
+	if n.opts.AdjustAlerts != nil {
+		n.opts.AdjustAlerts(&o)
+	}
 	monitor := alerts.New(o)
 	n.agent.Handle(alerts.PeerService, monitor.Handle)
 	n.mount(monitor)

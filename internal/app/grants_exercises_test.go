@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"mime"
 	"net"
 	"net/http"
 	"strings"
@@ -16,6 +17,9 @@ import (
 	"github.com/quic-go/quic-go"
 	"golang.org/x/net/webdav"
 
+	"shoal/ingest/capture"
+	"shoal/internal/admin/alerts"
+	"shoal/internal/api"
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
@@ -36,30 +40,28 @@ const (
 // exercises has a function for each kind of grant, which creates a grant and returns how to use it. If
 // the kind has an author, it must be grantSite.author.
 var exercises = map[string]func(*grantSite) probe{
-	"signing keys":      exerciseMediaToken,
-	"join token":        exerciseJoinToken,
-	"restream":          exerciseRestream,
-	"source":            exerciseSource,
-	"source audio":      exerciseSourceAudio,
-	"capture":           exerciseDevice("capture", `{"audio":"absent"}`),
-	"sound output":      exerciseDevice("soundout", `{"device":"absent"}`),
-	"fallback":          exerciseFallback,
-	"schedule URL":      exerciseScheduleURL,
-	"station schedule":  exerciseStationSchedule,
-	"calendar":          exerciseCalendar,
-	"control link":      exerciseControlLink,
-	"caption link":      exerciseCaptionLink,
-	"interpreter":       exerciseEncoder("key", "PUT", "languages", `{"languages":[{"code":"fr"}]}`),
-	"interpreter input": exerciseInterpreterInput,
-	"presenter":         exerciseEncoder("password", "POST", "presenters", `{"name":"Morning show"}`),
-	"stream key":        exerciseStreamKey,
-	"video password":    exerciseVideoPassword,
-	"feed":              exerciseFeed,
-	"webhook":           exerciseWebhook,
-	"heartbeat":         exerciseHeartbeat,
-	"alert recipient": func(s *grantSite) probe {
-		return probe{name: "author@example.org", hidesWaiting: true, use: s.emails("author@")}
-	},
+	"signing keys":       exerciseMediaToken,
+	"join token":         exerciseJoinToken,
+	"restream":           exerciseRestream,
+	"source":             exerciseSource,
+	"source audio":       exerciseSourceAudio,
+	"capture":            exerciseDevice("capture", `{"audio":"absent"}`),
+	"sound output":       exerciseDevice("soundout", `{"device":"absent"}`),
+	"fallback":           exerciseFallback,
+	"schedule URL":       exerciseScheduleURL,
+	"station schedule":   exerciseStationSchedule,
+	"calendar":           exerciseCalendar,
+	"control link":       exerciseControlLink,
+	"caption link":       exerciseCaptionLink,
+	"interpreter":        exerciseEncoder("key", "PUT", "languages", `{"languages":[{"code":"fr"}]}`),
+	"interpreter input":  exerciseInterpreterInput,
+	"presenter":          exerciseEncoder("password", "POST", "presenters", `{"name":"Morning show"}`),
+	"stream key":         exerciseStreamKey,
+	"video password":     exerciseVideoPassword,
+	"feed":               exerciseFeed,
+	"webhook":            exerciseWebhook,
+	"heartbeat":          exerciseHeartbeat,
+	"alert recipient":    func(s *grantSite) probe { return probe{name: "author@example.org", use: s.emails("author@")} },
 	"mail server":        func(s *grantSite) probe { return probe{use: s.emails("root@")} },
 	"bucket":             exerciseBucket,
 	"cdn":                exerciseCDN,
@@ -145,19 +147,30 @@ func exerciseSourceAudio(s *grantSite) probe {
 	}}
 }
 
-// exerciseDevice has no hardware, so it checks whether the node has a job that tries to open the device.
+// exerciseDevice checks whether the node looks for the device among those of its kernel. Only the tests
+// of the appliance's image have a kernel with sound cards and cameras.
 func exerciseDevice(setting, body string) func(*grantSite) probe {
 	return func(s *grantSite) probe {
 		path := "/lives/" + s.streamWith(setting, body) + "/" + setting
+		firstNode := s.field("id", "GET", "/nodes", "")
 		return probe{use: func() error {
-			var reply struct{ Status []struct{ Reason string } }
-			if err := s.call("GET", path, "", &reply); err != nil {
-				return err
-			}
-			if len(reply.Status) == 0 || reply.Status[0].Reason == grants.WaitReason {
-				return errors.New("no job is running")
-			}
-			return nil
+			return s.soon(func() error {
+				var reply struct{ Status []api.JobStatus }
+				if err := s.call("GET", path, "", &reply); err != nil {
+					return err
+				}
+				// A restored node has a new ID, so the user must choose its device again.
+				if len(reply.Status) == 1 && reply.Status[0].State == "offline" && reply.Status[0].Reason != grants.WaitReason {
+					var nodes struct{ Self string }
+					listErr := s.call("GET", "/nodes", "", &nodes)
+					saveErr := s.call("PUT", path, strings.ReplaceAll(body, firstNode, nodes.Self), nil)
+					return errors.Join(errors.New("the device's node is offline"), listErr, saveErr)
+				}
+				if len(reply.Status) != 1 || !strings.HasPrefix(reply.Status[0].Error, "absent: "+capture.ErrNotConnected.Error()) {
+					return fmt.Errorf("the node has not looked for the device: %+v", reply.Status)
+				}
+				return nil
+			})
 		}}
 	}
 }
@@ -293,26 +306,31 @@ func (s *grantSite) setUpEmail() *mailserver.Server {
 	return server
 }
 
-// emails sends a test email with the stored setting, because alerts are at least a minute apart.
+// emails raises a new problem, and waits for the node's alert about it.
 func (s *grantSite) emails(recipient string) func() error {
 	server := s.mail()
 	return func() error {
 		s.mailLock.Lock()
 		defer s.mailLock.Unlock()
-		for len(server.Messages) > 0 {
-			<-server.Messages
-		}
-		var stored struct{ Value json.RawMessage }
-		if err := s.call("GET", "/settings/email", "", &stored); err != nil {
-			return err
-		}
-		err := s.call("POST", "/settings/email/test", string(stored.Value), nil)
-		for len(server.Messages) > 0 {
-			if strings.Contains((<-server.Messages).Header.Get("To"), recipient) {
+		// A problem stays until its alert has come, which may take longer than one attempt.
+		s.problem.CompareAndSwap(nil, &alerts.Problem{Kind: alerts.DeadAir, Subject: rand.Text(), Name: rand.Text()})
+		timeout := time.After(4 * time.Second) // the node looks for problems every 2 s
+		for {
+			select {
+			case m := <-server.Messages:
+				subject, _ := new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject"))
+				if !strings.Contains(subject, s.problem.Load().Name) {
+					continue
+				}
+				s.problem.Store(nil)
+				if to := m.Header.Get("To"); !strings.Contains(to, recipient) {
+					return fmt.Errorf("the alert was sent only to %s", to)
+				}
 				return nil
+			case <-timeout:
+				return errors.New("no alert was received")
 			}
 		}
-		return errors.Join(errors.New("no email was received"), err)
 	}
 }
 
@@ -390,10 +408,19 @@ func exerciseAPIToken(s *grantSite) probe {
 	return probe{use: func() error { return s.get("/api/v1/users/me", "root", "Authorization", "Bearer "+token) }}
 }
 
+// exerciseInvitation lets a guest join the crew, which uses the link up.
 func exerciseInvitation(s *grantSite) probe {
 	const path = "/video-channels/root_channel/crew-links"
-	body := fmt.Sprintf(`{"token":%q}`, s.field("token", "POST", path, ""))
-	return probe{use: func() error { return s.guest().call("POST", path+"/check", body, nil) }}
+	stream, _ := s.newPermanentStream(catalog.Private)
+	body := fmt.Sprintf(`{"token":%q,"username":"invited","password":"a long password"}`, s.field("token", "POST", path, ""))
+	return probe{isDisruptive: true, use: func() error {
+		guest := grantUser{adminClient: s.guest(), name: "invited"}
+		registerErr := guest.call("POST", path+"/register", body, nil)
+		if err := guest.reads("/../videos/live/" + stream).use(); err != nil {
+			return errors.Join(err, registerErr)
+		}
+		return nil
+	}}
 }
 
 // exerciseCrew has its own channel, so that the member's removal does not replace the other links.

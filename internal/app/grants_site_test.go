@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/admin/alerts"
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog"
@@ -34,7 +35,7 @@ type probe struct {
 	use func() error
 	// name is the grant's label or stream, if the site has several grants of the kind.
 	name string
-	// isDisruptive means that use restarts the node or adds one, so it is called only at the end.
+	// isDisruptive means that use restarts the node, adds one or uses the grant up, so it is called only at the end.
 	isDisruptive bool
 	// hidesWaiting is set if use cannot show that the grant waits for review, because it needs a
 	// source that waits too, or acts by hand.
@@ -118,6 +119,7 @@ type grantSite struct {
 	replay   func() string // a public video
 	mail     func() *mailserver.Server
 	mailLock sync.Mutex
+	problem  atomic.Pointer[alerts.Problem] // the node reports it, if set
 
 	ordinary, disruptive []usedGrant
 }
@@ -140,8 +142,18 @@ func startGrantSite(t *testing.T, remote remoteSite) *grantSite {
 
 func (s *grantSite) start(cfg *config.Config) {
 	s.cfg, s.disk = cfg, filepath.Join(cfg.Data, "recordings")
-	s.node = apptest.StartWithOptions(s.T, cfg, app.Options{IsClockCorrect: func() bool { return true }})
+	s.node = apptest.StartWithOptions(s.T, cfg, app.Options{IsClockCorrect: func() bool { return true }, AdjustAlerts: s.adjustAlerts})
 	s.logIn()
+}
+
+func (s *grantSite) adjustAlerts(o *alerts.Options) {
+	o.EmailInterval = 200 * time.Millisecond
+	o.Detect = func(context.Context) []alerts.Problem {
+		if p := s.problem.Load(); p != nil {
+			return []alerts.Problem{*p}
+		}
+		return nil
+	}
 }
 
 func (s *grantSite) logIn() { s.adminClient = logInAsRoot(s.T, s.node) }

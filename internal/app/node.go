@@ -57,6 +57,8 @@ type Options struct {
 	Now func() time.Time
 	// IsClockCorrect replaces the system's report on that clock in tests.
 	IsClockCorrect func() bool
+	// AdjustAlerts lets tests add problems, and shorten the time between emails.
+	AdjustAlerts func(*alerts.Options)
 }
 
 // Node is one Shoal node.

@@ -49,6 +49,8 @@ type Options struct {
 	Texts     func(language string) map[string]string
 	SiteName  func(context.Context) string
 	PublicURL string // may be empty
+	// EmailInterval, if set, replaces the shortest time between two emails.
+	EmailInterval time.Duration
 	// HistoryFile is the path of the file that records which alerts have been sent.
 	HistoryFile string
 	// DismissedFile is the path of the file that records which events have been dismissed.

@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -22,18 +23,19 @@ const (
 
 // runSender emails the cluster's due problems whenever this node is the sender, until ctx ends.
 func (m *Monitor) runSender(ctx context.Context) {
+	minInterval := cmp.Or(m.opts.EmailInterval, minEmailInterval)
 	var (
 		notBefore time.Time // earliest time for the next email
-		backoff   = minEmailInterval
+		backoff   = minInterval
 		waited    bool // problems were already due at the previous tick
 	)
-	for range retry.Every(ctx, sendInterval) {
+	for range retry.Every(ctx, min(sendInterval, minInterval)) {
 		setting, err := m.opts.Setting(ctx)
 		if err != nil {
 			continue
 		}
 		if m.clearFailure(setting) {
-			notBefore, backoff = time.Time{}, minEmailInterval
+			notBefore, backoff = time.Time{}, minInterval
 		}
 		if setting == nil || len(m.confirmedRecipients(ctx, setting)) == 0 {
 			continue
@@ -50,7 +52,7 @@ func (m *Monitor) runSender(ctx context.Context) {
 			continue
 		}
 		if m.sendAlert(ctx, setting, due) {
-			backoff, waited = minEmailInterval, false
+			backoff, waited = minInterval, false
 			notBefore = time.Now().Add(backoff)
 		} else {
 			notBefore, backoff = time.Now().Add(backoff), min(2*backoff, maxRetryDelay)
