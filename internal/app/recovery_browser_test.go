@@ -43,26 +43,31 @@ func (p phonePage) fill(selector, text string) {
 	p.Press(text)
 }
 
-// checkLayout checks the page's width, and takes a screenshot that "go test -artifacts" keeps.
+// checkLayout checks the page's width on a laptop and on the phone, and takes screenshots that
+// "go test -artifacts" keeps.
 func (p phonePage) checkLayout(name string) {
 	p.t.Helper()
-	if browser.Eval[bool](p.Page, `document.documentElement.scrollWidth > document.documentElement.clientWidth`) {
-		p.t.Errorf("%s scrolls sideways", name)
-	}
-	if err := os.WriteFile(filepath.Join(p.t.ArtifactDir(), name+".png"), p.Screenshot(), 0o600); err != nil {
-		p.t.Fatal(err)
+	for _, width := range []int{1366, 390} {
+		p.Emulate(browser.Emulation{Width: width, Height: 1200})
+		if browser.Eval[bool](p.Page, `document.documentElement.scrollWidth > document.documentElement.clientWidth`) {
+			p.t.Errorf("%s scrolls sideways at %d px", name, width)
+		}
+		file := filepath.Join(p.t.ArtifactDir(), fmt.Sprintf("%s-%d.png", name, width))
+		if err := os.WriteFile(file, p.Screenshot(), 0o600); err != nil {
+			p.t.Fatal(err)
+		}
 	}
 }
 
-// restoreAndLogIn restores the selected backup.
-func (p phonePage) restoreAndLogIn() {
+// restoreAndLogIn restores the selected backup, and logs in as root with a password.
+func (p phonePage) restoreAndLogIn(password string) {
 	p.t.Helper()
 	p.waitForText("#restore-warning", "visible again")
 	p.waitForText("#restore-date", "Date of this backup")
 	p.checkLayout("restore")
 	p.Click("#restore-send")
 	p.fill("#username", "root")
-	p.fill("#password", apptest.RootPassword+"\r")
+	p.fill("#password", password+"\r")
 	p.Wait(time.Minute, `location.pathname !== "/login"`)
 }
 
@@ -147,7 +152,7 @@ func TestNewCardWithOldDiskInBrowser(t *testing.T) {
 	p.waitForText("#setup-found", "A backup of an earlier installation")
 	p.checkLayout("setup")
 	p.Click("#setup-found-restore")
-	p.restoreAndLogIn()
+	p.restoreAndLogIn(apptest.RootPassword)
 	wantOldMill(t, n.URL)
 
 	c = logInAsRoot(t, n)
@@ -206,8 +211,16 @@ func TestRecoveryPageInBrowser(t *testing.T) {
 	p.waitForText("#restore-source + .outcome", "damaged or incomplete")
 	p.checkDateOfUpload()
 	p.Do(`document.querySelector("#restore-source").selectedIndex = 1`)
-	p.restoreAndLogIn()
-	wantOldMill(t, c.url)
+	p.fill("#restore-password", "short\r")
+	p.waitForText("#restore-form .outcome", "8")
+	p.checkLayout("short-password")
+	const newPassword = "mot de passe à 100% +neuf"
+	p.fill("#restore-password", newPassword)
+	p.restoreAndLogIn(newPassword)
+	p.waitForText("header", "Old Mill")
+	if c.call("POST", "/session", `{"username":"root","password":"`+apptest.RootPassword+`"}`, nil) == nil {
+		t.Error("the backup's password still works")
+	}
 
 	p.Goto(c.url + "/admin/backup")
 	p.waitForText("#stored li", "disk")

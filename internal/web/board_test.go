@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -37,6 +38,15 @@ func auditPage(t *testing.T, p *browser.Page, name string) {
 	saveScreenshot(t, p, name)
 	for _, finding := range browser.Eval[[]string](p, audit) {
 		t.Errorf("%s: %s", name, finding)
+	}
+}
+
+// auditBothWidths checks a page on a phone and on a laptop.
+func auditBothWidths(t *testing.T, p *browser.Page, name string) {
+	t.Helper()
+	for _, width := range []int{390, 1366} {
+		p.Emulate(browser.Emulation{Width: width, Height: max(900, *height)})
+		auditPage(t, p, fmt.Sprint(name, "-", width))
 	}
 }
 

@@ -19,7 +19,8 @@ func TestReplayPrivacy(t *testing.T) {
 		state        = `document.querySelector('#state').dataset.state`
 	)
 	n := startNode(t)
-	p := n.logIn(t, browser.Emulation{Width: 360, Height: max(740, *height), Phone: true})
+	phone := browser.Emulation{Width: 360, Height: max(740, *height), Phone: true}
+	p := n.logIn(t, phone)
 	p.Goto(n.URL + "/studio")
 	save := func(values map[string]string) {
 		t.Helper()
@@ -92,10 +93,8 @@ func TestReplayPrivacy(t *testing.T) {
 	}
 	setPrivacy("4")
 	p.Wait(waitTimeout, visible("#earlier-dialog"))
-	saveScreenshot(t, p, "earlier-part")
-	for _, finding := range browser.Eval[[]string](p, audit) {
-		t.Error(finding)
-	}
+	auditBothWidths(t, p, "earlier-part")
+	p.Emulate(phone)
 	p.Click("#earlier-dialog .close")
 	p.Wait(waitTimeout, `!document.querySelector('#basics-form [aria-disabled=true]')`)
 	wantPrivateReplay()

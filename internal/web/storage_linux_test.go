@@ -21,15 +21,6 @@ import (
 	"shoal/internal/testkit/smalldisk"
 )
 
-// auditBothWidths checks a page on a phone and on a laptop.
-func auditBothWidths(t *testing.T, p *browser.Page, name string) {
-	t.Helper()
-	for _, width := range []int{390, 1366} {
-		p.Emulate(browser.Emulation{Width: width, Height: max(900, *height)})
-		auditPage(t, p, fmt.Sprint(name, "-", width))
-	}
-}
-
 func awaitFiles(t *testing.T, want int, pattern ...string) {
 	t.Helper()
 	eventually(t, func() string {
