@@ -1,0 +1,21 @@
+package app
+
+import (
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"shoal/internal/live/audience"
+)
+
+func TestRelayIsNoHLSListener(t *testing.T) {
+	for userAgent, want := range map[string]int{"VLC/3.0.21": 1, "Liquidsoap/2.2.5": 0, "Shoal/pull": 0} {
+		listeners := hlsListeners{audience: audience.New(audience.DefaultConfig(), nil)}
+		r := httptest.NewRequest("GET", "/classic.m3u8", nil)
+		r.Header.Set("User-Agent", userAgent)
+		listeners.Reloaded("station", r)
+		if got := listeners.audience.Count("station", time.Now()); got != want {
+			t.Errorf("%s: %d listeners, want %d", userAgent, got, want)
+		}
+	}
+}
