@@ -22,6 +22,7 @@ import (
 	"shoal/federation/publish"
 	"shoal/federation/selections"
 	"shoal/federation/views"
+	"shoal/internal/catalog/partial"
 	"shoal/internal/network/fetch"
 )
 
@@ -84,6 +85,7 @@ func (s *Service) buildOutbound() (err error) {
 		Letters: outbox{s}, Teller: publisher, Key: publisher.Key, Now: opts.State.Now, Log: opts.Log,
 	})
 	mirrorStore := mirrors.New(opts.State, opts.State, opts.State.Now)
+	publisher.Description = partial.New(opts.State, opts.State).Description
 	publisher.SafetyDelay = opts.SafetyDelay
 	publisher.ListedSegments = opts.ListedSegments
 	publisher.Copied, publisher.FileSizes, publisher.Qualities, publisher.IsMP3 = mirrorStore.Wanted, opts.FileSizes, opts.Qualities, opts.IsMP3

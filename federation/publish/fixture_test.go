@@ -13,6 +13,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
+	"shoal/internal/catalog/partial"
 	"shoal/internal/catalog/playlists"
 )
 
@@ -46,6 +47,7 @@ func register(reg *state.Registry) {
 	avatars.Register(reg)
 	playlists.Register(reg)
 	catalog.RegisterFormerOwners(reg)
+	partial.Register(reg)
 }
 
 func newFixture(t *testing.T) *fixture {

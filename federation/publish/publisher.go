@@ -71,6 +71,8 @@ type Publisher struct {
 	// IsMP3 reports whether a replay's audio is MP3. It also reports true for an audio-only replay
 	// that cannot be read right now. It may be nil.
 	IsMP3 func(*catalog.Video) bool
+	// Description, if set, returns a video's description with any notice in the given language.
+	Description func(ctx context.Context, v *catalog.Video, language string) (string, error)
 
 	build     activitypub.Builder
 	store     Catalog

@@ -38,6 +38,12 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 	if err != nil {
 		return nil, err
 	}
+	if p.Description != nil {
+		input.Description, err = p.Description(ctx, v, settings.Language)
+		if err != nil {
+			return nil, err
+		}
+	}
 	if err := p.addSharing(ctx, v, &settings, &input); err != nil {
 		return nil, err
 	}

@@ -21,6 +21,7 @@ import (
 	"shoal/internal/catalog/comments"
 	"shoal/internal/catalog/expiry"
 	"shoal/internal/catalog/offline"
+	"shoal/internal/catalog/partial"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/podcasts"
@@ -98,6 +99,7 @@ func commands(version string) *state.Registry {
 	catalog.RegisterAudienceMarks(reg)
 	offline.RegisterStaging(reg)
 	precondition.Register(reg)
+	partial.Register(reg)
 	markEssential(reg)
 	return reg
 }

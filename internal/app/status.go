@@ -34,6 +34,7 @@ func (n *outputs) attachStreamMonitor(deadAir *deadair.Monitor) *streammon.Monit
 	n.agent.Handle(streammon.TestService, streammon.ServeTest)
 	n.mount(monitor)
 	n.serve(untilCanceled("stream monitor", monitor.Run))
+	n.serve(task("partial replays", func(ctx context.Context) { monitor.MarkPartialReplays(ctx, n.cluster.Leads, n.agent.Several) }))
 	return monitor
 }
 

@@ -7,10 +7,19 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/partial"
+	"shoal/internal/sys/retry"
 )
 
 // uploadTimeout is how long a page waits for the server's progress.
 const uploadTimeout = 2 * time.Second
+
+const (
+	// markInterval is how often the leader looks for partial replays.
+	markInterval = 10 * time.Second
+	// markedRecordings bounds that work. Only a recent recording can still be on its way.
+	markedRecordings = 500
+)
 
 // replayUpload is the progress of a replay on its way to the public server.
 type replayUpload struct {
@@ -131,9 +140,30 @@ func (m *Monitor) Uploads(ctx context.Context) (n int) {
 // IsPartial reports whether this node can play only a part of a replay, because the rest is on a
 // node that it cannot reach.
 func (m *Monitor) IsPartial(ctx context.Context, v *catalog.Video) bool {
-	return !v.IsLive && slices.ContainsFunc(v.Recordings, func(r catalog.Recording) bool {
-		return m.o.Replicas.IsShort(ctx, r.Session) && !m.o.Replicas.Better(r.Session) || m.endedWithoutIngest(ctx, r.Session)
-	})
+	return !v.IsLive && slices.ContainsFunc(v.Recordings, func(r catalog.Recording) bool { return m.isPartial(ctx, r) })
+}
+
+func (m *Monitor) isPartial(ctx context.Context, r catalog.Recording) bool {
+	replicas := m.o.Replicas
+	isAvailable := replicas.HasWhole(r.Session, m.o.Self, r.Bytes) || replicas.Better(r.Session)
+	return !isAvailable && replicas.IsShort(ctx, r.Session) || m.endedWithoutIngest(ctx, r.Session)
+}
+
+// MarkPartialReplays keeps the notices on other servers true while this node leads, until ctx ends.
+func (m *Monitor) MarkPartialReplays(ctx context.Context, leads, hasPeers func() bool) {
+	marks := partial.New(m.o.Proposer, m.o.Reader)
+	for range retry.Every(ctx, markInterval) {
+		if !leads() {
+			continue
+		}
+		latest := 0
+		if hasPeers() {
+			latest = markedRecordings
+		}
+		if err := marks.Update(ctx, latest, func(r catalog.Recording) bool { return m.isPartial(ctx, r) }); err != nil {
+			m.o.Log.Debug("failed to mark partial replays", "error", err)
+		}
+	}
 }
 
 // endedWithoutIngest reports whether a broadcast's ingest node was lost and has not been heard of
