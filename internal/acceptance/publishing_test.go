@@ -13,6 +13,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -90,7 +91,7 @@ func TestPublishingLogin(t *testing.T) {
 
 func TestPublishingFollowsVideo(t *testing.T) {
 	parallel(t, 15*time.Second)
-	tube := startStandIn(t, peertube.State{QuotaUsed: true, Corrupt: true, AutoBlock: true})
+	tube := startStandIn(t, peertube.State{QuotaUsed: true, Corrupt: true, AutoBlock: true, Busy: true})
 	p := newSite(t, node.Options{}).connectDestination(tube.login())
 	replay := p.recordAtOnce(nil, "Keynote")
 	p.edit(replay, "description", "0:00 Opening\n0:04 "+strings.Repeat("long ", 20))
@@ -102,15 +103,21 @@ func TestPublishingFollowsVideo(t *testing.T) {
 	p.await(replay, "refused refused")
 	tube.Do(func(s *peertube.State) { s.Corrupt = false })
 	p.act("publish", replay)
+	p.await(replay, "updating processing")
+	tube.Do(func(s *peertube.State) { s.Busy, s.Videos[0].State = false, peertube.TranscodingFailed })
+	p.await(replay, "updating processing_failed")
+	p.act("publish", replay)
 	p.await(replay, "updating moderation")
+	tube.await(t, "Keynote:3", "Keynote:1")
 	tube.Do(func(s *peertube.State) {
-		v := s.Videos[0]
+		v := s.Videos[1]
 		s.AutoBlock, v.Blocked = false, false
 		if !strings.Contains(v.Captions["en"], "Welcome") || len(v.Chapters) != 2 || v.Thumbnail == "" || v.ChannelID != 2 || v.OriginallyPublishedAt.IsZero() {
 			t.Errorf("incomplete: %+v, %v, %v", v.Fields, v.Captions, v.Chapters)
 		}
 	})
 	p.await(replay, "published")
+	tube.await(t, "Keynote:1")
 
 	p.mustCall(http.MethodPut, "/api/v1/shoal/videos/"+replay+"/trim", map[string]any{"start": 1500}, nil)
 	p.await(replay, "outdated trimmed_private")
@@ -226,6 +233,20 @@ func TestPublishingReusesLive(t *testing.T) {
 	tube.await(t, "First:2")
 }
 
+// firstPlaylist returns the UUIDs of the videos in the playlist of root's channel.
+func (h *site) firstPlaylist() (videos []string) {
+	var playlists struct{ Data []struct{ UUID string } }
+	h.mustCall(http.MethodGet, "/api/v1/video-channels/root_channel/video-playlists", nil, &playlists)
+	var elements struct {
+		Data []struct{ Video struct{ UUID string } }
+	}
+	h.mustCall(http.MethodGet, "/api/v1/video-playlists/"+playlists.Data[0].UUID+"/videos", nil, &elements)
+	for _, e := range elements.Data {
+		videos = append(videos, e.Video.UUID)
+	}
+	return videos
+}
+
 func TestPublishingToShoal(t *testing.T) {
 	parallel(t, 20*time.Second)
 	there := newSite(t, node.Options{})
@@ -240,7 +261,10 @@ func TestPublishingToShoal(t *testing.T) {
 	t.Cleanup(front.Close)
 	login := map[string]any{"kind": "peertube", "url": front.URL, "username": "root", "password": node.RootPassword}
 	p := newSite(t, node.Options{}).connectDestination(login)
-	talk := p.recordTalks(1)[0]
+	talks := p.recordTalks(2)
+	talk := talks[0]
+	p.act("publish", talks[1])
+	second := path.Base(p.await(talks[1], "published"))
 	p.addWelcomeCaption(talk, "en")
 	p.publishChannel()
 	copied := path.Base(p.await(talk, "published"))
@@ -249,7 +273,14 @@ func TestPublishingToShoal(t *testing.T) {
 	}
 	there.savedCaptions(copied)
 	awaitBody(t, there.node, "/api/v1/videos/"+copied, "The speaker")
-	awaitBody(t, there.node, "/api/v1/video-channels/root_channel/video-playlists", `"videosLength":1`)
+	if got := there.firstPlaylist(); !slices.Equal(got, []string{copied, second}) {
+		t.Errorf("the playlist has %q, want the talks in their order", got)
+	}
+	p.edit(talks[1], "privacy", 2)
+	p.await(talks[1], "published")
+	if got := there.firstPlaylist(); !slices.Equal(got, []string{copied}) {
+		t.Errorf("the playlist has %q, want only the public talk", got)
+	}
 
 	audio := p.recordAudio("Interview", "aac")
 	audioCopy := path.Base(p.await(audio, "published"))

@@ -17,6 +17,7 @@ import (
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/peertube"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -249,6 +250,16 @@ func TestBoardUnpluggedWhileLive(t *testing.T) {
 	replay, _ := world.awaitVideo(v.UUID, "a replay", isReplay)
 	world.mustGet(waitContext(t), replay.StreamingPlaylists[0].Files[0].Download)
 	world.waitFor("the board is reported", func() bool { return world.listsProblem("node_lost") })
+
+	tube := startStandInOn(t, u.serverHost, peertube.State{})
+	p := world.connectDestination(tube.login())
+	p.mustCall(http.MethodPost, p.path+"/videos", map[string]any{"action": "publish", "videos": []string{replay.UUID}, "skipBoards": true}, nil)
+	world.waitFor("the copy says that it is incomplete", func() (says bool) {
+		tube.Do(func(s *peertube.State) {
+			says = len(s.Videos) == 1 && s.Videos[0].Description != nil && strings.Contains(*s.Videos[0].Description, "incomplete")
+		})
+		return says
+	})
 }
 
 func TestSiteWhileBoardIsOff(t *testing.T) {

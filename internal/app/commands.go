@@ -99,6 +99,7 @@ func commands(version string) *state.Registry {
 	catalog.RegisterAudienceMarks(reg)
 	offline.RegisterStaging(reg)
 	precondition.Register(reg)
+	publishing.RegisterOrphans(reg)
 	partial.Register(reg)
 	markEssential(reg)
 	return reg

@@ -113,8 +113,3 @@ func (m publishedMedia) Caption(ctx context.Context, v *catalog.Video, language 
 	trim, err := m.n.trims.Get(ctx, v.Recordings[0].Session)
 	return trim.Captions(text), err
 }
-
-func (m publishedMedia) IsTalk(ctx context.Context, v *catalog.Video) (bool, error) {
-	details, err := m.n.register.Talks.Details(ctx, v)
-	return details != nil, err
-}

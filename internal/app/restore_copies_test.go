@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/net/webdav"
 
+	"shoal/internal/admin/alerts"
 	"shoal/internal/app/apptest"
 	"shoal/internal/storage/publishing"
 )
@@ -102,6 +103,17 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 	c.wantGuestStatus("freed replay", "/videos/"+freed, http.StatusOK)
 	c.must("PUT", "/../videos/"+lost, `{"privacy":3}`, nil)
 	uuids := folder.await(c, all, "Lost removing only_copy", "Recovered published")
+	if hidden, _ := filepath.Glob(folder.dir + "/talks/.*/Lost.mp4"); len(hidden) != 1 {
+		t.Error("the only copy is still at its link")
+	}
+	c.await("the alert", func() error {
+		var reply struct{ Problems []alerts.Problem }
+		c.must("GET", "/problems", "", &reply)
+		if !slices.ContainsFunc(reply.Problems, func(p alerts.Problem) bool { return p.Kind == alerts.OnlyCopy && p.Subject == lost }) {
+			return fmt.Errorf("got %+v", reply.Problems)
+		}
+		return nil
+	})
 	c.must("DELETE", "/../videos/"+uuids["Recovered"], "", nil)
 	c.must("POST", destination+"/videos", fmt.Sprintf(`{"action":"remove","videos":[%q]}`, lost), nil)
 	folder.await(c, []string{"Freed"}, "Lost removed")

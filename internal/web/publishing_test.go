@@ -82,4 +82,19 @@ func TestPublishingPages(t *testing.T) {
 	inspect("publishing-expired", "#destinations")
 	logIn(".expired", map[string]string{"password": peertube.Password})
 	p.Wait(waitTimeout, shows("#destinations", "Published"))
+
+	// The user is deleted while the login is expired, so an administrator has to renew it.
+	tube.Do(func(s *peertube.State) { s.Access, s.Refresh = "", "" })
+	s.root.call("DELETE", fmt.Sprint("/users/", owner.get("/users/me").number("id")), nil)
+	p = s.openAs(s.root, browser.Emulation{Width: 390, Height: 1100})
+	p.Goto(s.URL + "/my/publishing")
+	p.Wait(waitTimeout, visible(".expired")+" && "+shows("#destinations", "deleted user"))
+	inspect("publishing-orphaned", "#destinations")
+	logIn(".expired", map[string]string{"password": peertube.Password})
+	p.Wait(waitTimeout, `!document.querySelector("#destinations .destination")`)
+	tube.Do(func(s *peertube.State) {
+		if len(s.Videos) > 0 {
+			t.Errorf("the deleted user's videos remain: %+v", s.Videos)
+		}
+	})
 }

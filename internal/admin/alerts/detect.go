@@ -60,20 +60,20 @@ type Detector struct {
 	Backup func() error
 	// BucketFailing reports whether requests to the S3 bucket are failing.
 	BucketFailing func() bool
-	// Publishing holds the logins at other servers.
+	// Publishing holds the accounts and copies on other servers.
 	Publishing *publishing.Store
 	// PublicServer returns the ID of the node at the other end of this one's uplink, or "".
 	PublicServer func() string
 
-	logins       []publishing.Login
-	loginsIndex  uint64
-	lastEvents   []Problem
-	eventsReadAt time.Time
+	publishing      publishing.Problems
+	publishingIndex uint64
+	lastEvents      []Problem
+	eventsReadAt    time.Time
 }
 
 // Detect returns what is wrong now with the node's streams, its machine and its cluster.
 func (d *Detector) Detect(ctx context.Context) []Problem {
-	return slices.Concat(d.streamProblems(), d.calendarProblems(ctx), d.encoderMistakes(), d.machineProblems(), d.storageProblems(), d.certificateProblems(), d.clusterProblems(ctx), d.expiredLogins(ctx), d.pendingReview(ctx), d.events(ctx))
+	return slices.Concat(d.streamProblems(), d.calendarProblems(ctx), d.encoderMistakes(), d.machineProblems(), d.storageProblems(), d.certificateProblems(), d.clusterProblems(ctx), d.publishingProblems(ctx), d.pendingReview(ctx), d.events(ctx))
 }
 
 // pendingReview reports that grants from a restored backup wait for an administrator.
@@ -85,16 +85,18 @@ func (d *Detector) pendingReview(ctx context.Context) []Problem {
 	return []Problem{{Kind: ReviewPending, Warning: true, Count: len(waiting)}}
 }
 
-// expiredLogins reports the remote accounts to which nothing can be published.
-func (d *Detector) expiredLogins(ctx context.Context) (all []Problem) {
-	if index := d.Catalog.Index(); index != d.loginsIndex {
-		d.logins, _ = d.Publishing.Logins(ctx) // machineProblems reports a failed database
-		d.loginsIndex = index
+// publishingProblems reports the remote accounts to which nothing can be published, and the copies
+// that a withdrawal could not delete.
+func (d *Detector) publishingProblems(ctx context.Context) (all []Problem) {
+	if index := d.Catalog.Index(); index != d.publishingIndex {
+		d.publishing, _ = d.Publishing.Problems(ctx) // machineProblems reports a failed database
+		d.publishingIndex = index
 	}
-	for _, login := range d.logins {
-		if login.Expired {
-			all = append(all, Problem{Kind: LoginExpired, Subject: login.ID, Name: login.Name})
-		}
+	for _, login := range d.publishing.ExpiredLogins {
+		all = append(all, Problem{Kind: LoginExpired, Subject: login.ID, Name: login.Name})
+	}
+	for _, c := range d.publishing.OnlyCopies {
+		all = append(all, Problem{Kind: OnlyCopy, Subject: c.Video, Name: c.Title, Detail: c.Account})
 	}
 	return all
 }

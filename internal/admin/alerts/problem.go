@@ -58,6 +58,7 @@ const (
 
 	EpisodesAtRisk Kind = "episodes_at_risk" // a limit is about to delete a station's episodes
 	LoginExpired   Kind = "login_expired"    // a remote account needs its password again
+	OnlyCopy       Kind = "only_copy"        // a withdrawn video's copy is kept, because its recording cannot be read
 	SplitFailed    Kind = "split_failed"     // a replay cannot be split at its codec changes
 	WrongKey       Kind = "wrong_key"        // an encoder has sent a wrong key or URL
 
@@ -142,6 +143,7 @@ var policies = map[Kind]policy{
 	CaptionsWaiting: {studio: owners},
 
 	QueueFilling: {sendsEmail: true, kindSet: 3, studio: allUsers},
+	OnlyCopy:     {sendsEmail: true, kindSet: 3, studio: owners, delay: time.Minute, page: "/my/publishing"},
 	NodeRejected: {sendsEmail: true, kindSet: 3, studio: admins, delay: time.Minute, localViewOnly: true},
 }
 

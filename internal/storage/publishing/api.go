@@ -43,6 +43,17 @@ func (q *Queue) ownDestination(c *api.Call) (*destination, error) {
 	return d, api.ConvertNotFound(err, "Destination not found")
 }
 
+var errOrphaned = api.Errorf(http.StatusConflict, "This account belongs to a deleted user, so nothing can be published there.")
+
+// usableDestination is like ownDestination, for a request that publishes something.
+func (q *Queue) usableDestination(c *api.Call) (*destination, error) {
+	d, err := q.ownDestination(c)
+	if err == nil && d.Orphaned {
+		err = errOrphaned
+	}
+	return d, err
+}
+
 func (q *Queue) ownVideo(c *api.Call, ref string) (catalog.Video, error) {
 	v, err := q.Catalog.Video(c.Context(), ref)
 	if err == nil && v.Channel.Account.UserID != c.User.ID {
@@ -57,7 +68,7 @@ type settingsRequest struct {
 }
 
 func (q *Queue) configure(c *api.Call, _ *api.None, in *settingsRequest) (none api.None, err error) {
-	d, err := q.ownDestination(c)
+	d, err := q.usableDestination(c)
 	if err != nil {
 		return none, err
 	}
@@ -82,7 +93,7 @@ func (q *Queue) configure(c *api.Call, _ *api.None, in *settingsRequest) (none a
 
 type copiesRequest struct {
 	Videos []string `json:"videos" rule:"required,min=1,max=200" item:"line,min=1,max=64" doc:"UUIDs."`
-	Action string   `json:"action" rule:"required" enum:"publish,replace,remove" doc:"publish also retries after a refusal. replace deletes the copy and uploads the video again."`
+	Action string   `json:"action" rule:"required" enum:"publish,replace,remove" doc:"publish also retries after a failure. replace uploads the video again, and then deletes the old copy."`
 	// NonPublic guards against a restriction that the client has not seen.
 	NonPublic  bool `json:"nonPublic" doc:"Must be true to publish a video that is not public."`
 	SkipBoards bool `json:"skipBoards" doc:"Do not wait for an unreachable board, on which the videos may have been deleted or restricted."`
@@ -92,6 +103,9 @@ func (q *Queue) changeCopies(c *api.Call, _ *api.None, in *copiesRequest) (none 
 	d, err := q.ownDestination(c)
 	if err != nil {
 		return none, err
+	}
+	if d.Orphaned && in.Action != "remove" {
+		return none, errOrphaned
 	}
 	var videos []catalog.Video
 	for _, ref := range in.Videos {
@@ -107,12 +121,18 @@ func (q *Queue) changeCopies(c *api.Call, _ *api.None, in *copiesRequest) (none 
 	if err := in.check(videos); err != nil {
 		return none, err
 	}
+	return none, q.Store.request(c.Context(), d, in, videos)
+}
+
+// request records what the user wants of some videos' copies.
+func (s *Store) request(ctx context.Context, d *destination, in *copiesRequest, videos []catalog.Video) error {
+	keepOld := s.canKeepOld(ctx)
 	for _, v := range videos {
-		if err := q.Store.updateCopy(c.Context(), d.ID, v.UUID, func(c *videoCopy) { in.apply(c, &v) }); err != nil {
-			return none, err
+		if err := s.updateCopy(ctx, d.ID, v.UUID, func(c *videoCopy) { in.apply(c, &v, keepOld) }); err != nil {
+			return err
 		}
 	}
-	return none, q.Store.updateDestination(c.Context(), d.ID, func(d *destination) { d.Revision++ })
+	return s.updateDestination(ctx, d.ID, func(d *destination) { d.Revision++ })
 }
 
 // subject returns the caller's video. If the destination lists a video that is gone or is now another
@@ -148,13 +168,18 @@ func (in *copiesRequest) check(videos []catalog.Video) error {
 	return nil
 }
 
-func (in *copiesRequest) apply(c *videoCopy, v *catalog.Video) {
+func (in *copiesRequest) apply(c *videoCopy, v *catalog.Video, keepOld bool) {
 	c.Name = v.Name
 	c.Chosen = v.Privacy
 	c.Excluded = in.Action == "remove"
 	c.SkipBoards = in.SkipBoards
-	if in.Action != "publish" || c.Refusal != "" && c.hasUpload() {
+	switch {
+	case in.Action == "replace":
+		c.replace(keepOld)
+	case in.Action == "remove", c.Refusal != "" && c.hasUpload():
 		c.Discard = c.hasBegun()
+	case c.Ref.ID != "": // on PeerTube, it is checked again
+		c.Retry, c.Playable = true, false
 	}
 	if c.Refusal != "" {
 		c.Refusal, c.Details = "", ""
@@ -167,7 +192,7 @@ type liveRequest struct {
 }
 
 func (q *Queue) switchLive(c *api.Call, _ *api.None, in *liveRequest) (none api.None, err error) {
-	d, err := q.ownDestination(c)
+	d, err := q.usableDestination(c)
 	if err != nil {
 		return none, err
 	}

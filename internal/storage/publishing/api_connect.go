@@ -12,7 +12,6 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
-	"shoal/internal/media"
 	"shoal/internal/network/fetch"
 	"shoal/internal/storage/publishing/peertube"
 	"shoal/internal/storage/publishing/remote"
@@ -54,6 +53,11 @@ func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply con
 		return reply, connectError(err)
 	}
 	d.ID = digest(d.User, d.Kind, d.URL, d.Username)
+	for _, other := range existing {
+		if other.Orphaned && other.Expired && other.Kind == d.Kind && other.URL == d.URL && other.Username == d.Username {
+			d.ID, d.Orphaned = other.ID, true // the login is needed to delete its copies
+		}
+	}
 	isNew := !slices.ContainsFunc(existing, func(other *destination) bool { return other.ID == d.ID })
 	if isNew && len(existing) >= maxDestinations {
 		q.logOut(c.Context(), d)
@@ -147,16 +151,7 @@ func (q *Queue) disconnect(c *api.Call, _, _ *api.None) (none api.None, err erro
 	if err != nil {
 		return none, err
 	}
-	for _, l := range d.Lives {
-		if err := q.Restreams.Remove(c.Context(), media.LiveID(l.UsedBy), l.ID); err != nil {
-			return none, err
-		}
-	}
-	if err := q.Store.Disconnect(c.Context(), d.ID); err != nil {
-		return none, err
-	}
-	q.logOut(c.Context(), d)
-	return none, nil
+	return none, q.leave(c.Context(), d)
 }
 
 // logOut deletes the remote lives, which count against the account's limit, and revokes the tokens.

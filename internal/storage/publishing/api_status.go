@@ -28,6 +28,7 @@ type DestinationStatus struct {
 	URL       string             `json:"url"`
 	Username  string             `json:"username"`
 	Expired   bool               `json:"expired" doc:"Everything waits until the user logs in again."`
+	Orphaned  bool               `json:"orphaned" doc:"Its user was deleted. It is disconnected once its copies are deleted."`
 	Channels  []peertube.Channel `json:"channels"`
 	Channel   int64              `json:"channelId"`
 	Automatic []int64            `json:"automatic"`
@@ -40,7 +41,7 @@ type CopyStatus struct {
 	UUID    string        `json:"uuid"`
 	Name    string        `json:"name"`
 	State   string        `json:"state" enum:"waiting,uploading,updating,published,outdated,missed,refused,restricting,removing,removed"`
-	Private bool          `json:"private" doc:"The copy on PeerTube is private."`
+	Private bool          `json:"private" doc:"The copy is private on PeerTube, or in a hidden folder on WebDAV."`
 	Percent int           `json:"percent"`
 	URL     string        `json:"url" doc:"Empty until the file has arrived."`
 	Reason  remote.Reason `json:"reason" doc:"Why it waits or was refused, such as unreachable, login, quota, moderation or board."`
@@ -95,6 +96,7 @@ func (d *destination) status() DestinationStatus {
 		URL:       d.URL,
 		Username:  d.Username,
 		Expired:   d.Expired,
+		Orphaned:  d.Orphaned,
 		Channels:  api.EmptyIfNil(d.Channels),
 		Channel:   d.Channel.ID,
 		Automatic: api.EmptyIfNil(d.Automatic),
@@ -124,6 +126,9 @@ func (it *item) status(a activity) CopyStatus {
 		Private: it.Confirmed && it.Privacy == catalog.Private,
 		URL:     it.Ref.URL,
 	}
+	if s.Private && it.Hidden.ID != "" {
+		s.URL = it.Hidden.URL
+	}
 	if it.nextStep() != stepNone {
 		s.Percent, s.Reason, s.Detail = a.Percent, a.Reason, a.Detail
 	} else if it.isMissed() {
@@ -141,13 +146,13 @@ func (it *item) status(a activity) CopyStatus {
 func (it *item) state(a activity) string {
 	next := it.nextStep()
 	switch {
-	case next == stepRemove:
+	case next == stepRemove, next == stepRemoveOld && it.Ref.ID == "":
 		return "removing"
 	case next == stepRestrict:
 		return "restricting"
 	case next == stepUpload && a.Sending:
 		return "uploading"
-	case next == stepUpload:
+	case next == stepUpload, next == stepHideOld:
 		return "waiting"
 	case next != stepNone:
 		return "updating"

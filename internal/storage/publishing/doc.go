@@ -6,6 +6,6 @@
 // new leader causes a duplicate or leaves a copy unaccounted for. Progress and temporary failures stay
 // in the leader's memory.
 //
-// A video is uploaded as private, and gets its audience in a later step. Before either
-// step, the changes that boards have made without quorum must be committed.
+// A video is uploaded as private, and gets its audience once the server has processed it.
+// Before either step, the changes that boards have made without quorum must be committed.
 package publishing

@@ -40,7 +40,7 @@ func (q *Queue) streamOf(ctx context.Context, l remoteLive) (*catalog.Video, err
 
 // liveDetails changes whenever the remote live must be prepared again.
 func liveDetails(d *destination, v *catalog.Video) string {
-	return digest(d.Channel.ID, v.UUID, v.Name, v.Description, v.Tags, v.NSFW, v.Privacy)
+	return digest(d.Channel.ID, v.UUID, v.Name, v.Description, v.Tags, v.NSFW, v.Privacy, v.Licence, v.Category, v.Language, v.Comments, v.Download)
 }
 
 func (l remoteLive) isOff() bool { return l.Chosen == 0 }
@@ -120,6 +120,9 @@ func (q *Queue) syncLive(ctx context.Context, t task) error {
 }
 
 func (q *Queue) createLive(ctx context.Context, t task, l remoteLive) error {
+	if err := q.checkChannel(ctx, t.to); err != nil {
+		return err
+	}
 	ref, err := q.account(t.to).CreateLive(ctx, "Shoal "+l.ID)
 	if err != nil {
 		return err
@@ -128,6 +131,9 @@ func (q *Queue) createLive(ctx context.Context, t task, l remoteLive) error {
 }
 
 func (q *Queue) prepareLive(ctx context.Context, t task, l remoteLive, stream *catalog.Video) error {
+	if err := q.checkChannel(ctx, t.to); err != nil {
+		return err
+	}
 	err := q.saveLive(ctx, t, func(saved *remoteLive) {
 		saved.UsedBy, saved.InUse = l.Stream, true
 		if saved.Stream == l.Stream && saved.Chosen == l.Chosen {
@@ -154,6 +160,27 @@ func (q *Queue) prepareLive(ctx context.Context, t task, l remoteLive, stream *c
 		return q.Restreams.Remove(ctx, stream.LiveID(), l.ID)
 	}
 	return err
+}
+
+// watchStep returns the step that checks a stream's prepared live again and again.
+func watchStep(stream *catalog.Video) step {
+	if stream.OnAir() {
+		return stepWatchOnAir
+	}
+	return stepWatchIdle
+}
+
+// watchLive has a live prepared again if it was deleted or blocked on the server.
+func (q *Queue) watchLive(ctx context.Context, t task) error {
+	l := *t.liveIn(t.to)
+	err := q.account(t.to).CheckLive(ctx, l.Ref)
+	if !errors.Is(err, remote.ErrGone) && remote.ReasonOf(err) != remote.Moderation {
+		return err
+	}
+	if err := q.Restreams.Remove(ctx, media.LiveID(l.UsedBy), l.ID); err != nil {
+		return err
+	}
+	return q.saveLive(ctx, t, func(l *remoteLive) { l.Details = "" })
 }
 
 // releaseLive ends the restream and hides the remote live.

@@ -2,6 +2,7 @@ package publishing
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -113,4 +114,23 @@ func (q *Queue) expire(ctx context.Context, failed *destination) error {
 			d.Expired = true
 		}
 	})
+}
+
+// checkChannel updates a PeerTube account's list of channels, and fails if the chosen one is gone.
+// Another channel may have another audience, so only the user can choose it.
+func (q *Queue) checkChannel(ctx context.Context, d *destination) error {
+	if d.Kind != kindPeerTube {
+		return nil
+	}
+	_, channels, err := q.account(d).Account(ctx)
+	if err != nil {
+		return err
+	}
+	if err := q.Store.updateDestination(ctx, d.ID, func(d *destination) { d.Channels = channels }); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(channels, func(ch peertube.Channel) bool { return ch.ID == d.Channel.ID }) {
+		return &remote.Error{Reason: remote.ChannelGone}
+	}
+	return nil
 }

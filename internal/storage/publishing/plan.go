@@ -25,6 +25,7 @@ type source struct {
 	details   string          // changes with what remote.Server.Describe sends
 	mediaText string          // what media is a digest of, apart from the UUID
 	excerpt   excerpt
+	event     event
 }
 
 // step is a kind of work. The lower values are done first.
@@ -35,9 +36,16 @@ const (
 	stepAdopt
 	stepRemove
 	stepRestrict
+	stepHideOld
+	stepUnlist
+	stepRemoveOld
+	stepRevert
 	stepForget
 	stepRenew // of a login
+	stepLeave // a deleted user's destination
 	stepLive  // of a remoteLive
+	stepWatchOnAir
+	stepWatchIdle
 	stepDescribe
 	stepReveal
 	stepList
@@ -50,6 +58,14 @@ func (s step) publishes() bool { return s == stepUpload || s == stepReveal || s 
 
 // nextStep returns what brings the copy closer to its video.
 func (it *item) nextStep() step {
+	next := it.nextCopyStep()
+	if it.isReplacing() {
+		return it.nextReplacingStep(next)
+	}
+	return next
+}
+
+func (it *item) nextCopyStep() step {
 	switch {
 	case it.Discard:
 		return stepRemove
@@ -68,8 +84,12 @@ func (it *item) nextStep() step {
 		return stepRemove
 	case hasPrivacy && it.Privacy.MorePublicThan(it.copyPrivacy()):
 		return stepRestrict
+	case it.mustUnlist():
+		return stepUnlist
+	case it.Hidden.ID != "":
+		return stepReveal
 	case it.source.privacy == 0:
-		return stepForget
+		return it.nextFreedStep()
 	case it.isOutdated(): // its captions would not fit, and what was trimmed must not be revealed
 		return stepNone
 	case it.Details != it.source.details:
@@ -80,15 +100,33 @@ func (it *item) nextStep() step {
 		return stepReveal
 	case !it.Playable:
 		return stepCheck
-	case !it.Listed && it.Privacy == catalog.Public:
+	case it.mustList():
 		return stepList
 	}
 	return stepNone
 }
 
-func (it *item) nextUploadStep() step {
+// nextFreedStep finishes the copy of a video that a storage limit has deleted, perhaps while the server
+// was still processing it.
+func (it *item) nextFreedStep() step {
+	switch {
+	case it.to.Kind != kindPeerTube:
+	case !it.Confirmed:
+		return stepReveal
+	case !it.Playable && it.isReplacing():
+		return stepCheck
+	}
+	return stepForget
+}
+
+// isWanted reports whether the video should be uploaded if it has no copy.
+func (it *item) isWanted() bool {
 	isChosen := it.Chosen != 0 || it.source.automatic
-	isWanted := isChosen && it.source.privacy != 0 && !it.Excluded && !it.isRestricted()
+	return isChosen && it.source.privacy != 0 && !it.Excluded && !it.isRestricted()
+}
+
+func (it *item) nextUploadStep() step {
+	isWanted := it.isWanted()
 	switch {
 	case it.hasUpload() && (!isWanted || it.isOutdated()):
 		return stepRemove

@@ -3,6 +3,7 @@ package publishing
 import (
 	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,6 +29,12 @@ const (
 	// maxPromptDelay applies to failures that can end at any moment, and cost the server nothing.
 	maxPromptDelay = time.Minute
 )
+
+// repeatIntervals has the steps that are never finished.
+var repeatIntervals = map[step]time.Duration{stepWatchOnAir: 10 * time.Second, stepWatchIdle: time.Minute}
+
+// promptReasons lists the failures to which maxPromptDelay applies in every step.
+var promptReasons = []remote.Reason{reasonBoard, reasonSpareLine, reasonMedia, remote.Processing, remote.ChannelGone}
 
 // activity is what the leader reports about a task.
 type activity struct {
@@ -103,6 +110,10 @@ func (p *progress) finish(t task, err error) bool {
 	defer p.mu.Unlock()
 	own, server := p.entriesOf(t)
 	own.running, own.Sending = false, false
+	if interval := repeatIntervals[t.step]; interval > 0 { // its failure must not delay other tasks
+		own.retryAt = time.Now().Add(interval)
+		return false
+	}
 	failure, ok := errors.AsType[*remote.Error](err)
 	if ok && (failure.Reason == remote.Unreachable || failure.Reason == remote.RateLimited) {
 		isNew := server.fail(failure)
@@ -124,8 +135,7 @@ func (p *progress) finish(t task, err error) bool {
 
 func (a *attempt) fail(failure *remote.Error) (isNew bool) {
 	delay := a.backoff.Next()
-	isLocal := failure.Reason == reasonBoard || failure.Reason == reasonSpareLine || failure.Reason == reasonMedia
-	if a.step <= stepLive || isLocal {
+	if a.step <= stepLive || slices.Contains(promptReasons, failure.Reason) {
 		delay = min(delay, maxPromptDelay)
 	}
 	a.retryAt = time.Now().Add(max(delay, failure.RetryAfter))

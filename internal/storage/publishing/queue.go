@@ -32,8 +32,6 @@ type Media interface {
 	Thumbnail(*catalog.Video) ([]byte, error)
 	// Caption returns WebVTT that fits the MP4.
 	Caption(ctx context.Context, v *catalog.Video, language string) ([]byte, error)
-	// IsTalk reports whether a video is the replay of a talk in a program.
-	IsTalk(context.Context, *catalog.Video) (bool, error)
 }
 
 // Options holds a Queue's dependencies. All fields are required.
@@ -74,7 +72,7 @@ func New(o Options) *Queue {
 // task is a step for one subject.
 type task struct {
 	to      *destination
-	subject string // a video's UUID, a remoteLive's ID, or "login"
+	subject string // a video's UUID, a remoteLive's ID, "login" or "orphan"
 	step    step
 }
 
@@ -182,13 +180,19 @@ func (q *Queue) tasks(ctx context.Context) (tasks []task, err error) {
 			if err != nil {
 				return nil, err
 			}
-			if !l.isSettled(d, stream) && (!waits || l.mustRelease(stream)) {
+			switch isSettled := l.isSettled(d, stream); {
+			case !isSettled && (!waits || l.mustRelease(stream)):
 				tasks = append(tasks, task{to: d, subject: l.ID, step: stepLive})
+			case isSettled && stream != nil && !waits:
+				tasks = append(tasks, task{to: d, subject: l.ID, step: watchStep(stream)})
 			}
 		}
 		items, err := q.Store.items(ctx, d, "")
 		if err != nil {
 			return nil, err
+		}
+		if d.isAbandoned(items) {
+			tasks = append(tasks, task{to: d, subject: "orphan", step: stepLeave})
 		}
 		for _, it := range items {
 			if next := it.nextStep(); next != stepNone && (!waits || !next.publishes()) {
@@ -211,8 +215,12 @@ func (q *Queue) perform(ctx context.Context, t task) {
 	case err != nil:
 	case t.step == stepRenew:
 		_, err = q.renew(ctx, t.to.ID, t.to.Tokens.Access)
+	case t.step == stepLeave:
+		err = q.leave(ctx, t.to)
 	case t.step == stepLive:
 		err = q.syncLive(ctx, t)
+	case t.step == stepWatchOnAir, t.step == stepWatchIdle:
+		err = q.watchLive(ctx, t)
 	default:
 		err = q.syncCopy(ctx, t)
 	}

@@ -20,6 +20,8 @@ type destination struct {
 	Admin    bool   `json:"admin"` // an administrator entered it, so it may be a private address
 	// Disconnected marks what Store.Disconnect leaves. The Store treats it as absent.
 	Disconnected bool `json:"disconnected,omitempty"`
+	// Orphaned means that its user was deleted. User is then an administrator, who cannot publish to it.
+	Orphaned bool `json:"orphaned,omitempty"`
 
 	AppPassword string          `json:"appPassword,omitempty"` // WebDAV has no tokens
 	Tokens      peertube.Tokens `json:"tokens,omitzero"`
@@ -47,9 +49,14 @@ type videoCopy struct {
 	Kept catalog.Privacy `json:"kept,omitempty"`
 	// Restored is set if the record comes from a list of withdrawals, until the catalog has its video.
 	Restored *restoredCopy `json:"restored,omitempty"`
+	// Replaced is the old copy, until the new one works. Its Confirmed means that it is private or hidden.
+	Replaced transfer `json:"replaced,omitzero"`
 
 	transfer
 }
+
+// hasBegun reports whether the server may have anything of the video.
+func (c *videoCopy) hasBegun() bool { return c.transfer.hasBegun() || c.isReplacing() }
 
 // restoredCopy describes a copy's video before a restore.
 type restoredCopy struct {
@@ -78,14 +85,23 @@ type transfer struct {
 	Ref         remote.Ref    `json:"ref,omitzero"`
 	// Refusal is why the server has rejected the upload or, once Ref is known, some detail.
 	Refusal string `json:"refusal,omitempty"`
+	// Retry means that the user has asked to try again, so an unusable copy is replaced.
+	Retry bool `json:"retry,omitempty"`
 
 	Details   string   `json:"details,omitempty"`   // source.details when they were last sent
 	Languages []string `json:"languages,omitempty"` // of the captions that the copy may have
 	// Privacy is the widest audience that the copy may have, and Confirmed means that it has it.
 	Privacy   catalog.Privacy `json:"privacy,omitempty"`
 	Confirmed bool            `json:"confirmed,omitempty"`
-	Listed    bool            `json:"listed,omitempty"` // it is in its event's playlist, or needs none
 	Playable  bool            `json:"playable,omitempty"`
+	// Hidden is where a copy on WebDAV may be instead of at Ref. Confirmed means that it is there.
+	Hidden remote.Ref `json:"hidden,omitzero"`
+
+	// The copy may be in Playlist, which is that of Event, and Listed means that it has its place there.
+	// Shoal 0.5.0 set only Listed, and did so for every public video.
+	Event    event  `json:"event,omitzero"`
+	Playlist string `json:"playlist,omitempty"`
+	Listed   bool   `json:"listed,omitempty"`
 }
 
 func (t *transfer) hasUpload() bool { return t.Upload != remote.Upload{} }

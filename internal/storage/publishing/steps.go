@@ -27,6 +27,12 @@ func (q *Queue) syncCopy(ctx context.Context, t task) error {
 		return q.forget(ctx, it)
 	case stepUpload:
 		return q.upload(ctx, t, it)
+	case stepHideOld:
+		return q.hideOld(ctx, it)
+	case stepRemoveOld:
+		return q.removeOld(ctx, it)
+	case stepRevert:
+		return q.save(ctx, it, (*videoCopy).revert)
 	case stepDescribe:
 		err = q.describe(ctx, it)
 	case stepRestrict, stepReveal:
@@ -35,9 +41,14 @@ func (q *Queue) syncCopy(ctx context.Context, t task) error {
 		err = q.check(ctx, it)
 	case stepList:
 		err = q.list(ctx, it)
+	case stepUnlist:
+		err = q.unlist(ctx, it)
 	}
-	if errors.Is(err, remote.ErrGone) {
+	switch {
+	case errors.Is(err, remote.ErrGone):
 		return q.confirmGone(ctx, it)
+	case errors.Is(err, remote.ErrUnusable) && it.Retry:
+		return q.uploadAgain(ctx, it)
 	}
 	return err
 }
@@ -52,7 +63,7 @@ func (q *Queue) awaitBoards(ctx context.Context, t task) error {
 		return err
 	}
 	v, err := q.Catalog.Video(ctx, it.uuid)
-	if err != nil {
+	if catalog.IgnoreNotFound(err) != nil { // a storage limit may have deleted it
 		return err
 	}
 	return q.Cluster.checkBoards(ctx, &v, it.SkipBoards)
@@ -62,7 +73,7 @@ func (q *Queue) awaitBoards(ctx context.Context, t task) error {
 func (q *Queue) save(ctx context.Context, it *item, change func(*videoCopy)) error {
 	var saved videoCopy
 	err := update(ctx, q.Store, set{Destination: it.to.ID, Video: it.uuid}, func(c *videoCopy) error {
-		if c.Ref != it.Ref || c.Upload != it.Upload {
+		if c.Ref != it.Ref || c.Upload != it.Upload || c.Replaced.Ref != it.Replaced.Ref {
 			return errConflict
 		}
 		change(c)
@@ -75,41 +86,6 @@ func (q *Queue) save(ctx context.Context, it *item, change func(*videoCopy)) err
 	return err
 }
 
-func (q *Queue) remove(ctx context.Context, it *item) error {
-	if err := q.checkOriginal(ctx, it); err != nil {
-		return err
-	}
-	// Once the request may have arrived, there is no way back.
-	err := q.save(ctx, it, func(c *videoCopy) { c.Discard = true })
-	switch {
-	case err != nil:
-	case it.Ref.ID != "":
-		err = q.server(it.to).Delete(ctx, it.Ref)
-	case it.hasUpload():
-		err = q.server(it.to).Cancel(ctx, it.Upload)
-	}
-	if err != nil {
-		return err
-	}
-	return q.save(ctx, it, func(c *videoCopy) { c.Discard, c.transfer = false, transfer{} })
-}
-
-// checkOriginal fails if removing a copy would destroy the last one, unless a person has asked for that.
-// A restriction must not, and a restore restricts videos whose media is gone.
-func (q *Queue) checkOriginal(ctx context.Context, it *item) error {
-	if it.Discard || it.Ref.ID == "" || it.isDeleted() {
-		return nil
-	}
-	v, err := q.Catalog.Video(ctx, it.uuid)
-	if catalog.IgnoreNotFound(err) != nil {
-		return err
-	}
-	if err != nil || !q.isReadable(ctx, &v) {
-		return &remote.Error{Reason: reasonOnlyCopy}
-	}
-	return nil
-}
-
 func (q *Queue) forget(ctx context.Context, it *item) error {
 	return q.save(ctx, it, func(c *videoCopy) {
 		if c.Chosen == it.Chosen { // not chosen again meanwhile
@@ -118,13 +94,23 @@ func (q *Queue) forget(ctx context.Context, it *item) error {
 	})
 }
 
-// confirmGone excludes a video whose copy was deleted on the server, so that it does not come back.
+// confirmGone excludes a video whose copy was deleted on the server, so that it does not come back
+// unless the user asks for that.
 func (q *Queue) confirmGone(ctx context.Context, it *item) error {
 	err := q.account(it.to).CheckPlayable(ctx, it.Ref)
 	if !errors.Is(err, remote.ErrGone) { // something else is missing, such as the channel
 		return &remote.Error{Reason: remote.Unexpected, Detail: "HTTP 404 Not Found"}
 	}
-	return q.save(ctx, it, func(c *videoCopy) { *c = videoCopy{Excluded: true} })
+	return q.save(ctx, it, func(c *videoCopy) {
+		switch {
+		case c.Retry:
+			c.transfer = transfer{}
+		case c.isReplacing():
+			c.revert()
+		default:
+			*c = videoCopy{Excluded: true}
+		}
+	})
 }
 
 // video reads what accompanies an item's file, except for the thumbnail.
@@ -133,7 +119,15 @@ func (q *Queue) video(ctx context.Context, it *item) (*remote.Video, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := &remote.Video{Video: local, Key: it.source.media, Date: local.Original}
+	settings, err := q.Catalog.Settings(ctx)
+	if err != nil {
+		return nil, err
+	}
+	v := &remote.Video{Video: local, Key: it.uploadKey(), Date: local.Original}
+	v.Description, err = q.Store.partial.Description(ctx, &local, settings.Language)
+	if err != nil {
+		return nil, err
+	}
 	if v.Date.IsZero() {
 		v.Date = local.Published
 	}
@@ -166,11 +160,20 @@ func (q *Queue) describe(ctx context.Context, it *item) error {
 	if err := q.save(ctx, it, func(c *videoCopy) { c.Details, c.Languages = "", v.Languages }); err != nil {
 		return err
 	}
-	refusal, err := splitRefusal(server.Describe(ctx, it.Ref, v))
+	err = server.Describe(ctx, it.Ref, v)
+	if errors.Is(err, remote.ErrUnusable) && it.Retry {
+		return err
+	}
+	refusal, err := splitRefusal(err)
 	if err != nil {
 		return err
 	}
-	return q.save(ctx, it, func(c *videoCopy) { c.Details, c.Refusal = it.source.details, refusal })
+	return q.save(ctx, it, func(c *videoCopy) {
+		c.Details, c.Refusal = it.source.details, refusal
+		if it.to.Kind == kindWebDAV { // it has no later check
+			c.Retry = false
+		}
+	})
 }
 
 // splitRefusal separates a refusal, which is not retried, from other errors.
@@ -182,10 +185,17 @@ func splitRefusal(err error) (refusal string, other error) {
 }
 
 func (q *Queue) setPrivacy(ctx context.Context, it *item, s step) error {
+	if it.to.Kind == kindWebDAV {
+		return q.unhide(ctx, it)
+	}
 	privacy, account := it.copyPrivacy(), q.account(it.to)
 	send, widest := account.SetPrivacy, privacy
 	if s == stepRestrict {
 		send, widest = account.Restrict, it.Privacy
+	} else if privacy != catalog.Private {
+		if err := account.CheckProcessed(ctx, it.Ref); err != nil {
+			return err
+		}
 	}
 	if err := q.save(ctx, it, func(c *videoCopy) { c.Privacy, c.Confirmed = widest, false }); err != nil {
 		return err
@@ -203,21 +213,5 @@ func (q *Queue) check(ctx context.Context, it *item) error {
 	if err := q.account(it.to).CheckPlayable(ctx, it.Ref); err != nil {
 		return err
 	}
-	return q.save(ctx, it, func(c *videoCopy) { c.Playable = true })
-}
-
-// list adds a talk to the playlist of its event, which is named after the rooms' channel.
-func (q *Queue) list(ctx context.Context, it *item) error {
-	v, err := q.Catalog.Video(ctx, it.uuid)
-	if err != nil {
-		return err
-	}
-	isTalk, err := q.Media.IsTalk(ctx, &v)
-	if isTalk && v.Privacy == catalog.Public {
-		err = q.account(it.to).AddToPlaylist(ctx, it.Ref, v.Channel.DisplayName)
-	}
-	if err != nil {
-		return err
-	}
-	return q.save(ctx, it, func(c *videoCopy) { c.Listed = v.Privacy == catalog.Public })
+	return q.save(ctx, it, func(c *videoCopy) { c.Playable, c.Retry = true, false })
 }

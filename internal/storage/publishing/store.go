@@ -12,6 +12,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/partial"
 	"shoal/internal/sys/retry"
 )
 
@@ -24,11 +25,12 @@ const copyTable = "publishing_copy"
 type Store struct {
 	proposer state.Proposer
 	reader   state.Reader
+	partial  *partial.Store
 }
 
 // NewStore returns a Store for the replicated state.
 func NewStore(p state.Proposer, r state.Reader) *Store {
-	return &Store{proposer: p, reader: state.TableReader(r, copyTable)}
+	return &Store{proposer: p, reader: state.TableReader(r, copyTable), partial: partial.New(p, r)}
 }
 
 // update changes the record that c names. The zero value of T stands for no record.
@@ -127,6 +129,10 @@ SELECT l.uuid, coalesce(c.value, '{}'), coalesce(v.name, ''), coalesce(v.privacy
 		FROM recording r LEFT JOIN trim t USING (session) WHERE r.video_id = v.id ORDER BY r.position), '{}'),
 	json_array(v.name, v.description, v.tags, v.original, v.poster, v.language, v.licence, v.category, v.nsfw, v.download,
 		(SELECT group_concat(language || updated) FROM caption WHERE video_id = v.id))
+		-- Other videos keep the digest that Shoal 0.5.0 stored.
+		|| iif(v.comments <> 1, v.comments, '') || iif(v.id IN partial_videos, 'partial', ''),
+	coalesce((SELECT json_object('channel', id, 'name', display, 'date', coalesce(nullif(v.original, 0), v.published))
+		FROM channel WHERE id = v.channel_id AND v.id IN talk_videos), '{}')
 FROM listed l
 LEFT JOIN publishing_copy c ON c.destination = ?1 AND c.video = l.uuid
 LEFT JOIN video v ON v.uuid = l.uuid AND NOT v.is_live
@@ -135,6 +141,7 @@ ORDER BY coalesce(nullif(v.original, 0), v.published), v.id, l.uuid`
 // copiedSession is the recording that copy c shows. If the record does not say, and its video has
 // continued as a stream (see catalog.Reopen), it is that stream's last replay.
 const copiedSession = `coalesce(c.value ->> '$.restored.session', c.value ->> '$.excerpt.session',
+	c.value ->> '$.replaced.excerpt.session',
 	(SELECT s.uuid FROM video stream CROSS JOIN session s ON s.video_id = stream.id
 		WHERE stream.uuid = l.uuid AND stream.is_live AND s.replay <> '' ORDER BY s.id DESC))`
 
@@ -151,22 +158,39 @@ func readItems(ctx context.Context, q state.Querier, d *destination, video strin
 	scan := func(row state.Row) (*item, error) {
 		it := &item{to: d}
 		local := &it.source
-		var value, shown []byte
+		var value, shown, talk []byte
 		var details string
 		err := row.Scan(&it.uuid, &value, &local.name, &local.privacy, &local.automatic, &local.deleted, &local.movedTo,
-			&local.mediaText, &shown, &details)
+			&local.mediaText, &shown, &details, &talk)
 		if err != nil {
 			return nil, err
 		}
 		local.media = digest(it.uuid, local.mediaText)
 		local.details = digest(details)
-		return it, errors.Join(json.Unmarshal(value, &it.videoCopy), json.Unmarshal(shown, &local.excerpt))
+		return it, errors.Join(json.Unmarshal(value, &it.videoCopy), json.Unmarshal(shown, &local.excerpt), json.Unmarshal(talk, &local.event))
 	}
-	deletions, err := catalog.DeletionTables(ctx, q)
-	if err != nil {
+	deletions, deletionsErr := catalog.DeletionTables(ctx, q)
+	talks, talksErr := videosIn(ctx, q, "talk_replay")
+	partials, partialsErr := videosIn(ctx, q, partial.Table)
+	if err := cmp.Or(deletionsErr, talksErr, partialsErr); err != nil {
 		return nil, err
 	}
-	return state.List(ctx, q, "copies", scan, `WITH `+deletions+`,`+itemsQuery, d.ID, video)
+	query := `WITH ` + deletions + `, talk_videos AS (` + talks + `), partial_videos AS (` + partials + `),` + itemsQuery
+	return state.List(ctx, q, "copies", scan, query, d.ID, video)
+}
+
+// videosIn returns a query for the video IDs in a table that may not exist yet.
+func videosIn(ctx context.Context, q state.Querier, table string) (string, error) {
+	exists, err := state.HasTable(ctx, q, table)
+	if exists {
+		return `SELECT video_id FROM ` + table, nil
+	}
+	return `SELECT 0 WHERE 0`, err
+}
+
+// canKeepOld reports whether all nodes know videoCopy.Replaced. Shoal 0.5.0 would drop it from a record.
+func (s *Store) canKeepOld(ctx context.Context) bool {
+	return state.RequireTable(ctx, s.reader, partial.Table) == nil
 }
 
 // item returns the current state of a video at a destination, or catalog.ErrNotFound.
@@ -191,7 +215,11 @@ func (s *Store) KeepCopies(ctx context.Context, video string) error {
 	return s.updateCopies(ctx, video, func(c *videoCopy, it *item) {
 		c.Kept = cmp.Or(it.source.privacy, c.Kept)
 		c.Name = cmp.Or(it.source.name, c.Name)
-		if it.hasRemovedPart() {
+		remaining := *it
+		if it.Ref.ID == "" {
+			remaining.revert()
+		}
+		if remaining.hasRemovedPart() {
 			c.Kept = catalog.Private
 		}
 	})
@@ -235,20 +263,4 @@ func readAllItems(ctx context.Context, q state.Querier, video string) (all []*it
 		all = append(all, items...)
 	}
 	return all, nil
-}
-
-// Login names an account at which a user has logged in.
-type Login struct {
-	ID      string
-	Name    string
-	Expired bool
-}
-
-// Logins lists the accounts of all users.
-func (s *Store) Logins(ctx context.Context) (logins []Login, err error) {
-	all, err := s.destinations(ctx, 0)
-	for _, d := range all {
-		logins = append(logins, Login{ID: d.ID, Name: d.name(), Expired: d.Expired})
-	}
-	return logins, err
 }

@@ -33,6 +33,9 @@ func (q *Queue) send(ctx context.Context, t task, it *item) error {
 	}
 	server := q.server(it.to)
 	if !it.hasUpload() {
+		if err := q.checkChannel(ctx, it.to); err != nil {
+			return err
+		}
 		upload, err := server.Begin(ctx, v, file)
 		if err != nil {
 			return err

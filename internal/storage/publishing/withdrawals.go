@@ -118,7 +118,7 @@ func (s *Store) adopt(ctx context.Context, it *item) error {
 		c.acceptRestored(owner.source, it.Restored.Restricted)
 	}
 	err = s.updateCopy(ctx, it.to.ID, uuid, func(saved *videoCopy) {
-		isDuplicate = saved.hasBegun() && (saved.Ref != c.Ref || saved.Upload != c.Upload)
+		isDuplicate = saved.hasBegun() && (saved.Ref != c.Ref || saved.Upload != c.Upload || saved.Replaced.Ref != c.Replaced.Ref)
 		if !isDuplicate && !saved.Discard { // the user may just have removed the copy
 			*saved = c
 		}
@@ -129,7 +129,7 @@ func (s *Store) adopt(ctx context.Context, it *item) error {
 	return s.updateCopy(ctx, it.to.ID, it.uuid, func(old *videoCopy) {
 		*old = videoCopy{}
 		if isDuplicate && c.hasBegun() { // the video has been sent again, and only one copy can be kept in step
-			*old = videoCopy{Name: c.Name, Discard: true, transfer: c.transfer}
+			*old = videoCopy{Name: c.Name, Discard: true, Excluded: c.isReplacing(), Replaced: c.Replaced, transfer: c.transfer}
 		}
 	})
 }

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// The only account. Its channels have the IDs 1 and 2.
+// The only account. Its channels have the IDs 1 and 2 at first.
 const Username, Email, Password, Code = "organizer", "organizer@example.org", "remote-pass-phrase", "314159"
 
 // State is what a test may read and change through Server.Do.
@@ -26,6 +26,8 @@ type State struct {
 	AutoBlock    bool   // new videos await a moderator
 	QuotaUsed    bool   // no upload can begin
 	Corrupt      bool   // finished uploads are unreadable
+	Busy         bool   // new uploads stay in the state Transcoding until the test changes it
+	Channels     []int  // the IDs of the account's channels
 	RTMP         string // "" turns live streams off
 	// RateWindow, if set, allows 50 requests in each such period. It is 10 s on a real server.
 	RateWindow time.Duration
@@ -70,10 +72,11 @@ type object = map[string]any
 // exchange is a request whose body has been read.
 type exchange struct {
 	*http.Request
-	header http.Header // of the reply
-	body   []byte
-	chunk  chunk
-	video  *Video
+	header   http.Header // of the reply
+	body     []byte
+	chunk    chunk
+	video    *Video
+	playlist *Playlist
 }
 
 type handler func(*exchange) (status int, reply any)
@@ -81,30 +84,35 @@ type handler func(*exchange) (status int, reply any)
 // New returns a Server.
 func New(initial State) *Server {
 	s := &Server{state: initial}
-	s.state.Uploads = map[string]*Upload{}
+	s.state.Uploads, s.state.Channels = map[string]*Upload{}, []int{1, 2}
 	for pattern, h := range map[string]handler{
 		"GET oauth-clients/local": func(*exchange) (int, any) { return 200, object{"client_id": "id", "client_secret": "secret"} },
 		"GET config":              s.config,
 		"POST videos/{video}/source/replace-resumable": func(*exchange) (int, any) { return problem(403, "") },
-		"POST users/token":                          s.grant,
-		"POST users/revoke-token":                   s.revoke,
-		"GET users/me":                              me,
-		"GET users/me/videos":                       s.listVideos,
-		"POST videos/upload-resumable":              s.beginUpload,
-		"PUT videos/upload-resumable":               s.continueUpload,
-		"DELETE videos/upload-resumable":            s.cancelUpload,
-		"GET videos/{video}":                        func(x *exchange) (int, any) { return 200, x.video.reply() },
-		"GET videos/{first}/{second}":               s.getSourceOrLive,
-		"PUT videos/{video}":                        updateVideo,
-		"DELETE videos/{video}":                     s.deleteVideo,
-		"PUT videos/{video}/chapters":               putChapters,
-		"PUT videos/{video}/captions/{language}":    changeCaption,
-		"DELETE videos/{video}/captions/{language}": changeCaption,
-		"POST videos/live":                          s.createLive,
-		"GET video-channels/{name}/video-playlists": s.listPlaylists,
-		"POST video-playlists":                      s.createPlaylist,
-		"POST video-playlists/{playlist}/videos":    s.addElement,
-		"GET users/me/video-playlists/videos-exist": s.listElements,
+		"POST users/token":                                   s.grant,
+		"POST users/revoke-token":                            s.revoke,
+		"GET users/me":                                       s.me,
+		"GET users/me/videos":                                s.listVideos,
+		"POST videos/upload-resumable":                       s.beginUpload,
+		"PUT videos/upload-resumable":                        s.continueUpload,
+		"DELETE videos/upload-resumable":                     s.cancelUpload,
+		"GET videos/{video}":                                 func(x *exchange) (int, any) { return 200, x.video.reply() },
+		"GET videos/{first}/{second}":                        s.getSourceOrLive,
+		"PUT videos/{video}":                                 s.updateVideo,
+		"DELETE videos/{video}":                              s.deleteVideo,
+		"PUT videos/{video}/chapters":                        putChapters,
+		"PUT videos/{video}/captions/{language}":             changeCaption,
+		"DELETE videos/{video}/captions/{language}":          changeCaption,
+		"POST videos/live":                                   s.createLive,
+		"GET video-channels/{name}/video-playlists":          s.listPlaylists,
+		"POST video-playlists":                               s.createPlaylist,
+		"POST video-playlists/{playlist}/videos":             s.addElement,
+		"GET video-channels/{name}":                          s.getChannel,
+		"GET video-playlists/{playlist}":                     func(x *exchange) (int, any) { return 200, x.playlist.reply() },
+		"PUT video-playlists/{playlist}":                     renamePlaylist,
+		"GET video-playlists/{playlist}/videos":              s.listElements,
+		"POST video-playlists/{playlist}/videos/reorder":     reorder,
+		"DELETE video-playlists/{playlist}/videos/{element}": removeElement,
 	} {
 		s.mux.HandleFunc(strings.Replace(pattern, " ", " /api/v1/", 1), func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, h) })
 	}
@@ -204,7 +212,8 @@ func (s *Server) apply(x *exchange, h handler) (int, any) {
 		return problem(401, "invalid_token")
 	}
 	x.video = s.video(x.PathValue("video"))
-	if x.video == nil && x.PathValue("video") != "" {
+	x.playlist = s.playlist(x.PathValue("playlist"))
+	if x.video == nil && x.PathValue("video") != "" || x.playlist == nil && x.PathValue("playlist") != "" {
 		return problem(404, "")
 	}
 	return h(x)
@@ -250,9 +259,23 @@ func (s *Server) revoke(*exchange) (int, any) {
 	return 200, object{"success": true}
 }
 
-func me(*exchange) (int, any) {
-	return 200, object{"username": Username, "videoChannels": []object{
-		{"id": 1, "name": "main", "displayName": "Main channel"},
-		{"id": 2, "name": "talks", "displayName": "Talks <2030>"},
-	}}
+func channelName(id int) string { return fmt.Sprint("channel_", id) }
+
+func (s *Server) me(*exchange) (int, any) {
+	var channels []object
+	for _, id := range s.state.Channels {
+		channels = append(channels, object{"id": id, "name": channelName(id), "displayName": fmt.Sprintf("Talks <%d>", id)})
+	}
+	return 200, object{"username": Username, "videoChannels": channels}
+}
+
+func (s *Server) hasChannel(id int) bool { return slices.Contains(s.state.Channels, id) }
+
+func (s *Server) getChannel(x *exchange) (int, any) {
+	for _, id := range s.state.Channels {
+		if channelName(id) == x.PathValue("name") {
+			return 200, object{"id": id}
+		}
+	}
+	return problem(404, "")
 }

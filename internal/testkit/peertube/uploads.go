@@ -76,6 +76,8 @@ func (s *Server) beginUpload(x *exchange) (int, any) {
 	switch {
 	case json.Unmarshal(x.body, &v.Fields) != nil || !v.valid() || v.Size == 0 || v.Filename == "":
 		return problem(400, "")
+	case !s.hasChannel(v.ChannelID):
+		return problem(404, "")
 	case x.Header.Get("X-Upload-Content-Type") != "video/mp4":
 		return problem(415, "")
 	case s.state.QuotaUsed:
@@ -113,6 +115,12 @@ func (s *Server) continueUpload(x *exchange) (int, any) {
 	u.finishedAt = time.Now()
 	if s.state.Corrupt {
 		return problem(422, "")
+	}
+	if !s.hasChannel(u.video.ChannelID) {
+		return problem(404, "")
+	}
+	if s.state.Busy {
+		u.video.State = Transcoding
 	}
 	s.state.Created++
 	return s.add(u.video)

@@ -20,6 +20,8 @@ type Fields struct {
 	Description           *string
 	Tags                  []string
 	Language              string
+	Licence, Category     int
+	CommentsPolicy        int
 	Privacy               int
 	VideoPasswords        []string
 	ChannelID             int
@@ -30,11 +32,15 @@ type Fields struct {
 	SaveReplay            bool
 }
 
+// The states of a video.
+const Published, Transcoding, TranscodingFailed = 1, 2, 7
+
 // Video is an uploaded video or a live stream.
 type Video struct {
 	Fields
 	ID        int
 	UUID      string
+	State     int
 	Size      int64
 	Checksum  uint32 // CRC-32
 	Thumbnail string
@@ -51,39 +57,33 @@ type Chapter struct {
 	Title    string
 }
 
-// Playlist is a list of videos.
-type Playlist struct {
-	DisplayName    string
-	Privacy        int
-	VideoChannelID int
-	Videos         []int
+func newVideo() *Video {
+	return &Video{Fields: Fields{Privacy: 3, CommentsPolicy: 1}, State: Published, UUID: uuid.NewString(), Captions: map[string]string{}}
 }
 
-func newVideo() *Video {
-	return &Video{Fields: Fields{Privacy: 3}, UUID: uuid.NewString(), Captions: map[string]string{}}
-}
+var variationSelector = regexp.MustCompile("[\ufe0e\ufe0f]")
 
 func hasLength(text string, least, most int) bool {
-	n := utf8.RuneCountInString(text)
+	n := utf8.RuneCountInString(variationSelector.ReplaceAllString(text, ""))
 	return least <= n && n <= most
 }
 
 func isLanguage(code string) bool { return len(code) == 2 || code == "pt-PT" }
 
 func (f *Fields) valid() bool {
-	return hasLength(f.Name, 3, 120) &&
+	return hasLength(strings.TrimSpace(f.Name), 3, 120) &&
 		(f.Description == nil || hasLength(*f.Description, 3, 10_000)) &&
 		len(f.Tags) <= 5 && !slices.ContainsFunc(f.Tags, func(tag string) bool { return !hasLength(tag, 2, 30) }) &&
 		(f.Language == "" || isLanguage(f.Language)) &&
 		!slices.ContainsFunc(f.VideoPasswords, func(p string) bool { return !hasLength(p, 2, 100) }) &&
-		(f.ChannelID == 1 || f.ChannelID == 2) &&
+		f.ChannelID > 0 && f.CommentsPolicy >= 1 && f.CommentsPolicy <= 3 &&
 		(f.Privacy >= 1 && f.Privacy <= 4 || f.Privacy == 5 && len(f.VideoPasswords) > 0)
 }
 
 func (v *Video) reply() object {
 	return object{
 		"id": v.ID, "uuid": v.UUID, "name": v.Name, "isLive": v.StreamKey != "", "blacklisted": v.Blocked,
-		"privacy": object{"id": v.Privacy}, "state": object{"id": 1},
+		"privacy": object{"id": v.Privacy}, "state": object{"id": v.State},
 	}
 }
 
@@ -143,7 +143,31 @@ func (x *exchange) file(field, extension string) string {
 	return string(data)
 }
 
-func updateVideo(x *exchange) (int, any) {
+// change applies an update. A field that is omitted keeps its value, and null clears it.
+func (f *Fields) change(body []byte) error {
+	var given map[string]any
+	if err := json.Unmarshal(body, &given); err != nil {
+		return err
+	}
+	isNull := func(name string) bool {
+		value, ok := given[name]
+		return ok && value == nil
+	}
+	if isNull("licence") {
+		f.Licence = 0
+	}
+	if isNull("category") {
+		f.Category = 0
+	}
+	if isNull("language") {
+		f.Language = ""
+	}
+	f.Tags = slices.Clone(f.Tags)
+	f.VideoPasswords = nil // required in every update
+	return json.Unmarshal(body, f)
+}
+
+func (s *Server) updateVideo(x *exchange) (int, any) {
 	if image := x.file("thumbnailfile", ".jpg"); image != "" {
 		isImage := slices.Contains([]string{"image/jpeg", "image/png", "image/webp"}, http.DetectContentType([]byte(image)))
 		if !isImage || len(image) > 8<<20 {
@@ -153,11 +177,17 @@ func updateVideo(x *exchange) (int, any) {
 		return 204, nil
 	}
 	changed := x.video.Fields
-	changed.VideoPasswords = nil // required in every update
-	err := json.Unmarshal(x.body, &changed)
+	err := changed.change(x.body)
 	changesLivePrivacy := x.video.OnAir && changed.Privacy != x.video.Privacy
 	if err != nil || !changed.valid() || changesLivePrivacy {
 		return problem(400, "")
+	}
+	if !s.hasChannel(changed.ChannelID) {
+		return problem(404, "")
+	}
+	movesFile := (changed.Privacy <= 2) != (x.video.Privacy <= 2)
+	if movesFile && x.video.State == Transcoding {
+		x.video.State = TranscodingFailed
 	}
 	x.video.Fields = changed
 	if changed.Description != nil && len(x.video.Chapters) == 0 {
@@ -217,6 +247,8 @@ func (s *Server) createLive(x *exchange) (int, any) {
 	switch {
 	case json.Unmarshal(x.body, &v.Fields) != nil || !v.valid():
 		return problem(400, "")
+	case !s.hasChannel(v.ChannelID):
+		return problem(404, "")
 	case s.state.RTMP == "":
 		return problem(403, "live_not_enabled")
 	case v.SaveReplay:
@@ -225,48 +257,4 @@ func (s *Server) createLive(x *exchange) (int, any) {
 		return problem(403, "max_user_lives_limit_reached")
 	}
 	return s.add(v)
-}
-
-func (s *Server) playlistReply(i int) object {
-	return object{"id": i + 1, "uuid": strconv.Itoa(i), "displayName": s.state.Playlists[i].DisplayName}
-}
-
-func (s *Server) listPlaylists(x *exchange) (int, any) {
-	all := []object{}
-	for i := range s.state.Playlists {
-		all = append(all, s.playlistReply(i))
-	}
-	return x.page(all)
-}
-
-func (s *Server) createPlaylist(x *exchange) (int, any) {
-	var p Playlist
-	if json.Unmarshal(x.body, &p) != nil || p.Privacy == 1 && p.VideoChannelID == 0 {
-		return problem(400, "")
-	}
-	s.state.Playlists = append(s.state.Playlists, &p)
-	return 200, object{"videoPlaylist": s.playlistReply(len(s.state.Playlists) - 1)}
-}
-
-// addElement also adds a video that the playlist already has.
-func (s *Server) addElement(x *exchange) (int, any) {
-	var body struct{ VideoID int }
-	i, err := strconv.Atoi(x.PathValue("playlist"))
-	if err != nil || json.Unmarshal(x.body, &body) != nil {
-		return problem(400, "")
-	}
-	p := s.state.Playlists[i]
-	p.Videos = append(p.Videos, body.VideoID)
-	return 200, object{"videoPlaylistElement": object{"id": len(p.Videos)}}
-}
-
-func (s *Server) listElements(x *exchange) (int, any) {
-	id, _ := strconv.Atoi(x.FormValue("videoIds"))
-	elements := []object{}
-	for i, p := range s.state.Playlists {
-		if slices.Contains(p.Videos, id) {
-			elements = append(elements, object{"playlistId": i + 1})
-		}
-	}
-	return 200, object{strconv.Itoa(id): elements}
 }

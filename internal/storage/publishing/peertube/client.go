@@ -158,17 +158,20 @@ type entry struct {
 
 const pageSize, maxPages = 100, 100
 
-// search returns the first entry of a list for which match is true, or the zero entry. The path must
-// have a query.
-func (c *Client) search(ctx context.Context, path string, match func(entry) (bool, error)) (entry, error) {
+// search returns the first entry of a list for which match is true, or the zero value.
+func search[T any](ctx context.Context, c *Client, path string, match func(T) (bool, error)) (none T, err error) {
+	separator := "?"
+	if strings.Contains(path, "?") {
+		separator = "&"
+	}
 	for number := range maxPages {
-		var page struct{ Data []entry }
-		err := c.get(ctx, fmt.Sprintf("%s&start=%d&count=%d", path, number*pageSize, pageSize), &page)
+		var page struct{ Data []T }
+		err := c.get(ctx, fmt.Sprintf("%s%sstart=%d&count=%d", path, separator, number*pageSize, pageSize), &page)
 		if errors.Is(err, remote.ErrGone) {
-			return entry{}, errUnexpected // says nothing about the entry
+			return none, errUnexpected // says nothing about the entry
 		}
 		if err != nil {
-			return entry{}, err
+			return none, err
 		}
 		for _, e := range page.Data {
 			found, err := match(e)
@@ -177,8 +180,8 @@ func (c *Client) search(ctx context.Context, path string, match func(entry) (boo
 			}
 		}
 		if len(page.Data) < pageSize {
-			return entry{}, nil
+			return none, nil
 		}
 	}
-	return entry{}, errUnexpected
+	return none, errUnexpected
 }

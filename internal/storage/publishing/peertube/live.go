@@ -13,7 +13,7 @@ import (
 // that is private and permanent. The server saves no replay, which could contain a talk that must not
 // be recorded.
 func (c *Client) CreateLive(ctx context.Context, name string) (remote.Ref, error) {
-	found, err := c.search(ctx, newestVideos+"&isLive=true", func(e entry) (bool, error) { return e.Name == name, nil })
+	found, err := search(ctx, c, newestVideos+"&isLive=true", func(e entry) (bool, error) { return e.Name == name, nil })
 	if err != nil {
 		return remote.Ref{}, err
 	}
@@ -34,15 +34,21 @@ func (c *Client) PrepareLive(ctx context.Context, ref remote.Ref, v *catalog.Vid
 	fields := texts(v)
 	fields["channelId"] = c.Channel.ID
 	fields["privacy"] = privacy
-	var live struct{ RTMPURL, RTMPSURL, StreamKey string }
 	err = c.update(ctx, ref, fields.body())
-	if err == nil {
-		err = c.get(ctx, "videos/live/"+ref.ID, &live)
-	}
-	if errors.Is(err, remote.ErrGone) && !errors.Is(c.CheckPlayable(ctx, ref), remote.ErrGone) {
-		err = errUnexpected // something else is missing, such as the channel
+	if errors.Is(err, remote.ErrGone) && !errors.Is(c.CheckLive(ctx, ref), remote.ErrGone) {
+		err = errUnexpected // something else is missing
 	}
 	if err != nil {
+		return "", "", err
+	}
+	if err := c.putLanguage(ctx, ref, v.Language); err != nil && remote.ReasonOf(err) != remote.Refused {
+		return "", "", err
+	}
+	if err := c.CheckLive(ctx, ref); err != nil {
+		return "", "", err
+	}
+	var live struct{ RTMPURL, RTMPSURL, StreamKey string }
+	if err := ignoreGone(c.get(ctx, "videos/live/"+ref.ID, &live)); err != nil {
 		return "", "", err
 	}
 	address = cmp.Or(live.RTMPSURL, live.RTMPURL)

@@ -31,7 +31,7 @@ const newestVideos = "users/me/videos?sort=-createdAt"
 func (c *Client) Begin(ctx context.Context, v *remote.Video, f remote.File) (remote.Upload, error) {
 	u := remote.Upload{Name: "shoal-" + v.Key + ".mp4", Size: f.Size}
 	// The queue forgets its latest copies when a backup is restored.
-	existing, err := c.search(ctx, newestVideos, func(e entry) (bool, error) {
+	existing, err := search(ctx, c, newestVideos, func(e entry) (bool, error) {
 		u.After = max(u.After, e.ID)
 		if e.Name != title(v.Name) {
 			return false, nil
@@ -173,7 +173,7 @@ func storedBytes(header string, size int64) (int64, error) {
 
 // findResult returns the video that an upload has become, or remote.ErrGone.
 func (c *Client) findResult(ctx context.Context, u remote.Upload) (remote.Ref, error) {
-	found, err := c.search(ctx, newestVideos, func(e entry) (bool, error) {
+	found, err := search(ctx, c, newestVideos, func(e entry) (bool, error) {
 		if e.ID <= u.After {
 			return false, nil
 		}

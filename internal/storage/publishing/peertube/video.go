@@ -3,12 +3,11 @@ package peertube
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/google/uuid"
@@ -17,23 +16,43 @@ import (
 	"shoal/internal/storage/publishing/remote"
 )
 
-const minTextLength = 3 // of titles and descriptions
-
-func title(name string) string {
-	if utf8.RuneCountInString(name) < minTextLength {
-		return name + "..."
-	}
-	return truncate(name, 120)
+// length counts characters as PeerTube does, which leaves out the variation selectors of emoji.
+func length(text string) int {
+	return utf8.RuneCountInString(text) - strings.Count(text, "\ufe0e") - strings.Count(text, "\ufe0f")
 }
 
-// texts returns the fields that videos and live streams share.
-func texts(v *catalog.Video) object {
-	fields := object{"name": title(v.Name), "description": nil, "nsfw": v.NSFW, "downloadEnabled": v.Download}
-	if description := strings.TrimSpace(v.Description); utf8.RuneCountInString(description) >= minTextLength {
-		fields["description"] = truncate(description, 10_000)
+// trim removes what JavaScript counts as white space.
+func trim(text string) string {
+	return strings.TrimFunc(text, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' })
+}
+
+// fit shortens or pads a text that the server requires. The least length is at most 3.
+func fit(text string, least, most int) string {
+	text = trim(truncate(trim(text), most))
+	if length(text) < least {
+		return truncate(text, most-3) + "..."
 	}
-	if len(v.Tags) > 0 {
-		fields["tags"] = v.Tags
+	return text
+}
+
+func title(name string) string { return fit(name, 3, 120) }
+
+// texts returns the fields that videos and live streams share. It includes the empty ones, because the
+// server keeps the value of a field that is omitted. The language is set by putLanguage.
+func texts(v *catalog.Video) object {
+	tags := slices.DeleteFunc(append([]string{}, v.Tags...), func(tag string) bool { return length(tag) < 2 })
+	fields := object{
+		"name":            title(v.Name),
+		"description":     nil,
+		"tags":            tags,
+		"licence":         nil,
+		"category":        nil,
+		"language":        nil,
+		"nsfw":            v.NSFW,
+		"downloadEnabled": v.Download,
+	}
+	if description := truncate(trim(v.Description), 10_000); length(description) >= 3 {
+		fields["description"] = description
 	}
 	if v.Licence != 0 {
 		fields["licence"] = v.Licence
@@ -41,7 +60,17 @@ func texts(v *catalog.Video) object {
 	if v.Category != 0 {
 		fields["category"] = v.Category
 	}
+	if v.Comments != 0 {
+		fields["commentsPolicy"] = v.Comments
+	}
 	return fields
+}
+
+func (c *Client) putLanguage(ctx context.Context, ref remote.Ref, language string) error {
+	if language == "" {
+		return nil
+	}
+	return withLanguage(language, func(code string) error { return c.update(ctx, ref, object{"language": code}.body()) })
 }
 
 func (c *Client) refOf(e entry) (remote.Ref, error) {
@@ -63,11 +92,7 @@ func (c *Client) Describe(ctx context.Context, ref remote.Ref, v *remote.Video) 
 	fields["originallyPublishedAt"] = v.Date.UTC().Format(time.RFC3339)
 	parts := []func() error{func() error { return c.update(ctx, ref, fields.body()) }}
 	parts = append(parts, func() error { return c.putChapters(ctx, ref, v.Chapters()) })
-	if v.Language != "" {
-		parts = append(parts, func() error {
-			return withLanguage(v.Language, func(code string) error { return c.update(ctx, ref, object{"language": code}.body()) })
-		})
-	}
+	parts = append(parts, func() error { return c.putLanguage(ctx, ref, v.Language) })
 	if len(v.Thumbnail) > 0 {
 		parts = append(parts, func() error {
 			return c.update(ctx, ref, fileBody("thumbnailfile", "thumbnail.jpg", "image/jpeg", v.Thumbnail))
@@ -90,7 +115,7 @@ func (c *Client) Describe(ctx context.Context, ref remote.Ref, v *remote.Video) 
 func (c *Client) putChapters(ctx context.Context, ref remote.Ref, chapters []catalog.Chapter) error {
 	list := []object{}
 	for _, chapter := range chapters {
-		list = append(list, object{"timecode": int(chapter.Start.Seconds()), "title": truncate(chapter.Title, 100)})
+		list = append(list, object{"timecode": int(chapter.Start.Seconds()), "title": fit(chapter.Title, 1, 100)})
 	}
 	reply, err := c.do(ctx, "PUT", "videos/"+ref.ID+"/chapters", http.Header{}, object{"chapters": list}.body())
 	if err != nil {
@@ -131,78 +156,4 @@ func (c *Client) DeleteCaption(ctx context.Context, ref remote.Ref, language str
 // Delete implements remote.Server.
 func (c *Client) Delete(ctx context.Context, ref remote.Ref) error {
 	return c.delete(ctx, "videos/"+ref.ID)
-}
-
-// SetPrivacy makes a video public, unlisted or private.
-func (c *Client) SetPrivacy(ctx context.Context, ref remote.Ref, privacy catalog.Privacy) error {
-	return c.update(ctx, ref, object{"privacy": privacy}.body())
-}
-
-type details struct {
-	ID          int64
-	Blacklisted bool
-	Privacy     struct{ ID catalog.Privacy }
-	State       struct{ ID catalog.VideoState }
-}
-
-// Restrict is like SetPrivacy, but keeps a stricter setting that was chosen on the server.
-func (c *Client) Restrict(ctx context.Context, ref remote.Ref, privacy catalog.Privacy) error {
-	var video details
-	if err := c.get(ctx, "videos/"+ref.ID, &video); err != nil {
-		return err
-	}
-	if !video.Privacy.ID.MorePublicThan(privacy) {
-		return nil
-	}
-	return c.SetPrivacy(ctx, ref, privacy)
-}
-
-// CheckPlayable returns the reason why a video cannot be watched yet, or nil.
-func (c *Client) CheckPlayable(ctx context.Context, ref remote.Ref) error {
-	var video details
-	err := c.get(ctx, "videos/"+ref.ID, &video)
-	switch {
-	case err != nil:
-		return err
-	case video.Blacklisted:
-		return &remote.Error{Reason: remote.Moderation}
-	case video.State.ID == catalog.ProcessingFailed:
-		return &remote.Error{Reason: remote.Refused, Detail: "The server could not process the file."}
-	case video.State.ID != catalog.Published:
-		return &remote.Error{Reason: remote.Processing}
-	}
-	return nil
-}
-
-// AddToPlaylist adds a video to the channel's playlist with the given name, unless it is there.
-func (c *Client) AddToPlaylist(ctx context.Context, ref remote.Ref, name string) error {
-	var video details
-	if err := c.get(ctx, "videos/"+ref.ID, &video); err != nil {
-		return err
-	}
-	playlist, err := c.findOrCreatePlaylist(ctx, truncate(name, 120))
-	if err != nil {
-		return err
-	}
-	type element struct{ PlaylistID int64 }
-	var elements map[int64][]element
-	if err := c.get(ctx, fmt.Sprint("users/me/video-playlists/videos-exist?videoIds=", video.ID), &elements); err != nil {
-		return err
-	}
-	if slices.Contains(elements[video.ID], element{playlist.ID}) {
-		return nil
-	}
-	return c.call(ctx, "POST", "video-playlists/"+url.PathEscape(playlist.UUID)+"/videos", object{"videoId": video.ID}.body(), nil)
-}
-
-func (c *Client) findOrCreatePlaylist(ctx context.Context, name string) (entry, error) {
-	path := "video-channels/" + url.PathEscape(c.Channel.Name) + "/video-playlists?sort=-createdAt"
-	found, err := c.search(ctx, path, func(e entry) (bool, error) { return e.DisplayName == name, nil })
-	if err != nil || found.UUID != "" {
-		return found, err
-	}
-	var created struct{ VideoPlaylist entry }
-	fields := object{"displayName": name, "privacy": catalog.Public, "videoChannelId": c.Channel.ID}
-	err = c.call(ctx, "POST", "video-playlists", fields.body(), &created)
-	return created.VideoPlaylist, err
 }

@@ -40,6 +40,7 @@ function pageOf(p: Problem): string | undefined {
     node_rejected: "/setup#join",
     review_pending: "/admin/access",
     login_expired: "/my/publishing",
+    only_copy: "/my/publishing",
     videos_recovered: "/my/videos",
     repaired: "/admin/backup",
     repair_unverified: "/admin/backup",

@@ -9,9 +9,14 @@ const base = "/api/v1/shoal/publishing";
 const patience = 30_000; // ms; another server must answer, or many records are written
 const batchSize = 50;
 
+/** Includes those of deleted users, which pass to an administrator until their copies are deleted. */
+export async function getAllDestinations(video?: string): Promise<Destination[]> {
+  return (await call<Reply<"getPublishing">>("GET", base + query({ video }))).destinations;
+}
+
 /** @param video limits the lists to one video or stream */
 export async function getDestinations(video?: string): Promise<Destination[]> {
-  return (await call<Reply<"getPublishing">>("GET", base + query({ video }))).destinations;
+  return (await getAllDestinations(video)).filter(({ orphaned }) => !orphaned);
 }
 
 export function connect(json: Body<"connectDestination">): Promise<Reply<"connectDestination">> {

@@ -1,5 +1,5 @@
 // The user's accounts on other servers, and what has been published there.
-import { type Destination, getDestinations } from "../api/publishing.ts";
+import { type Destination, getAllDestinations } from "../api/publishing.ts";
 import { find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { keyed } from "../keyed.ts";
@@ -20,7 +20,7 @@ let latestRequest = 0;
 async function reload(): Promise<void> {
   const request = ++latestRequest;
   try {
-    const destinations = await getDestinations();
+    const destinations = await getAllDestinations();
     if (request === latestRequest) show(destinations);
     showFailure(find("#failure"), undefined);
   } catch (error) {

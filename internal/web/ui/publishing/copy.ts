@@ -12,8 +12,16 @@ import "../words/publishing.ts";
 
 export const pollInterval = 3000; // ms
 
+const retriedReasons = ["refused", "quota", "server_error", "processing_failed", "channel_gone"];
+
+function reasonOf(copy: Copy): { reason: string; detail: string } {
+  if (copy.state === "outdated" && copy.reason !== "trimmed_private") return { reason: "trimmed", detail: "" };
+  if (copy.reason === "only_copy" && copy.private) return { reason: "only_copy_hidden", detail: "" };
+  return copy;
+}
+
 export function badge(copy: Copy): HTMLElement {
-  const isBad = ["refused", "outdated", "missed"].includes(copy.state);
+  const isBad = ["refused", "outdated", "missed"].includes(copy.state) || copy.reason === "processing_failed";
   const kind = isBad ? "bad" : copy.state === "published" ? "good" : "";
   const state = copy.state === "published" && copy.private ? "private" : copy.state;
   return words("span", `publish.state.${state}`, { percent: percent(copy.percent) }, `badge ${kind}`);
@@ -84,12 +92,12 @@ export function copyRow(
     const isMissed = copy?.state === "missed";
     const isUnmatched = copy?.reason === "unmatched";
     mayBeOnlyCopy = isUnmatched || copy?.reason === "only_copy";
-    const why = isOutdated && copy.reason !== "trimmed_private" ? { reason: "trimmed", detail: "" } : copy;
+    const why = copy && reasonOf(copy);
     state.replaceChildren(copy ? badge(copy) : "");
     refill(reason, [why?.reason, why?.detail], () => (why ? explanation(why) : []));
     refill(link, [copy?.url], () => (copy?.url ? [remoteLink(copy.url)] : []));
     say(send, isAbsent ? "publish.send" : "publish.retry");
-    send.hidden = !isAbsent && !(isActive && ["refused", "quota", "server_error"].includes(copy.reason));
+    send.hidden = !isAbsent && !(isActive && retriedReasons.includes(copy.reason));
     override.hidden = copy?.reason !== "board";
     replace.hidden = !isOutdated;
     remove.hidden = !(isActive || mayBeOnlyCopy) || isMissed;

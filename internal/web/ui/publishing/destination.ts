@@ -32,6 +32,10 @@ function settingsForm(to: Destination, channels: Channel[], reload: Reload): HTM
     await reload();
     find("#heading").focus();
   });
+  if (to.orphaned) {
+    const notice = text("p", "publish.orphaned", { class: "notice" });
+    return el("div", { class: "form" }, notice, el("div", { class: "form-actions" }, leave, result));
+  }
   const save = text("button", "form.save", { type: "submit", class: "button strong" });
   const form = el(
     "form",
@@ -64,7 +68,8 @@ export function destinationCard(to: Destination, channels: Channel[], reload: Re
   const showCopies = keyed<Copy>(
     list,
     (copy) => copy.uuid,
-    ({ uuid, name }) => copyRow(to, uuid, el("a", { href: `/my/videos/${uuid}` }, name), reload),
+    ({ uuid, name }) =>
+      copyRow(to, uuid, el("a", { href: to.orphaned ? undefined : `/my/videos/${uuid}` }, name), reload),
   );
   return {
     node: el(
@@ -74,7 +79,7 @@ export function destinationCard(to: Destination, channels: Channel[], reload: Re
       el("p", { class: "hint" }, text("span", `publish.kind.${to.kind}`), " · ", to.url),
       expired,
       settings,
-      el("p", {}, text("a", "publish.choose", { href: "/my/videos" })),
+      !to.orphaned && el("p", {}, text("a", "publish.choose", { href: "/my/videos" })),
       list,
     ),
     update: (now) => {

@@ -1,0 +1,48 @@
+package publishing
+
+import (
+	"context"
+	"slices"
+
+	"shoal/cluster/state"
+	"shoal/internal/media"
+)
+
+// RegisterOrphans makes the deletion of a user reach their copies. Register must be called first.
+func RegisterOrphans(reg *state.Registry) {
+	reg.AddSchema(state.Schema{Package: "publishing_orphans", Steps: []string{orphanTrigger}})
+}
+
+// orphanTrigger passes a deleted user's destinations to an administrator, because removing the copies
+// needs their logins and may take days. Role 0 is catalog.Admin, and the last one cannot be deleted.
+const orphanTrigger = `
+CREATE TRIGGER publishing_orphaned BEFORE DELETE ON user BEGIN
+	UPDATE publishing_copy SET value = json_patch(value, '{"discard":true,"excluded":true}')
+	WHERE destination IN (SELECT id FROM publishing_destination WHERE user_id = OLD.id)
+		AND NOT EXISTS (SELECT 1 FROM video v CROSS JOIN account a ON a.id = v.account_id
+			WHERE v.uuid = publishing_copy.video AND a.user_id <> OLD.id);
+	UPDATE publishing_destination
+	SET user_id = heir.id, value = json_patch(value, json_object('user', heir.id, 'orphaned', json('true'), 'automatic', NULL))
+	FROM (SELECT id FROM user WHERE role = 0 AND id <> OLD.id ORDER BY blocked, id LIMIT 1) heir
+	WHERE user_id = OLD.id AND value ->> 'disconnected' IS NULL;
+END;`
+
+// isAbandoned reports whether a deleted user's destination has nothing left to withdraw.
+func (d *destination) isAbandoned(items []*item) bool {
+	hasLive := slices.ContainsFunc(d.Lives, func(l remoteLive) bool { return l.InUse })
+	return d.Orphaned && !hasLive && !slices.ContainsFunc(items, (*item).hasBegun)
+}
+
+// leave ends a destination's restreams and its login.
+func (q *Queue) leave(ctx context.Context, d *destination) error {
+	for _, l := range d.Lives {
+		if err := q.Restreams.Remove(ctx, media.LiveID(l.UsedBy), l.ID); err != nil {
+			return err
+		}
+	}
+	if err := q.Store.Disconnect(ctx, d.ID); err != nil {
+		return err
+	}
+	q.logOut(ctx, d)
+	return nil
+}

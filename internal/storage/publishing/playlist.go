@@ -1,0 +1,111 @@
+package publishing
+
+import (
+	"cmp"
+	"context"
+
+	"shoal/internal/catalog"
+	"shoal/internal/storage/publishing/remote"
+)
+
+// event is a talk's place in a playlist. Each local channel has one, in the order of the talks' dates.
+type event struct {
+	Channel int64  `json:"channel"` // 0 if the video is not a talk
+	Name    string `json:"name"`
+	Date    int64  `json:"date"` // Unix milliseconds
+}
+
+// listedIn returns the event in whose playlist a transfer of this video may be, or the zero value.
+func (it *item) listedIn(t *transfer) event {
+	if t.Event.Channel == 0 && t.Listed { // by Shoal 0.5.0
+		return it.source.event
+	}
+	return t.Event
+}
+
+// mustUnlist reports whether the copy may be in a playlist in which it does not belong. A public
+// playlist would show an unlisted video's link.
+func (it *item) mustUnlist() bool {
+	channel := it.listedIn(&it.transfer).Channel
+	hasMoved := it.source.privacy != 0 && channel != it.source.event.Channel
+	return channel != 0 && (it.Privacy != catalog.Public || hasMoved)
+}
+
+// belongsInPlaylist reports whether the copy is that of a talk, and anyone can watch it.
+func (it *item) belongsInPlaylist() bool {
+	isPublic := it.Confirmed && it.Privacy == catalog.Public && it.copyPrivacy() == catalog.Public
+	return it.source.event.Channel != 0 && isPublic && it.Playable && !it.Discard
+}
+
+func (it *item) mustList() bool {
+	return it.belongsInPlaylist() && (!it.Listed || it.Event != it.source.event)
+}
+
+// list gives an event's playlist all its talks, in order.
+func (q *Queue) list(ctx context.Context, it *item) error {
+	all, err := q.Store.items(ctx, it.to, "")
+	if err != nil {
+		return err
+	}
+	wanted, playlist := it.source.event, it.Playlist
+	var talks []remote.Ref
+	for _, other := range all {
+		if other.Event.Channel == wanted.Channel {
+			playlist = cmp.Or(playlist, other.Playlist)
+		}
+		if other.source.event.Channel == wanted.Channel && other.belongsInPlaylist() {
+			talks = append(talks, other.Ref)
+		}
+	}
+	playlist, err = q.preparePlaylist(ctx, it, playlist)
+	if err != nil {
+		return err
+	}
+	if err := q.save(ctx, it, func(c *videoCopy) { c.Event, c.Playlist, c.Listed = wanted, playlist, false }); err != nil {
+		return err
+	}
+	if err := q.account(it.to).Arrange(ctx, playlist, talks, remote.Ref{}); err != nil {
+		return err
+	}
+	return q.save(ctx, it, func(c *videoCopy) { c.Listed = true })
+}
+
+// preparePlaylist finds, renames or creates the playlist of an item's event. Its last known ID may be "".
+func (q *Queue) preparePlaylist(ctx context.Context, it *item, known string) (string, error) {
+	account, name := q.account(it.to), it.source.event.Name
+	playlist, err := account.FindPlaylist(ctx, known, name)
+	switch {
+	case err != nil:
+	case playlist == "":
+		if err := q.checkChannel(ctx, it.to); err != nil {
+			return "", err
+		}
+		return account.CreatePlaylist(ctx, name)
+	case playlist == it.Playlist && it.Event.Name != name:
+		err = account.RenamePlaylist(ctx, playlist, name)
+	}
+	return playlist, err
+}
+
+// removeEntry takes a transfer of an item out of its playlist.
+func (q *Queue) removeEntry(ctx context.Context, it *item, t *transfer) error {
+	listed := it.listedIn(t)
+	if listed.Channel == 0 {
+		return nil
+	}
+	account := q.account(it.to)
+	playlist, err := account.FindPlaylist(ctx, t.Playlist, listed.Name)
+	if err != nil || playlist == "" {
+		return err
+	}
+	return account.Arrange(ctx, playlist, nil, t.Ref)
+}
+
+func (q *Queue) unlist(ctx context.Context, it *item) error {
+	if err := q.removeEntry(ctx, it, &it.transfer); err != nil {
+		return err
+	}
+	return q.save(ctx, it, func(c *videoCopy) { c.forgetEntry() })
+}
+
+func (t *transfer) forgetEntry() { t.Event, t.Playlist, t.Listed = event{}, "", false }

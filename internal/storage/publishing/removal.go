@@ -1,0 +1,110 @@
+package publishing
+
+import (
+	"context"
+	"errors"
+
+	"shoal/internal/catalog"
+	"shoal/internal/storage/publishing/remote"
+)
+
+func (q *Queue) remove(ctx context.Context, it *item) error {
+	err := q.checkOriginal(ctx, it)
+	if remote.ReasonOf(err) == reasonOnlyCopy {
+		return q.hideOnlyCopy(ctx, it)
+	}
+	if err != nil {
+		return err
+	}
+	// Once the request may have arrived, there is no way back.
+	if err := q.save(ctx, it, func(c *videoCopy) { c.Discard = true }); err != nil {
+		return err
+	}
+	if err := q.erase(ctx, it, &it.transfer); err != nil {
+		return err
+	}
+	return q.save(ctx, it, func(c *videoCopy) { c.Discard, c.transfer = false, transfer{} })
+}
+
+// erase deletes all that the server may have of a transfer.
+func (q *Queue) erase(ctx context.Context, it *item, t *transfer) error {
+	server := q.server(it.to)
+	if t.hasUpload() {
+		return server.Cancel(ctx, t.Upload)
+	}
+	for _, ref := range []remote.Ref{t.Ref, t.Hidden} {
+		if ref.ID == "" {
+			continue
+		}
+		if err := server.Delete(ctx, ref); err != nil {
+			return err
+		}
+	}
+	_, err := splitRefusal(q.removeEntry(ctx, it, t)) // what remains is an empty entry
+	return err
+}
+
+// checkOriginal fails if removing a copy would destroy the last one, unless a person has asked for that.
+// A restriction must not, and a restore restricts videos whose media is gone.
+func (q *Queue) checkOriginal(ctx context.Context, it *item) error {
+	if it.Discard || it.Ref.ID == "" || it.isDeleted() {
+		return nil
+	}
+	return q.checkReadable(ctx, it, reasonOnlyCopy)
+}
+
+// checkReadable fails with the given reason if an item's recording cannot be read.
+func (q *Queue) checkReadable(ctx context.Context, it *item, reason remote.Reason) error {
+	v, err := q.Catalog.Video(ctx, it.uuid)
+	if catalog.IgnoreNotFound(err) != nil {
+		return err
+	}
+	if err != nil || !q.isReadable(ctx, &v) {
+		return &remote.Error{Reason: reason}
+	}
+	return nil
+}
+
+// hideOnlyCopy withdraws a copy on WebDAV without erasing it, and returns why the removal waits.
+func (q *Queue) hideOnlyCopy(ctx context.Context, it *item) error {
+	err := q.hide(ctx, it, func(c *videoCopy) *transfer { return &c.transfer })
+	waiting := &remote.Error{Reason: reasonOnlyCopy}
+	failure, _ := errors.AsType[*remote.Error](err)
+	switch {
+	case err == nil:
+	case remote.StatusOf(err) != 0 && failure.Reason != remote.LoginNeeded && failure.Reason != remote.RateLimited:
+		waiting.Detail = failure.Detail
+	default:
+		return err
+	}
+	return waiting
+}
+
+// hide moves one of an item's copies on WebDAV to where no link leads.
+func (q *Queue) hide(ctx context.Context, it *item, transferOf func(*videoCopy) *transfer) error {
+	folder, t := q.folder(it.to), transferOf(&it.videoCopy)
+	if t.Confirmed {
+		return nil
+	}
+	if t.Hidden.ID == "" {
+		place := folder.HidingPlace(t.Ref)
+		if err := q.save(ctx, it, func(c *videoCopy) { transferOf(c).Hidden = place }); err != nil {
+			return err
+		}
+	}
+	if err := folder.Move(ctx, t.Ref, t.Hidden); err != nil {
+		return err
+	}
+	return q.save(ctx, it, func(c *videoCopy) { transferOf(c).Confirmed = true })
+}
+
+// unhide undoes hide.
+func (q *Queue) unhide(ctx context.Context, it *item) error {
+	if err := q.save(ctx, it, func(c *videoCopy) { c.Confirmed = false }); err != nil {
+		return err
+	}
+	if err := q.folder(it.to).Move(ctx, it.Hidden, it.Ref); err != nil {
+		return err
+	}
+	return q.save(ctx, it, func(c *videoCopy) { c.Hidden, c.SkipBoards = remote.Ref{}, false })
+}

@@ -1,0 +1,81 @@
+package publishing
+
+import (
+	"context"
+	"errors"
+
+	"shoal/internal/catalog"
+	"shoal/internal/storage/publishing/remote"
+)
+
+// replace has the video uploaded again. The old copy stays until the new one works, unless keepOld is false.
+func (c *videoCopy) replace(keepOld bool) {
+	if !keepOld || c.Ref.ID == "" || c.Discard || c.isReplacing() {
+		c.Discard = c.transfer.hasBegun()
+		return
+	}
+	c.Replaced, c.transfer = c.transfer, transfer{}
+	c.Replaced.Confirmed, c.Replaced.Retry = false, false
+}
+
+func (c *videoCopy) isReplacing() bool { return c.Replaced.Ref.ID != "" }
+
+// revert gives up a replacement.
+func (c *videoCopy) revert() { c.transfer, c.Replaced = c.Replaced, transfer{} }
+
+// nextReplacingStep returns the next step of an item that has an old copy, given that of its new one.
+func (it *item) nextReplacingStep(next step) step {
+	works := it.Ref.ID != "" && (it.Playable || it.to.Kind != kindPeerTube)
+	switch {
+	case next == stepAdopt, next == stepRemove, next == stepRestrict:
+		return next
+	case it.Excluded, it.isDeleted(), works && (next == stepNone || next == stepForget):
+		return stepRemoveOld
+	case !it.Replaced.Confirmed && !works:
+		return stepHideOld
+	case !it.transfer.hasBegun() && !it.isWanted() && !it.isUnmatched():
+		return stepRevert
+	}
+	return next
+}
+
+// uploadKey returns remote.Video.Key. It keeps a server from taking the old copy for the new one.
+func (it *item) uploadKey() string {
+	if it.isReplacing() && it.Replaced.Media == it.source.media {
+		return digest(it.source.media, it.Replaced.Ref.ID)
+	}
+	return it.source.media
+}
+
+// uploadAgain replaces an unusable copy.
+func (q *Queue) uploadAgain(ctx context.Context, it *item) error {
+	if err := q.checkReadable(ctx, it, reasonMedia); err != nil {
+		return err
+	}
+	keepOld := q.Store.canKeepOld(ctx)
+	return q.save(ctx, it, func(c *videoCopy) { c.replace(keepOld) })
+}
+
+func (q *Queue) hideOld(ctx context.Context, it *item) error {
+	if it.to.Kind == kindWebDAV {
+		return q.hide(ctx, it, func(c *videoCopy) *transfer { return &c.Replaced })
+	}
+	err := q.account(it.to).Restrict(ctx, it.Replaced.Ref, catalog.Private)
+	if err != nil && !errors.Is(err, remote.ErrGone) {
+		return err
+	}
+	if _, err := splitRefusal(q.removeEntry(ctx, it, &it.Replaced)); err != nil {
+		return err
+	}
+	return q.save(ctx, it, func(c *videoCopy) {
+		c.Replaced.Privacy, c.Replaced.Confirmed = catalog.Private, true
+		c.Replaced.forgetEntry()
+	})
+}
+
+func (q *Queue) removeOld(ctx context.Context, it *item) error {
+	if err := q.erase(ctx, it, &it.Replaced); err != nil {
+		return err
+	}
+	return q.save(ctx, it, func(c *videoCopy) { c.Replaced = transfer{} })
+}
