@@ -159,11 +159,17 @@ func TestFillingLine(t *testing.T) {
 		awaitSharing(p.Page, true)
 	}
 
+	l.waitFor("one page feeds the other", func() bool {
+		var use struct{ Saved int64 }
+		l.mustCall(http.MethodGet, "/api/v1/shoal/studio/"+l.stream+"/line-use", nil, &use)
+		return use.Saved > 0
+	})
+
 	studio := adminTab{b.Open(t, laptopWindow), t}
 	studio.Goto(l.node.URL("/login"))
 	studio.logIn()
 	studio.Goto(l.node.URL("/studio/" + l.stream))
-	studio.Wait(waitTimeout, `/Sharing saves [1-9].*2 taking part/.test(document.querySelector("#line-saved")?.textContent)`)
+	studio.Wait(waitTimeout, `/Sharing saves \d.*2 taking part/.test(document.querySelector("#line-saved")?.textContent)`)
 	studio.awaitText("#line-advice", "is asked to share")
 	studio.checkLayout("studio-line")
 	if !testenv.Soak() {
