@@ -254,6 +254,16 @@ func (n *Node) Preview(c state.Command, f func(q state.Querier, value any, failu
 	return n.machine.Preview(c, n.Now(), f)
 }
 
+// ReadPreview is like fsm.Machine.ReadPreview.
+func (n *Node) ReadPreview(latest func() state.Command, f func(state.Querier) error) error {
+	return n.machine.ReadPreview(latest, n.Now(), f)
+}
+
+// RefreshPreviews is like fsm.Machine.RefreshPreviews.
+func (n *Node) RefreshPreviews(ctx context.Context, latest func() state.Command, onRefresh func()) {
+	n.machine.RefreshPreviews(ctx, latest, n.Now, onRefresh)
+}
+
 // Index implements state.Reader.
 func (n *Node) Index() uint64 { return n.machine.Index() }
 

@@ -119,6 +119,15 @@ func nearlyFull(path string) bool {
 	return s.Bavail*uint64(s.Bsize) < fullDiskThreshold || s.Files > 0 && s.Ffree == 0
 }
 
+// freeSpace returns the bytes that are free on the disk that holds path, or 0 if that is unknown.
+func freeSpace(path string) uint64 {
+	var s syscall.Statfs_t
+	if err := syscall.Statfs(filepath.Dir(path), &s); err != nil {
+		return 0
+	}
+	return s.Bavail * uint64(s.Bsize)
+}
+
 // isTransient reports whether err is transient: the disk is full, or another program has locked the
 // database.
 func isTransient(err error, path string) bool {

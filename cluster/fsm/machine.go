@@ -45,9 +45,14 @@ type Machine struct {
 	writeMu sync.Mutex
 	w       *writer
 	recent  recentHashes
-	preview *preview // must end before the writer is used; see lockWriter
-	// previewCost is how long it last took to apply a whole preview.
-	previewCost time.Duration
+
+	// previewMu guards the following fields, and the writer while a preview is open. It is locked
+	// after writeMu, and is not held while a whole command is applied.
+	previewMu   sync.Mutex
+	preview     *preview      // must end before the writer is used; see lockWriter
+	previewCost time.Duration // how long it took to apply the latest preview
+	frozen      *frozenPreview
+	onFrozen    chan time.Duration // gets previewCost; set while RefreshPreviews runs
 
 	migrating        atomic.Bool // the current batch changes the schema
 	inLengthyCommand atomic.Bool

@@ -33,31 +33,44 @@ type Extension interface {
 // must not use the machine. If f returns an error, the remainder that this call has applied is undone,
 // so that the earlier command need not be applied again.
 func (m *Machine) Preview(c state.Command, now time.Time, f func(q state.Querier, value any, failure error) error) error {
+	return m.previewLatest(func() state.Command { return c }, now, f)
+}
+
+// previewLatest is like Preview, but chooses the command once it is this call's turn.
+func (m *Machine) previewLatest(latest func() state.Command, now time.Time, f func(state.Querier, any, error) error) error {
 	m.writeMu.Lock()
 	defer m.writeMu.Unlock()
 	m.awaitPauseInWrites()
 	if err := m.checkUsable(); err != nil {
 		return stoppedError(err)
 	}
+	m.previewMu.Lock()
+	defer m.previewMu.Unlock()
+	c := latest()
 	earlier, ok := m.reusePreview(c, now)
 	if !ok {
-		m.endPreview()
-		began := time.Now()
-		err := m.beginPreview(c, now)
-		m.previewCost = time.Since(began)
-		if err != nil {
-			m.endPreview()
+		if err := m.rebuildPreview(c, now); err != nil {
 			return fmt.Errorf("preview %s: %w", c.Kind(), err)
 		}
 	}
+	result := m.preview.result
+	err := m.usePreview(now, func(q state.Querier) error { return f(q, result.Value, result.Err) })
+	if earlier != nil && m.preview != nil {
+		m.finishRemainder(earlier, err == nil)
+	}
+	if err == nil {
+		m.dropFrozen()
+	}
+	return err
+}
+
+// usePreview calls f with the open preview. The caller must hold m.previewMu.
+func (m *Machine) usePreview(now time.Time, f func(state.Querier) error) error {
 	p := m.preview
 	// A Tx ignores contexts, so a canceled request cannot interrupt the shared transaction.
-	err := f(state.NewTx(p.tx, p.applied, now, p.versions), p.result.Value, p.result.Err)
-	switch {
-	case err != nil && isStorageError(err): // SQLite may have rolled the transaction back
+	err := f(state.NewTx(p.tx, p.applied, now, p.versions))
+	if err != nil && isStorageError(err) { // SQLite may have rolled the transaction back
 		m.endPreview()
-	case earlier != nil:
-		m.finishRemainder(earlier, err == nil)
 	}
 	return err
 }
@@ -69,8 +82,10 @@ const writePause = 50 * time.Millisecond
 // each write discards the preview. It waits no longer than the preview takes, and unlocks m.writeMu
 // meanwhile.
 func (m *Machine) awaitPauseInWrites() {
-	deadline := time.Now().Add(m.previewCost)
-	for m.preview == nil && time.Until(deadline) > 2*writePause {
+	m.previewMu.Lock()
+	isOpen, deadline := m.preview != nil, time.Now().Add(m.previewCost)
+	m.previewMu.Unlock()
+	for !isOpen && time.Until(deadline) > 2*writePause {
 		applied := m.Applied()
 		m.writeMu.Unlock()
 		time.Sleep(writePause)
@@ -81,6 +96,17 @@ func (m *Machine) awaitPauseInWrites() {
 	}
 }
 
+// remainder returns what c does after an earlier command, like Extension.After.
+func remainder(c, earlier state.Command) (rest state.Command, ok bool) {
+	if c == earlier {
+		return nil, true
+	}
+	if extension, ok := c.(Extension); ok {
+		return extension.After(earlier)
+	}
+	return nil, false
+}
+
 // reusePreview reports whether the open preview shows c, if necessary after applying c's remainder.
 // In that case it also returns the preview as it was, which must be passed to finishRemainder.
 func (m *Machine) reusePreview(c state.Command, now time.Time) (earlier *preview, ok bool) {
@@ -88,15 +114,8 @@ func (m *Machine) reusePreview(c state.Command, now time.Time) (earlier *preview
 	if p == nil {
 		return nil, false
 	}
-	if p.command == c {
-		return nil, true
-	}
-	extension, ok := c.(Extension)
-	if !ok || p.result.Err != nil {
-		return nil, false
-	}
-	rest, ok := extension.After(p.command)
-	if !ok {
+	rest, ok := remainder(c, p.command)
+	if !ok || p.command != c && p.result.Err != nil {
 		return nil, false
 	}
 	if rest == nil {
@@ -108,9 +127,11 @@ func (m *Machine) reusePreview(c state.Command, now time.Time) (earlier *preview
 	}
 	earlier = new(*p)
 	p.command = c
+	began := time.Now()
 	if err := p.applyCommand(rest, now); err != nil || p.result.Err != nil {
 		return nil, false
 	}
+	m.previewCost += time.Since(began)
 	return earlier, true
 }
 
@@ -129,13 +150,23 @@ func (m *Machine) finishRemainder(earlier *preview, keep bool) {
 	}
 }
 
-func (m *Machine) beginPreview(c state.Command, now time.Time) (err error) {
+// rebuildPreview applies all of c. The caller must hold m.writeMu and m.previewMu. The latter is
+// unlocked meanwhile, so that a frozen preview can be read.
+func (m *Machine) rebuildPreview(c state.Command, now time.Time) (err error) {
+	m.endPreview()
 	p := &preview{batch: batch{m: m, w: m.w, layoutBefore: m.w.layout, stateSummary: *m.current.Load()}, command: c}
 	if p.tx, err = m.w.conn.BeginTx(context.Background(), nil); err != nil {
 		return err
 	}
-	m.preview = p
-	return p.applyCommand(c, now)
+	began := time.Now()
+	m.previewMu.Unlock()
+	err = p.applyCommand(c, now)
+	m.previewMu.Lock()
+	m.preview, m.previewCost = p, time.Since(began)
+	if err != nil {
+		m.endPreview()
+	}
+	return err
 }
 
 // applyCommand applies a copy of c, and stores its result.
@@ -151,7 +182,7 @@ func (p *preview) applyCommand(c state.Command, now time.Time) error {
 	return err
 }
 
-// endPreview rolls back the preview, if there is one. The caller must hold m.writeMu.
+// endPreview rolls back the preview, if there is one. The caller must hold m.previewMu.
 func (m *Machine) endPreview() {
 	if p := m.preview; p != nil {
 		_ = p.tx.Rollback() // if it stays open, the next write fails to begin its transaction
@@ -162,5 +193,8 @@ func (m *Machine) endPreview() {
 // lockWriter locks m.writeMu and makes the writer available.
 func (m *Machine) lockWriter() {
 	m.writeMu.Lock()
+	m.previewMu.Lock()
+	defer m.previewMu.Unlock()
+	m.freezePreview()
 	m.endPreview()
 }

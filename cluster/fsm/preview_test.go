@@ -1,9 +1,11 @@
 package fsm_test
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"shoal/cluster/fsm/fsmtest"
@@ -57,4 +59,74 @@ func TestSlowPreviewLetsWritesCatchUp(t *testing.T) {
 	if n := longPauses.Load() - before; n > writes/2 {
 		t.Errorf("%d writes have caused %d previews", writes, n)
 	}
+}
+
+// blockedInsert adds a note. If its gate is set, it first announces itself there and waits for a reply.
+type blockedInsert struct {
+	Text string `json:"text"`
+}
+
+var insertGate atomic.Pointer[chan struct{}]
+
+func (*blockedInsert) Kind() string { return "test.insert/1" }
+
+func (c *blockedInsert) Apply(tx *state.Tx) (any, error) {
+	if gate := insertGate.Load(); gate != nil {
+		*gate <- struct{}{}
+		<-*gate
+	}
+	return tx.Exec(`INSERT INTO note VALUES (?)`, c.Text)
+}
+
+// The line returns to a board with a long queue. Its encoders and viewers wait neither for the log
+// nor for the next preview.
+func TestReadsNeverWaitForSlowPreview(t *testing.T) {
+	db := fsmtest.New(t, func(reg *state.Registry) {
+		reg.AddSchema(state.Schema{Package: "notes", Steps: []string{`CREATE TABLE note (text TEXT PRIMARY KEY) STRICT, WITHOUT ROWID`}})
+		reg.Add(&blockedInsert{})
+	})
+	synctest.Test(t, func(t *testing.T) {
+		m, queue := db.Machine(), &blockedInsert{Text: "queued"}
+		latest := func() state.Command { return queue }
+		wantNotes := func(when, want string) {
+			var got string
+			err := m.ReadPreview(latest, time.Now(), func(q state.Querier) error {
+				return q.QueryRowContext(t.Context(), `SELECT group_concat(text, ' ' ORDER BY text) FROM note`).Scan(&got)
+			})
+			if err != nil || got != want {
+				t.Errorf("%s: read %q (%v), want %q", when, got, err, want)
+			}
+		}
+		gate, refreshed := make(chan struct{}), make(chan struct{}, 1)
+		insertGate.Store(&gate)
+		defer insertGate.Store(nil)
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		go m.RefreshPreviews(ctx, latest, time.Now, func() { refreshed <- struct{}{} })
+		go wantNotes("at first", "queued")
+		<-gate
+		time.Sleep(5 * time.Second)
+		gate <- struct{}{}
+		synctest.Wait()
+
+		go func() {
+			if _, err := db.Propose(t.Context(), &blockedInsert{Text: "committed"}); err != nil {
+				t.Error(err)
+			}
+		}()
+		for _, when := range []string{"during the write", "during the next preview"} {
+			<-gate
+			wantNotes(when, "queued")
+			gate <- struct{}{}
+		}
+		<-refreshed
+		wantNotes("afterwards", "committed queued")
+
+		insertGate.Store(nil)
+		stop()
+		synctest.Wait()
+		if _, err := db.Propose(t.Context(), &blockedInsert{Text: "last"}); err != nil { // ends the preview in this bubble
+			t.Error(err)
+		}
+	})
 }

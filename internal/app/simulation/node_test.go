@@ -163,6 +163,14 @@ func (q queueNode) Preview(c state.Command, f func(state.Querier, any, error) er
 	return q.node.db.Preview(c, time.Now(), f)
 }
 
+func (q queueNode) ReadPreview(latest func() state.Command, f func(state.Querier) error) error {
+	return q.node.db.ReadPreview(latest, time.Now(), f)
+}
+
+func (q queueNode) RefreshPreviews(ctx context.Context, latest func() state.Command, onRefresh func()) {
+	q.node.db.RefreshPreviews(ctx, latest, time.Now, onRefresh)
+}
+
 // kill stops a node abruptly. Its next process gets a copy of the files, so that nothing counts that
 // this process writes while it is torn down.
 func (n *node) kill() {

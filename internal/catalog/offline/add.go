@@ -36,7 +36,7 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (a
 	}
 	a := &addition{entry: e, rule: r}
 	a.room = q.store.files.room(len(e.Command) + growthBytes/2)
-	if err := q.Read(ctx, func(db state.Querier) error { return a.readBefore(db, user) }); err != nil {
+	if err := q.readCurrent(ctx, func(db state.Querier) error { return a.readBefore(db, user) }); err != nil {
 		return nil, err
 	}
 	// The checks follow readBefore, so the entry's guard was read while they still passed.
@@ -122,9 +122,7 @@ func (q *Queue) extend(ctx context.Context, a *addition) error {
 	a.Seq = next.lastSeq() + 1
 	next.Commands = append(slices.Clip(next.Commands), a.entry)
 
-	q.previewMu.Lock()
-	defer q.previewMu.Unlock()
-	err := q.Node.Preview(next.oldestForm(), func(db state.Querier, result any, failure error) (err error) {
+	return q.Node.Preview(next.oldestForm(), func(db state.Querier, result any, failure error) (err error) {
 		if a.value, err = lastResult(result, failure, a.rule); err != nil {
 			return err
 		}
@@ -132,13 +130,13 @@ func (q *Queue) extend(ctx context.Context, a *addition) error {
 			return err
 		}
 		next.Commands[len(next.Commands)-1] = a.entry // the preview has applied a copy
-		return q.checkRoom(next.Commands, a.rule.priority(a.found), a.room)
+		if err := q.checkRoom(next.Commands, a.rule.priority(a.found), a.room); err != nil {
+			return err
+		}
+		// A preview can only grow, so the next reader must already ask for this version.
+		q.store.publish(func(c *changes) { c.Batch.Queue, c.Batch.Commands = next.Queue, next.Commands })
+		return nil
 	})
-	if err != nil {
-		return err
-	}
-	q.store.publish(func(c *changes) { c.Batch.Queue, c.Batch.Commands = next.Queue, next.Commands })
-	return nil
 }
 
 // lastResult returns the result of the last command of a previewed batch.

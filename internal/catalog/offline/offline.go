@@ -147,6 +147,11 @@ type Cluster interface {
 // Run calls Commit whenever there are changes and the node has quorum, until ctx ends. It passes
 // endPending to Commit.
 func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string) bool) error {
+	if s.queue != nil {
+		var refreshing sync.WaitGroup
+		defer refreshing.Wait()
+		refreshing.Go(func() { s.queue.refreshPreviews(ctx) })
+	}
 	// The cluster may have ended this node's broadcasts while the node was off or cut off.
 	wasAway := s.Queues()
 	var wake <-chan struct{}

@@ -24,6 +24,9 @@ type Node interface {
 	state.Reader
 	// Preview is like fsm.Machine.Preview.
 	Preview(state.Command, func(q state.Querier, value any, failure error) error) error
+	// ReadPreview and RefreshPreviews are like those of fsm.Machine.
+	ReadPreview(latest func() state.Command, f func(state.Querier) error) error
+	RefreshPreviews(ctx context.Context, latest func() state.Command, onRefresh func())
 	// Isolated reports whether the node cannot reach a majority of the voters.
 	Isolated() bool
 	// Now returns the cluster's time.
@@ -57,10 +60,6 @@ type Queue struct {
 	sent       sentCopies
 
 	stagedBudget budget // tests make it smaller
-
-	// previewMu makes choosing a version of the queue and previewing it one step. A preview can only
-	// grow, so a reader with an older version would make the node apply the whole queue again.
-	previewMu sync.Mutex
 }
 
 // OpenWithQueue is like Open, for a catalog that reads and writes through a Queue.
@@ -96,14 +95,29 @@ func (q *Queue) NotifyChanges(ctx context.Context, c chan<- struct{}) bool {
 	return state.NotifyChanges(ctx, q.Node, c)
 }
 
-// Read implements state.Reader.
+// Read implements state.Reader. While the node applies a long queue again, Read sees that queue on top
+// of an earlier state, and Index grows once more when that ends.
 func (q *Queue) Read(ctx context.Context, f func(state.Querier) error) error {
 	if len(q.entries()) == 0 {
 		return q.Node.Read(ctx, f)
 	}
-	q.previewMu.Lock()
-	defer q.previewMu.Unlock()
-	return q.Node.Preview(q.store.pending.Load().preview, func(db state.Querier, _ any, _ error) error { return f(db) })
+	return q.Node.ReadPreview(q.latest, f)
+}
+
+// latest returns the command that applies the queue.
+func (q *Queue) latest() state.Command { return q.store.pending.Load().preview }
+
+// readCurrent is like Read, but waits for the current state. The caller must hold q.mu.
+func (q *Queue) readCurrent(ctx context.Context, f func(state.Querier) error) error {
+	if len(q.entries()) == 0 {
+		return q.Node.Read(ctx, f)
+	}
+	return q.Node.Preview(q.latest(), func(db state.Querier, _ any, _ error) error { return f(db) })
+}
+
+// refreshPreviews keeps reads from waiting for a long queue, until ctx ends.
+func (q *Queue) refreshPreviews(ctx context.Context) {
+	q.Node.RefreshPreviews(ctx, q.latest, func() { q.store.publish(func(*changes) {}) })
 }
 
 // AcceptsSessions reports whether broadcasts can begin, roll over and end without quorum.

@@ -43,6 +43,14 @@ func (b board) Preview(c state.Command, f func(state.Querier, any, error) error)
 	return b.v.db.Machine().Preview(c, b.v.db.Now(), f)
 }
 
+func (b board) ReadPreview(latest func() state.Command, f func(state.Querier) error) error {
+	return b.v.db.Machine().ReadPreview(latest, b.v.db.Now(), f)
+}
+
+func (b board) RefreshPreviews(ctx context.Context, latest func() state.Command, onRefresh func()) {
+	b.v.db.Machine().RefreshPreviews(ctx, latest, b.v.db.Now, onRefresh)
+}
+
 func (v *venue) asUser() context.Context     { return auth.WithUser(v.t.Context(), v.user.ID) }
 func (v *venue) local() *streamconfig.Store  { return streamconfig.New(v.queue, v.queue) }
 func (v *venue) remote() *streamconfig.Store { return streamconfig.New(v.db, v.db) }

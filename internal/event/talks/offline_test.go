@@ -52,6 +52,14 @@ func (b *board) Preview(c state.Command, f func(state.Querier, any, error) error
 	return b.Machine().Preview(c, b.Now(), f)
 }
 
+func (b *board) ReadPreview(latest func() state.Command, f func(state.Querier) error) error {
+	return b.Machine().ReadPreview(latest, b.Now(), f)
+}
+
+func (b *board) RefreshPreviews(ctx context.Context, latest func() state.Command, onRefresh func()) {
+	b.Machine().RefreshPreviews(ctx, latest, b.Now, onRefresh)
+}
+
 func (b *board) must(err error) {
 	b.t.Helper()
 	if err != nil {

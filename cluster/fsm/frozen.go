@@ -1,0 +1,163 @@
+package fsm
+
+import (
+	"bufio"
+	"context"
+	"database/sql"
+	"errors"
+	"os"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/internal/sys/retry"
+)
+
+// Each write ends the preview, and applying a long command again takes many seconds on a board. A
+// slow preview is therefore frozen first: it is copied to a file, which serves reads meanwhile.
+
+const (
+	// minFrozenCost is how long readers may wait for a preview to be applied again.
+	minFrozenCost = 100 * time.Millisecond
+	// freezeRate estimates how many bytes of a database are copied in a second.
+	freezeRate = 50 << 20
+	// freezeMargin is the disk space in bytes that a frozen preview leaves for writes.
+	freezeMargin = 32 << 20
+	// frozenSuffix begins with outgoingSuffix, so that any release removes the file after a crash.
+	frozenSuffix = outgoingSuffix + "-preview"
+)
+
+// frozenPreview is a read-only copy of a preview that has ended.
+type frozenPreview struct {
+	command state.Command
+	summary stateSummary
+	db      *sql.DB
+}
+
+// ReadPreview is like Preview, for the command that latest returns when it is the caller's turn. While
+// RefreshPreviews runs, it does not wait for a slow command to be applied again, or for the writes that
+// have made that necessary. Instead, f sees the command's effect on the state before those writes.
+func (m *Machine) ReadPreview(latest func() state.Command, now time.Time, f func(state.Querier) error) error {
+	if done, err := m.readAvailable(latest, now, f); done {
+		return err
+	}
+	return m.previewLatest(latest, now, func(q state.Querier, _ any, _ error) error { return f(q) })
+}
+
+// readAvailable calls f if the open or the frozen preview shows the latest command, and reports
+// whether it did.
+func (m *Machine) readAvailable(latest func() state.Command, now time.Time, f func(state.Querier) error) (done bool, err error) {
+	m.previewMu.Lock()
+	defer m.previewMu.Unlock()
+	if err := m.checkUsable(); err != nil {
+		return true, stoppedError(err)
+	}
+	c := latest()
+	if p := m.preview; p != nil && isEquivalent(c, p.command) {
+		p.command = c
+		return true, m.usePreview(now, f)
+	}
+	frozen := m.frozen
+	if frozen == nil || !isEquivalent(c, frozen.command) {
+		m.dropFrozen()
+		return false, nil
+	}
+	frozen.command = c
+	tx, err := frozen.db.BeginTx(context.Background(), &sql.TxOptions{ReadOnly: true})
+	if err != nil {
+		return false, nil
+	}
+	defer tx.Rollback() //nolint:errcheck // it only reads
+	return true, f(state.NewTx(tx, frozen.summary.applied, now, frozen.summary.versions))
+}
+
+func isEquivalent(c, earlier state.Command) bool {
+	rest, ok := remainder(c, earlier)
+	return ok && rest == nil
+}
+
+// RefreshPreviews lets ReadPreview use a frozen preview until ctx ends. It soon replaces each one with
+// a current preview of the latest command, and then calls onRefresh. Only one call may run at a time.
+func (m *Machine) RefreshPreviews(ctx context.Context, latest func() state.Command, now func() time.Time, onRefresh func()) {
+	onFrozen := make(chan time.Duration, 1)
+	m.setOnFrozen(onFrozen)
+	defer m.setOnFrozen(nil)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case cost := <-onFrozen:
+			// The command is often committed meanwhile, and a preview would only delay that.
+			if retry.Sleep(ctx, cost) != nil {
+				return
+			}
+		}
+		if err := m.previewLatest(latest, now(), func(state.Querier, any, error) error { return nil }); err != nil {
+			m.setOnFrozen(onFrozen) // readers try again, and get the error
+		}
+		onRefresh()
+	}
+}
+
+// setOnFrozen sets m.onFrozen, and drops the frozen preview.
+func (m *Machine) setOnFrozen(c chan time.Duration) {
+	m.previewMu.Lock()
+	defer m.previewMu.Unlock()
+	m.onFrozen = c
+	m.dropFrozen()
+}
+
+// freezePreview copies the open preview, unless readers are better off waiting for the next one. The
+// caller must hold m.previewMu.
+func (m *Machine) freezePreview() {
+	p := m.preview
+	isWanted := p != nil && m.frozen == nil && m.onFrozen != nil && m.checkUsable() == nil
+	if !isWanted || m.previewCost < minFrozenCost {
+		return
+	}
+	var size uint64
+	err := p.tx.QueryRow(`SELECT page_count * page_size FROM pragma_page_count, pragma_page_size`).Scan(&size)
+	isSlower := float64(size)/freezeRate > m.previewCost.Seconds()
+	if err != nil || isSlower || freeSpace(m.path) < size+freezeMargin {
+		return
+	}
+	path := m.path + frozenSuffix
+	if err := copyPages(p.tx, path); err != nil {
+		m.log.Warn("failed to copy the preview; reads wait until it is applied again", "error", err)
+		_ = os.Remove(path)
+		return
+	}
+	db := openPool(1, newDriver(), dsn(path, readerPragmas, "mode=ro", "immutable=1"))
+	m.frozen = &frozenPreview{command: p.command, summary: p.stateSummary, db: db}
+	select {
+	case m.onFrozen <- m.previewCost:
+	default: // a refresh is due already
+	}
+}
+
+// copyPages writes a database as a transaction sees it. SQLite's backups and VACUUM INTO cannot read
+// uncommitted changes.
+func copyPages(tx *sql.Tx, path string) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	w := bufio.NewWriterSize(f, 256<<10)
+	err = state.Each(context.Background(), tx, "pages", func(r state.Row) error {
+		var page sql.RawBytes
+		if err := r.Scan(&page); err != nil {
+			return err
+		}
+		_, err := w.Write(page)
+		return err
+	}, `SELECT data FROM sqlite_dbpage ORDER BY pgno`)
+	return errors.Join(err, w.Flush(), f.Close())
+}
+
+// dropFrozen removes the frozen preview, if there is one. The caller must hold m.previewMu.
+func (m *Machine) dropFrozen() {
+	if m.frozen != nil {
+		_ = m.frozen.db.Close()
+		_ = os.Remove(m.path + frozenSuffix) // otherwise the next Open does
+		m.frozen = nil
+	}
+}
