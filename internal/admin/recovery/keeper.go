@@ -41,6 +41,8 @@ type keeper struct {
 	caughtUp bool
 	scanned  uint64 // index of the state that the stored list describes
 	checksum uint64 // of that state's restrictions; 0 if unknown
+	// expectsChange is set while a withdrawal waits. Looking for a change first would scan the state twice.
+	expectsChange bool
 }
 
 func (k *keeper) run(ctx context.Context) {
@@ -69,6 +71,7 @@ func (k *keeper) run(ctx context.Context) {
 		for len(k.requests) > 0 {
 			waiting = append(waiting, <-k.requests)
 		}
+		k.expectsChange = len(waiting) > 0
 		restUntil = time.Now().Add(k.synchronize(ctx, &backoff))
 		for _, done := range waiting {
 			close(done)
@@ -114,9 +117,12 @@ func (k *keeper) update(ctx context.Context) (rest time.Duration, err error) {
 		return 0, nil
 	}
 	start := time.Now()
-	checksum, err := k.src.State.Checksum(ctx)
+	var checksum uint64
+	if !k.expectsChange {
+		checksum, err = k.src.State.Checksum(ctx)
+	}
 	rest = min(restFactor*time.Since(start), maxRest)
-	if err == nil && checksum != k.checksum {
+	if err == nil && (k.expectsChange || checksum != k.checksum) {
 		k.checksum = 0
 		err = k.save(ctx)
 	}

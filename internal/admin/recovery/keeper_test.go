@@ -143,6 +143,7 @@ func BenchmarkKeeper(b *testing.B) {
 			b.Run(fmt.Sprintf("private=%d/%s", private, column), func(b *testing.B) {
 				b.ReportAllocs()
 				last := update(b)
+				k.expectsChange = column == "download" // a withdrawal
 				var written int64
 				start := cpuTime()
 				for b.Loop() {

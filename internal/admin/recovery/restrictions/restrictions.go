@@ -6,6 +6,7 @@
 package restrictions
 
 import (
+	"bufio"
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
@@ -63,19 +64,32 @@ func Read(list []byte, visit func(Restriction)) error {
 	if err != nil {
 		return err
 	}
-	decoder := json.NewDecoder(io.LimitReader(text, MaxListSize))
+	lines := bufio.NewReader(io.LimitReader(text, MaxListSize))
 	for {
-		var r Restriction
-		err := decoder.Decode(&r.line)
-		if errors.Is(err, io.EOF) {
+		line, err := lines.ReadBytes('\n')
+		if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+		if len(line) == 0 {
 			return nil
 		}
-		if err == nil {
-			err = json.Unmarshal(r.line, &r)
-		}
+		r, err := parseLine(line)
 		if err != nil {
 			return err
 		}
 		visit(r)
 	}
+}
+
+// parseLine decodes only the kind of a withdrawal's line. Those are nearly all lines, and package
+// withdrawals decodes them anyway.
+func parseLine(line []byte) (r Restriction, err error) {
+	rest, startsWithKind := bytes.CutPrefix(line, []byte(`{"kind":"`))
+	kind, _, _ := bytes.Cut(rest, []byte(`"`))
+	r = Restriction{Kind: Kind(kind), line: line}
+	if !startsWithKind || r.Kind == Site || r.Kind == Grant || r.Kind == Revoked {
+		r.Kind = ""
+		err = json.Unmarshal(line, &r)
+	}
+	return r, err
 }
