@@ -162,6 +162,43 @@ func TestCalendarEndWithoutQuorum(t *testing.T) {
 	awaitOnAir(voter, false)
 }
 
+// TestCalendarRemovedWithoutQuorum removes a calendar on a board whose line is down.
+func TestCalendarRemovedWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	jar, _ := cookiejar.New(nil)
+	client := &http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true}}
+	server, board := startRolloutNode(t, client, "server", nil), startRolloutNode(t, client, "board", nil)
+	server.cfg.Cluster.Listen = server.node.Addr("cluster").String()
+	server.expect("200", "POST", "/api/v1/shoal/session", `{"username":"root","password":"`+apptest.RootPassword+`"}`, nil)
+	board.join(server)
+	server.retry("204", "PUT", "/api/v1/shoal/cluster/voter", fmt.Sprintf(`{"node":%q}`, server.node.ClusterID()), nil)
+	var created struct{ Video struct{ UUID string } }
+	server.expect("200", "POST", "/api/v1/videos/live", `{"name":"Service","channelId":1,"privacy":1,"permanentLive":true}`, &created)
+	calendar := "/api/v1/shoal/lives/" + created.Video.UUID + "/calendar"
+	board.retry("200", "PUT", calendar, `{"timeZone":"UTC","times":[{"days":[1,2,3,4,5,6,7],"start":"00:00","end":"00:00"}]}`, nil)
+	wantRemoved := func(n *rolloutNode) {
+		t.Helper()
+		var reply struct{ Value any }
+		n.expect("200", "GET", calendar, "", &reply)
+		if reply.Value != nil {
+			t.Errorf("the calendar is %v", reply.Value)
+		}
+	}
+	server.stop()
+	board.expect("204", "DELETE", calendar, "", nil)
+	wantRemoved(board)
+	const minute = `{"minutes":1}`
+	board.expect("409 live_not_running", "POST", calendar+"/extend", minute, nil) // the calendar holds the stream back
+	server.start()
+	server.retry("404", "POST", calendar+"/extend", minute, nil)
+	wantRemoved(server)
+	var studio shape.EventSettings
+	server.expect("200", "GET", "/api/v1/shoal/studio/"+created.Video.UUID, "", &studio)
+	if !studio.Rehearsing {
+		t.Error("the stream does not wait for Go live")
+	}
+}
+
 // TestCalendarHTTPPull broadcasts one period of an endless MP3 stream.
 func TestCalendarHTTPPull(t *testing.T) {
 	t.Parallel()

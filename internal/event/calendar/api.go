@@ -3,6 +3,7 @@ package calendar
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -50,7 +51,7 @@ func (s *Service) Operations() []api.Operation {
 	return []api.Operation{
 		api.Handle(op("getStreamCalendar", "GET", "", "Get the times at which a stream goes live and ends by itself."), s.get),
 		api.Handle(op("putStreamCalendar", "PUT", "", "Make a stream go live and end by itself. It rehearses at all other times."), withRetries(s.put)),
-		api.Handle(op("deleteStreamCalendar", "DELETE", "", "Remove a stream's calendar. The stream must not be live, and then waits for Go live."), s.remove),
+		api.Handle(op("deleteStreamCalendar", "DELETE", "", "Remove a stream's calendar. The stream must not be live, and then waits for Go live."), withRetries(s.remove)),
 		api.Handle(op("extendBroadcast", "POST", "/extend", "Postpone the end of a scheduled broadcast."), withRetries(s.extend)),
 		api.Handle(op("skipBroadcast", "POST", "/skip", "Skip one scheduled broadcast."), withRetries(s.skip)),
 	}
@@ -72,7 +73,7 @@ func (s *Service) get(c *api.Call, _, _ *api.None) (calendarReply, error) {
 	if err != nil {
 		return reply, err
 	}
-	if v == nil {
+	if v == nil || v.isRemoved() {
 		reply.SiteTimeZone, err = s.siteTimeZone(c.Context())
 		return reply, err
 	}
@@ -190,7 +191,12 @@ func (s *Service) remove(c *api.Call, _, _ *api.None) (api.None, error) {
 		return api.None{}, api.CodeErrorf(http.StatusConflict, "already_live", "The stream is live, and nothing would end it. End the stream first.")
 	}
 	ctx, id := c.Context(), c.Video.LiveID()
-	if err := s.opts.Catalog.UpdateEvent(ctx, c.Video.UUID, withoutCalendar()); err != nil {
+	err = s.opts.Catalog.UpdateEvent(ctx, c.Video.UUID, withoutCalendar())
+	switch {
+	case errors.Is(err, state.ErrNoQuorum): // see calendar.isRemoved
+		v.Times, v.Manual = []recurrence.Rule{}, recurrence.Period{}
+		return api.None{}, s.save(ctx, id, v)
+	case err != nil:
 		return api.None{}, err
 	}
 	return api.None{}, s.opts.Settings.Delete(ctx, id, settingName)

@@ -42,6 +42,10 @@ type calendar struct {
 	AddedBy      int64     `json:"addedBy,omitempty"` // the user who last saved the times
 }
 
+// isRemoved reports whether the calendar was removed without quorum. It then stays without times, and
+// keeps its stream in rehearsal until the stored flags can do so; see Service.finishRemoval.
+func (c *calendar) isRemoved() bool { return len(c.Times) == 0 }
+
 // periods returns the first periods of c.Times that end after from and start no later than to. It
 // returns either those that are skipped or the others.
 func (c *calendar) periods(from, to time.Time, limit int, skipped bool) (all []recurrence.Period) {
@@ -192,6 +196,9 @@ func (v *view) goLive() {
 	v.EndPending = false
 	v.AppliedBreak = v.endedBreak
 	v.Manual = recurrence.Period{Start: v.now, End: v.now.Add(manualLength)}
+	if v.isRemoved() {
+		v.Manual.End = v.now.Add(maxRemaining) // the user expects no end
+	}
 	if !v.confirmed {
 		return
 	}

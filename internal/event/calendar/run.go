@@ -151,7 +151,7 @@ func (s *Service) endBroadcast(ctx context.Context, id media.LiveID) {
 func (s *Service) storeChanges(ctx context.Context) {
 	for range retry.Every(ctx, storeInterval) {
 		for id, v := range s.all(ctx) {
-			err := errors.Join(s.storeUnsaved(ctx, id, v), s.announce(ctx, id, v))
+			err := errors.Join(s.storeUnsaved(ctx, id, v), s.announce(ctx, id, v), s.finishRemoval(ctx, id, v))
 			isExpected := state.IsTemporary(err) || state.IsRefusal(err) || ctx.Err() != nil
 			if err != nil && !isExpected {
 				s.opts.Log.Warn("failed to update a calendar; retrying", "stream", id, "error", err)
@@ -165,6 +165,18 @@ func (s *Service) storeUnsaved(ctx context.Context, id media.LiveID, v *view) er
 		return nil
 	}
 	return s.store(ctx, id, v)
+}
+
+// finishRemoval deletes a calendar that was removed without quorum, once its stream is off the air.
+func (s *Service) finishRemoval(ctx context.Context, id media.LiveID, v *view) error {
+	_, onAir := v.current()
+	if !v.isRemoved() || onAir || !s.opts.Leads() || s.isOpen(id) {
+		return nil
+	}
+	if err := s.opts.Catalog.UpdateEvent(ctx, string(id), withoutCalendar()); err != nil {
+		return err
+	}
+	return s.opts.Settings.Replace(ctx, id, settingName, v.stored, nil)
 }
 
 // announce copies the next starts to the catalog, for lists, calendar files and remote instances.
