@@ -125,7 +125,7 @@ func writeMissing(ctx context.Context, q state.Querier, missing []*contentLine, 
 			removed.follow(l)
 			l = removed
 		}
-		if len(l.Former) == 0 {
+		if len(l.Former) == 0 && l.Value == nil { // a hidden owner still needs what was added to it
 			continue
 		}
 		if err := out.Encode(l); err != nil {

@@ -80,6 +80,7 @@ func TestContent(t *testing.T) {
 		{name: "replaced, then gone with its owner", owner: "freed", history: []string{"a", "b", ""}, restored: "a", want: []string{"a to b"}},
 		{name: "added", history: []string{"", "a"}},
 		{name: "added block", additive: true, history: []string{"", "a"}, want: []string{"none to a"}},
+		{name: "added, then gone with its owner", owner: "freed", additive: true, history: []string{"", "a", "", ""}, want: []string{"none to a"}},
 		{name: "lifted block", additive: true, history: []string{"", "a", ""}},
 	} {
 		var lines Lines
