@@ -759,5 +759,4 @@ func (fakeVideoCodec) FrameTicks(uint32) int64 { return 90000 }
 // noFiles implements register.Recordings. The media simulation in internal/app uses real files.
 type noFiles struct{}
 
-func (noFiles) Remove(string) error { return nil }
-func (noFiles) Wake()               {}
+func (noFiles) Wake() {}

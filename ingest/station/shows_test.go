@@ -24,7 +24,7 @@ type upgradingCatalog struct{ *catalog.Catalog }
 
 func (upgradingCatalog) WithholdReplay(context.Context, string) error { return state.ErrNotYet }
 
-type noRecordings struct{ register.Recordings }
+type noRecordings struct{}
 
 func (noRecordings) Wake() {}
 

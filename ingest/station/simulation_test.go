@@ -86,7 +86,6 @@ type noMedia struct{ epoch uint64 }
 func (*noMedia) Begin(media.Begin) error              { return nil }
 func (*noMedia) Unit(media.Unit) error                { return nil }
 func (*noMedia) Close() error                         { return nil }
-func (*noMedia) Remove(string) error                  { return nil }
 func (*noMedia) Wake()                                {}
 func (*noMedia) Reached(media.LiveID, media.Position) {}
 

@@ -28,6 +28,7 @@ type Live struct {
 	// TalkMark identifies the talk during which the broadcast began. It is "" before the first talk.
 	TalkMark string `json:",omitempty"`
 	// Provisional is set if the stream was created without quorum, so the cluster may reject it.
+	// After a rollback, it keeps Shoal 0.5.0 from erasing the recording.
 	Provisional bool `json:",omitempty"`
 	// Free exempts the stream from the limits on concurrent streams, because the node's operator
 	// configured it.

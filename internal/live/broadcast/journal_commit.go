@@ -132,9 +132,6 @@ func (l *Lives) openAndEnd(ctx context.Context, entry *journalEntry) (mergeTarge
 		opened, err = l.Register.Begin(ctx, &settings, entry.Session, entry.Start)
 	}
 	switch {
-	case errors.As(err, &refusal) && refusal.Reason == refusalNotFound && !settings.Provisional:
-		// the stream is gone, so End discards the recording
-		return "", l.Register.End(ctx, entry.Session, entry.Outcome)
 	case errors.As(err, &refusal):
 		l.Log.Error("cluster rejected a broadcast made without quorum; its recording becomes a private video",
 			"live", entry.Live.Name, "session", entry.Session, "reason", refusal.Reason)
@@ -152,7 +149,6 @@ func (l *Lives) openAndEnd(ctx context.Context, entry *journalEntry) (mergeTarge
 // Values and prefixes of Refusal.Reason from the register.
 const (
 	refusalLimitPrefix = "limit_"
-	refusalNotFound    = "not_found"
 	refusalBlocked     = "blocked"
 )
 

@@ -75,8 +75,6 @@ type Register struct {
 
 // Recordings manages the files of broadcasts; replica.Manager implements it.
 type Recordings interface {
-	// Remove deletes the recording of a stream that a user has deleted.
-	Remove(session string) error
 	// Wake reports that a session has ended. It does not block.
 	Wake()
 }
@@ -228,8 +226,7 @@ func (r *Register) End(ctx context.Context, session string, outcome broadcast.Ou
 		replay, err = r.catalog.EndSession(ctx, request)
 	}
 	switch {
-	case errors.Is(err, catalog.ErrNotFound): // the stream was deleted while it was live
-		return r.discardDeleted(ctx, session)
+	case errors.Is(err, catalog.ErrNotFound): // the stream was deleted, so the recording becomes a private video
 	case err != nil:
 		return fmt.Errorf("close a broadcast: %w", err)
 	}
@@ -238,19 +235,6 @@ func (r *Register) End(ctx context.Context, session string, outcome broadcast.Ou
 	}
 	r.recordings.Wake()
 	return nil
-}
-
-// discardDeleted deletes a recording that the catalog never knew, because its stream was deleted
-// while this node had no quorum.
-func (r *Register) discardDeleted(ctx context.Context, session string) error {
-	status, err := r.catalog.RecordingStatus(ctx, session)
-	if err != nil || status.State != catalog.RecordingUnknown {
-		return err
-	}
-	if err := r.recordings.Remove(session); state.IsTemporary(err) {
-		return err
-	}
-	return nil // a failed disk must not keep the broadcast open
 }
 
 // ReplayConflicts implements broadcast.Register. A one-time stream is a single event, so all of it

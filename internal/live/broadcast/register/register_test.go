@@ -2,7 +2,6 @@ package register
 
 import (
 	"errors"
-	"slices"
 	"testing"
 	"time"
 
@@ -19,26 +18,20 @@ var at = time.Date(2030, 5, 1, 20, 0, 0, 0, time.UTC)
 type fixture struct {
 	*testing.T
 	*Register
-	cat       *catalog.Catalog
-	user      catalog.User
-	channel   int64
-	discarded removedSessions
+	cat     *catalog.Catalog
+	user    catalog.User
+	channel int64
 }
 
-// removedSessions implements Recordings.
-type removedSessions []string
+// noRecordings implements Recordings.
+type noRecordings struct{}
 
-func (*removedSessions) Wake() {}
-
-func (r *removedSessions) Remove(session string) error {
-	*r = append(*r, session)
-	return nil
-}
+func (noRecordings) Wake() {}
 
 func newFixture(t *testing.T) *fixture {
 	s := fsmtest.New(t, catalog.Register)
 	h := &fixture{T: t, cat: catalog.New(s, s)}
-	h.Register = New(h.cat, &h.discarded, Options{})
+	h.Register = New(h.cat, noRecordings{}, Options{})
 	var err error
 	h.user, err = h.cat.CreateUser(t.Context(), catalog.NewUser{Name: "alice", PasswordHash: "-", Role: catalog.RegularUser, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
 	if err != nil {
@@ -205,9 +198,6 @@ func TestBroadcast(t *testing.T) {
 	if err != nil || len(replay.Recordings) != 1 || replay.Recordings[0].Session != o.Session || replay.Duration != time.Minute {
 		t.Errorf("replay: %+v, %v", replay, err)
 	}
-	if len(h.discarded) != 0 {
-		t.Errorf("discarded: %v", h.discarded)
-	}
 	if left, err := h.ListOpen(t.Context()); err != nil || len(left) != 0 {
 		t.Errorf("left open: %+v, %v", left, err)
 	}
@@ -245,7 +235,7 @@ func TestRecordingsThatNobodyNeeds(t *testing.T) {
 	h := newFixture(t)
 	unwanted := h.begin(h.key(h.live(catalog.NewLive{Permanent: true})))
 	empty := h.begin(h.key(h.live(catalog.NewLive{SaveReplay: true})))
-	unknown := uuid.NewString() // of a user who was deleted
+	unknown := uuid.NewString() // of a stream that was deleted
 	recorded := &broadcast.Recorded{Duration: time.Minute, Bytes: 1000, Video: true}
 	unread := h.begin(h.key(h.live(catalog.NewLive{SaveReplay: true})))
 	if err := h.End(t.Context(), unread.Session, broadcast.Outcome{At: at.Add(time.Minute), Error: "the card has stumbled"}); err != nil {
@@ -259,13 +249,14 @@ func TestRecordingsThatNobodyNeeds(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for session, want := range map[string]catalog.RecordingState{unwanted.Session: catalog.RecordingDiscarded, empty.Session: catalog.RecordingAwaited} {
+	for session, want := range map[string]catalog.RecordingState{
+		unwanted.Session: catalog.RecordingDiscarded,
+		empty.Session:    catalog.RecordingAwaited,
+		unknown:          catalog.RecordingUnknown, // so it becomes a private video
+	} {
 		if got, err := h.cat.RecordingStatus(t.Context(), session); err != nil || got.State != want {
 			t.Errorf("state of recording = %v, %v; want %v", got.State, err, want)
 		}
-	}
-	if want := []string{unknown}; !slices.Equal(h.discarded, want) {
-		t.Errorf("discarded %v, want %v", h.discarded, want)
 	}
 }
 
