@@ -101,6 +101,7 @@ func commands(version string) *state.Registry {
 	precondition.Register(reg)
 	publishing.RegisterOrphans(reg)
 	partial.Register(reg)
+	replica.RegisterUnexplained(reg)
 	markEssential(reg)
 	return reg
 }

@@ -88,8 +88,9 @@ func (r Recorder) logFaults(streamName string) func(error) {
 }
 
 // undoRollover reverts a rollover that the catalog never committed. A rollover splits a long
-// recording by starting a new session. An untracked session may have committed its rollover, so
-// package lifecycle recovers the next recording as a private video instead.
+// recording by starting a new session. An untracked session may have committed its rollover, and a
+// deleted one would take the next recording with it, so package lifecycle recovers that as a private
+// video instead.
 func (r Recorder) undoRollover(ctx context.Context, session string) error {
 	next := broadcast.NextSession(session)
 	dir, err := r.Store.Recording(next)
@@ -102,7 +103,8 @@ func (r Recorder) undoRollover(ctx context.Context, session string) error {
 	if _, err := r.Catalog.Session(ctx, next); !errors.Is(err, catalog.ErrNotFound) {
 		return err
 	}
-	if status, err := r.Catalog.RecordingStatus(ctx, session); err != nil || status.Untracked {
+	status, err := r.Catalog.RecordingStatus(ctx, session)
+	if err != nil || status.Untracked || status.State == catalog.RecordingDiscarded {
 		return err
 	}
 	return r.Replicas.Join(ctx, next, session)

@@ -39,6 +39,10 @@ func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	if err != nil || replaced {
 		return false, err
 	}
+	unexplained, err := m.isUnexplained(ctx, session)
+	if err != nil || unexplained {
+		return false, nil
+	}
 	if runs, err := m.runsWithTail(ctx, session, status.EndSegment); err != nil || len(runs) > 0 {
 		return false, nil
 	}

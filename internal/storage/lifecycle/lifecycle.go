@@ -18,6 +18,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"sync"
+	"time"
 
 	"shoal/internal/catalog"
 	"shoal/internal/storage/blob"
@@ -62,6 +63,10 @@ type Options struct {
 	// HasTombstone reports whether a deletion is recorded outside the catalog. Releases before 0.4.0
 	// record all deletions that way.
 	HasTombstone func(ctx context.Context, session string) (bool, error)
+	// IsUnexplained reports whether an earlier release may have recorded a session's deletion only
+	// because its stream was deleted.
+	IsUnexplained func(ctx context.Context, session string) (bool, error)
+	Now           func() time.Time
 	// OnExtended is called when the local replica of a video's recording has gained media.
 	OnExtended func(ctx context.Context, session string) error
 	// OnFallbackRecovered, if set, is called before a replay is extended, if its
@@ -104,7 +109,7 @@ type Manager struct {
 
 // New returns a Manager.
 func New(o Options) *Manager {
-	return &Manager{opts: o, sweep: sweepState{boundaries: map[string]boundary{}}}
+	return &Manager{opts: o, sweep: sweepState{boundaries: map[string]boundary{}, unexplainedSince: map[string]time.Time{}}}
 }
 
 // lockFiles reserves one recording, so that a long merge does not hold up other broadcasts.

@@ -33,6 +33,8 @@ type sweepState struct {
 
 	boundaries  map[string]boundary // see watchBoundaries
 	provisional []string            // sessions that were settled while Recovery.Provisional was true
+
+	unexplainedSince map[string]time.Time // see settleDiscarded
 }
 
 // Rescan makes the next Sweep list the store even if its size is unchanged.
@@ -129,7 +131,7 @@ func (p *pass) settle(ctx context.Context, session string) error {
 		status.State == catalog.RecordingUploading && status.UploadNode == p.opts.Self:
 		return errLater
 	case status.State == catalog.RecordingDiscarded:
-		return p.eraseDiscarded(ctx, session, status.EndSegment)
+		return p.settleDiscarded(ctx, session, status.EndSegment)
 	case status.State == catalog.RecordingSaved:
 		if status.Untracked {
 			if err := p.recoverRollover(ctx, session, &status); err != nil {
@@ -146,7 +148,9 @@ func (p *pass) settle(ctx context.Context, session string) error {
 		return err
 	}
 	if previous != "" && status.State == catalog.RecordingUnknown {
-		return p.undoRollover(ctx, previous, session)
+		if err := p.undoRollover(ctx, previous, session); err != nil {
+			return err
+		}
 	}
 	runs, err := p.repairAndList(session)
 	switch {
@@ -236,7 +240,8 @@ func (p *pass) predecessor(ctx context.Context, session string) (string, error) 
 }
 
 // undoRollover returns the media of session next to its predecessor, if that has ended without
-// committing the rollover.
+// committing the rollover. It returns nil only if the predecessor was deleted, and next must become a
+// video of its own: whoever deleted that replay has not seen this media.
 func (p *pass) undoRollover(ctx context.Context, previous, next string) error {
 	// In this order, a rollover that is committed between the two reads is not mistaken for an end.
 	before, err1 := p.Status(ctx, previous)
@@ -252,7 +257,7 @@ func (p *pass) undoRollover(ctx context.Context, previous, next string) error {
 		return err
 	}
 	if before.State == catalog.RecordingDiscarded && !replaced {
-		return p.opts.Store.EraseRecording(next)
+		return nil
 	}
 	return cmp.Or(p.Merge(ctx, next, previous), errLater) // the next sweep updates the video
 }

@@ -63,6 +63,7 @@ type node struct {
 func register(reg *state.Registry) {
 	catalog.Register(reg)
 	Register(reg)
+	RegisterUnexplained(reg)
 }
 
 func newCluster(t testing.TB, ids ...string) *cluster {
@@ -70,7 +71,12 @@ func newCluster(t testing.TB, ids ...string) *cluster {
 	if t, ok := t.(*testing.T); ok {
 		t.Parallel() // the state takes most of the time
 	}
-	c := &cluster{t: t, state: fsmtest.New(t, register), nodes: map[string]*node{}, now: time.Now(), gone: map[string]bool{}}
+	return newClusterOn(t, fsmtest.New(t, register), ids...)
+}
+
+func newClusterOn(t testing.TB, db *fsmtest.State, ids ...string) *cluster {
+	t.Helper()
+	c := &cluster{t: t, state: db, nodes: map[string]*node{}, now: time.Now(), gone: map[string]bool{}}
 	c.catalog = catalog.New(c.state, c.state)
 	t.Cleanup(c.serving.Wait)
 	if _, err := c.catalog.CreateUser(t.Context(), catalog.NewUser{Name: "root", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited}); err != nil {

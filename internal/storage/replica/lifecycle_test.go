@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	broadcasts "shoal/internal/live/broadcast"
 	"shoal/internal/storage/lifecycle"
@@ -176,6 +177,74 @@ func TestFallbackIsReportedBeforeMerge(t *testing.T) {
 			if got := c.segmentsOn(c.nodes["a"], b.session); (len(got) == 3) != tt.held {
 				t.Errorf("segments after the report failed: %v", got)
 			}
+		})
+	}
+}
+
+func (c *cluster) wantPrivateVideo(n *node, session string) {
+	c.t.Helper()
+	v, err := c.catalog.VideoOfRecording(c.t.Context(), session)
+	if got := c.segmentsOn(n, session); err != nil || v.Privacy != catalog.Private || len(got) != length {
+		c.t.Errorf("the recording has the segments %v, and its video the privacy %v (%v)", got, v.Privacy, err)
+	}
+}
+
+func TestDeletionSparesUncommittedRollover(t *testing.T) {
+	c := newCluster(t, "a")
+	n, b := c.nodes["a"], c.begin()
+	n.enableRecovery()
+	next := broadcasts.NextSession(b.session)
+	c.record(n, b.session, 7, 0, length)
+	c.record(n, next, 8, 0, length)
+	c.end(b, 2*length*time.Second)
+	c.delete(n, b)
+	if err := n.Lifecycle.Sweep(t.Context()); err != nil || n.store.Size(b.session) > 0 {
+		t.Errorf("the deleted recording has %d bytes (%v)", n.store.Size(b.session), err)
+	}
+	c.wantPrivateVideo(n, next)
+}
+
+// Shoal 0.5.0 records the deletion of a room as that of each broadcast that still lacks its replay.
+func TestRoomDeletedDuringUpgrade(t *testing.T) {
+	for name, finishesUpgrade := range map[string]bool{"still mixed": false, "upgraded since": true} {
+		t.Run(name, func(t *testing.T) {
+			old := state.NewRegistry()
+			register(old)
+			versions := old.Versions()
+			delete(versions.Schemas, unexplainedTable)
+			t.Parallel()
+			c := newClusterOn(t, fsmtest.NewAt(t, register, versions), "board", "server")
+			ctx, n := t.Context(), c.nodes["board"]
+			n.enableRecovery()
+			room, deleted := c.begin(), c.begin()
+			for _, b := range []broadcast{room, deleted} {
+				c.record(n, b.session, 7, 0, length)
+			}
+			c.end(room, 0)
+			c.end(deleted, 2*length*time.Second)
+			for _, b := range []broadcast{room, deleted} {
+				must(c.catalog.DeleteVideo(ctx, b.video))(t)
+			}
+			if finishesUpgrade {
+				must(c.state.Propose(ctx, c.state.Machine().SchemaBehind()[0]))(t)
+			}
+			sweep := func() {
+				if err := errors.Join(n.purge(ctx, room.session), n.Lifecycle.Sweep(ctx)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			sweep()
+			if err := c.nodes["server"].Remove(deleted.session); err != nil { // its tombstone comes late
+				t.Fatal(err)
+			}
+			c.now = c.now.Add(time.Hour)
+			sweep()
+			sweep()
+			recovered := must(n.store.Sessions())(t)
+			if len(recovered) != 1 {
+				t.Fatalf("the board has the recordings %v, want only the room's", recovered)
+			}
+			c.wantPrivateVideo(n, recovered[0])
 		})
 	}
 }

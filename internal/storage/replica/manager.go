@@ -166,6 +166,7 @@ func New(o Options) (*Manager, error) {
 	m.Lifecycle = lifecycle.New(lifecycle.Options{
 		Self: o.Self, Catalog: o.Catalog, Store: o.Store, HasTombstone: m.isDeleted, OnExtended: m.markChanged, Log: o.Log,
 		ExcludesFallback: o.ExcludesFallback, OnFallbackRecovered: o.OnFallbackRecovered,
+		IsUnexplained: m.isUnexplained, Now: func() time.Time { return m.now() },
 	})
 	m.knownComplete, _ = lru.New[string, struct{}](256) // the size is valid
 	var err error

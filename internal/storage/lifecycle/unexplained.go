@@ -1,0 +1,57 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"time"
+
+	"github.com/google/uuid"
+)
+
+// tombstoneDelay is how long after a deletion its tombstone may follow.
+const tombstoneDelay = time.Minute
+
+// isUnexplained reports whether a discarded session has media that nobody may have meant to delete.
+func (m *Manager) isUnexplained(ctx context.Context, session string) (bool, error) {
+	unexplained, err := m.opts.IsUnexplained(ctx, session)
+	if err != nil || !unexplained {
+		return false, err
+	}
+	replaced, err := m.isReplaced(ctx, session)
+	if err != nil || replaced {
+		return false, err
+	}
+	runs, err := m.Listings(session)
+	return len(runs) > 0 && !isRewindOnly(runs), err
+}
+
+// settleDiscarded erases a discarded recording. If the deletion stays unexplained, the media moves to a
+// session that the catalog does not know instead, and so becomes a private video.
+func (p *pass) settleDiscarded(ctx context.Context, session string, end uint64) error {
+	unexplained, err := p.isUnexplained(ctx, session)
+	if err != nil {
+		return err
+	}
+	if !unexplained {
+		delete(p.sweep.unexplainedSince, session)
+		return p.eraseDiscarded(ctx, session, end)
+	}
+	if err := p.ready(); err != nil {
+		return err
+	}
+	since, ok := p.sweep.unexplainedSince[session]
+	if !ok {
+		p.sweep.unexplainedSince[session] = p.opts.Now()
+	}
+	if !ok || p.opts.Now().Sub(since) < tombstoneDelay {
+		return errLater
+	}
+	return cmp.Or(p.Merge(ctx, session, rescuedSession(session)), errLater) // the next sweep creates the video
+}
+
+// rescuedSession returns the same UUID on every node, so that replicas become one video.
+func rescuedSession(session string) string {
+	const version = 4 // recordings are named only by version 4 UUIDs
+	return uuid.NewHash(sha256.New(), uuid.NameSpaceURL, []byte("shoal:rescued:"+session), version).String()
+}
