@@ -39,6 +39,11 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (a
 	if err := q.readCurrent(ctx, func(db state.Querier) error { return a.readBefore(db, user) }); err != nil {
 		return nil, err
 	}
+	if r.newer != nil && a.found == effect.Withdrawn {
+		if err := a.attach(q.Registry, r.newer); err != nil {
+			return nil, err
+		}
+	}
 	// The checks follow readBefore, so the entry's guard was read while they still passed.
 	err = precondition.Locally(ctx, q, c, func() error { return q.extend(ctx, a) })
 	if errors.Is(err, ErrFull) && a.found == effect.AlreadyWithdrawn {
@@ -106,7 +111,11 @@ func (a *addition) readAfter(ctx context.Context, db state.Querier) (err error) 
 	if err != nil {
 		return err
 	}
-	if a.restricted && a.narrows(a.rule, a.before) {
+	textSize, err := readTextSize(db, a.Video)
+	if err != nil {
+		return err
+	}
+	if a.restricted && a.narrows(a.rule, a.before) || textSize < a.before.textSize {
 		a.found = effect.Withdrawn
 	}
 	return a.prepare()

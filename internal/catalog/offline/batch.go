@@ -50,6 +50,8 @@ type batch struct {
 	Commands []entry  `json:"commands,omitempty"`
 	Running  []string `json:"running,omitempty"` // see catalog.ResumeAbandoned
 	Preview  bool     `json:"preview,omitempty"` // gives new videos provisional IDs; never in the log
+
+	registry *state.Registry // set by Unpack
 }
 
 type outcome struct {
@@ -62,6 +64,7 @@ func (*batch) Kind() string { return "offline.queue.commit/2" }
 
 // Unpack implements state.Container.
 func (b *batch) Unpack(reg *state.Registry) error {
+	b.registry = reg
 	for i := range b.Commands {
 		if err := b.Commands[i].unpack(reg); err != nil {
 			return err
@@ -148,6 +151,11 @@ func (b *batch) Apply(tx *state.Tx) (any, error) {
 	outcomes, err := b.applyCommands(tx)
 	if err != nil {
 		return nil, err
+	}
+	if b.Preview {
+		if err := b.previewLostWithdrawals(tx); err != nil {
+			return nil, err
+		}
 	}
 	for _, session := range resumed {
 		if !slices.Contains(b.Running, session) {

@@ -39,6 +39,7 @@ func TestWithdrawalsNeedNoRoom(t *testing.T) {
 		t.Run(fmt.Sprint("full disk ", fullDisk), func(t *testing.T) {
 			v := newEvent(t, true)
 			v.set(v.remote(), "pull", 1)
+			v.edit(v.majority, v.stream.UUID, catalog.VideoChange{Description: new("A private address")})
 			first := v.beginOn(v.Catalog)
 			secret, second := v.rollOver(first, "Secret")
 			if fullDisk {
@@ -59,6 +60,7 @@ func TestWithdrawalsNeedNoRoom(t *testing.T) {
 				v.set(v.local(), streamconfig.BreakSetting, map[string]string{"session": third})
 			}
 			v.delete(v.Catalog, mistake)
+			v.edit(v.Catalog, v.stream.UUID, catalog.VideoChange{Description: new("")})
 			withdraw()
 			used := v.files.journal.end
 			for range 5 {

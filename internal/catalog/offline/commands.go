@@ -17,6 +17,7 @@ type rule struct {
 	effect.Offline
 	subject   effect.Subject
 	withdraws effect.Withdraws
+	newer     Newer // the command that this one stands for, if any
 }
 
 // ruleOf returns a command's rule, or false if the command needs quorum.

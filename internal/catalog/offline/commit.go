@@ -65,6 +65,9 @@ func (q *Queue) send(ctx context.Context, b batch) error {
 			q.store.log.Warn("dropping a change made without quorum", "kind", o.Kind, "video", o.Video, "reason", o.Refusal)
 		}
 	}
+	if err := q.repeatLostWithdrawals(ctx, &b); err != nil {
+		return err
+	}
 	q.removeCommitted(&b)
 	return nil
 }

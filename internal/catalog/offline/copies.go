@@ -169,8 +169,12 @@ func (t tail) continues(old batch) bool {
 func (q *Queue) commitCopies(ctx context.Context) error {
 	for _, b := range q.store.pending.Load().Copies {
 		applied, err := state.Get(ctx, q.Node, b.lastApplied)
-		if err == nil && applied < b.lastVideoChange() {
+		switch {
+		case err != nil:
+		case applied < b.lastVideoChange():
 			err = q.send(ctx, b.forCommit(clock.Read(q.Node.Now)))
+		default: // that board may have lost its line right after the commit
+			err = q.repeatLostWithdrawals(ctx, &b)
 		}
 		if err != nil {
 			return err

@@ -150,13 +150,21 @@ func (q *Queue) ruleFor(c state.Command, user int64) (rule, bool) {
 // (see auth.WithUser).
 func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 	watch.Note(ctx, c)
-	if q.Registry.Since(c.Kind()) > q.Node.Versions().Commands {
+	newer, hasOlder := c.(Newer)
+	usesOlder := hasOlder && !q.isActive(c)
+	if usesOlder {
+		c = newer.Older()
+	}
+	if !q.isActive(c) {
 		return nil, state.ErrNotYet // the caller may have an older command that can wait
 	}
 	user := auth.UserOf(ctx)
 	r, ok := q.ruleFor(c, user)
 	if !ok {
 		return q.proposeInOrder(ctx, c)
+	}
+	if usesOlder {
+		r = r.standFor(newer)
 	}
 	failure := errNeedsQuorum
 	if !q.Node.Isolated() {
@@ -179,6 +187,11 @@ func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 		q.sendCopies(ctx) // the user may switch this board off next
 	}
 	return value, err
+}
+
+// isActive reports whether every node knows a command.
+func (q *Queue) isActive(c state.Command) bool {
+	return q.Registry.Since(c.Kind()) <= q.Node.Versions().Commands
 }
 
 // proposeInOrder commits the queue first, because the command may depend on it.

@@ -114,18 +114,9 @@ func (c *stageEntries) Apply(tx *state.Tx) (any, error) {
 }
 
 // stagedBatch is a batch that begins with the staged entries of its queue.
-type stagedBatch struct {
-	batch
-	registry *state.Registry // set by Unpack
-}
+type stagedBatch struct{ batch }
 
 func (*stagedBatch) Kind() string { return "offline.queue.commit/3" }
-
-// Unpack implements state.Container.
-func (s *stagedBatch) Unpack(reg *state.Registry) error {
-	s.registry = reg
-	return s.batch.Unpack(reg)
-}
 
 func (s *stagedBatch) Apply(tx *state.Tx) (any, error) {
 	if err := tx.RequireTable(stagedTable); err != nil || len(s.Commands) == 0 {

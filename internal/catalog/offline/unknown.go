@@ -41,7 +41,7 @@ func (m *merge) keepUnknown(e entry, refusal error) (reported, err error) {
 		}
 	}
 	if ended != "" && begun != "" {
-		// The media of the next session would be erased together with a session that has no replay.
+		// The media of the next session is no part of a session that has no replay.
 		_, err = m.tx.Exec(`INSERT INTO untracked_session (session) SELECT ?1 WHERE ?1 IN deleted_recording
 			OR EXISTS (SELECT 1 FROM session WHERE uuid = ?1 AND end_at <> 0 AND NOT save_replay) ON CONFLICT DO NOTHING`, ended)
 	}

@@ -1,6 +1,8 @@
 package offline
 
 import (
+	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -36,16 +38,43 @@ func (v *venue) modify(name string, value any) {
 	}))
 }
 
-func TestWithdrawalOutlivesItsEdit(t *testing.T) {
-	v := newEvent(t, true)
-	v.set(v.remote(), "restream", switches{"a": true, "b": false})
-	v.set(v.remote(), "pull", 1)
-	v.set(v.remote(), streamconfig.BreakSetting, "old")
+// newMixedEvent is like newEvent, with a server that runs Shoal 0.5.0.
+func newMixedEvent(t *testing.T, permanent bool) *venue {
+	reg := state.NewRegistry()
+	registerEvent(reg)
+	versions := reg.Versions()
+	versions.Commands = state.CommandSet050
+	delete(versions.Schemas, stagedTable)
+	v := newEventOn(t, fsmtest.NewAt(t, registerEvent, versions), permanent)
+	v.onPropose = func(c state.Command) error {
+		if reg.Since(c.Kind()) > state.CommandSet050 {
+			t.Errorf("the server cannot apply %s", c.Kind())
+		}
+		return nil
+	}
+	return v
+}
+
+func (v *venue) flip(to switches) {
+	v.t.Helper()
 	_, err := streamconfig.Update(v.asUser(), v.local(), v.stream.LiveID(), "restream", func(s *switches, _ bool) bool {
-		*s = switches{"a": false, "b": true}
+		*s = to
 		return true
 	})
 	v.must(err)
+}
+
+func TestWithdrawalOutlivesItsEdit(t *testing.T) {
+	t.Run("upgraded", func(t *testing.T) { newEvent(t, true).checkWithdrawalOutlivesEdit() })
+	t.Run("mixed", func(t *testing.T) { newMixedEvent(t, true).checkWithdrawalOutlivesEdit() })
+}
+
+func (v *venue) checkWithdrawalOutlivesEdit() {
+	t := v.t
+	v.set(v.remote(), "restream", switches{"a": true, "b": false})
+	v.set(v.remote(), "pull", 1)
+	v.set(v.remote(), streamconfig.BreakSetting, "old")
+	v.flip(switches{"a": false, "b": true})
 	v.modify("pull", nil)
 	v.modify(streamconfig.BreakSetting, "new")
 
@@ -56,6 +85,42 @@ func TestWithdrawalOutlivesItsEdit(t *testing.T) {
 	v.wantSettings("caught up", v.local(), want)
 	v.reconnect()
 	v.wantSettings("committed", v.remote(), want)
+}
+
+// The board's queue is full. Its line fails again right after the merge, and a second board finishes.
+func TestWithdrawalReachesOlderServer(t *testing.T) {
+	v := newMixedEvent(t, true)
+	hall := v.addHall()
+	v.set(v.remote(), "restream", switches{"a": true})
+	defer func(old budget) { singleBudget = old }(singleBudget)
+	singleBudget.main.bytes = 1
+	v.flip(switches{"a": false})
+	v.set(v.remote(), "restream", switches{"a": true, "b": true})
+	wantRestream := func(when string, in *streamconfig.Store, want switches) {
+		got, err := streamconfig.Get[switches](t.Context(), in, v.stream.LiveID(), "restream")
+		if err != nil || !maps.Equal(*got, want) {
+			t.Errorf("%s: the targets are %v (%v), want %v", when, got, err, want)
+		}
+	}
+
+	v.quorum = true
+	v.onPropose = func(state.Command) error {
+		v.quorum = false
+		return nil
+	}
+	if err := v.Commit(t.Context(), nil); !errors.Is(err, state.ErrNoQuorum) || !v.queue.ChangesVideos() {
+		t.Errorf("media may leave the venue before the withdrawal; Commit returns %v", err)
+	}
+	v.restart()
+	wantRestream("on the board", v.local(), switches{"a": false, "b": true})
+
+	hall.onPropose = func(state.Command) error {
+		hall.onPropose = nil
+		v.set(v.remote(), "restream", switches{"a": true, "c": true})
+		return nil
+	}
+	hall.reconnect()
+	wantRestream("on the server", v.remote(), switches{"a": false, "c": true})
 }
 
 func TestDeletedRoomKeepsOfflineReplays(t *testing.T) {
@@ -107,12 +172,7 @@ func TestRoomDeletedOfflineKeepsAwaitedReplay(t *testing.T) {
 
 // The board runs this release, and the server Shoal 0.5.0.
 func TestOlderServerKeepsOfflineReplays(t *testing.T) {
-	reg := state.NewRegistry()
-	registerEvent(reg)
-	versions := reg.Versions()
-	versions.Commands = state.CommandSet050
-	delete(versions.Schemas, stagedTable)
-	v := newEventOn(t, fsmtest.NewAt(t, registerEvent, versions), true)
+	v := newMixedEvent(t, true)
 	hall := v.addHall()
 	session := v.beginOn(v.Catalog)
 	v.finish(session, "Talk")

@@ -116,22 +116,31 @@ type withdraw struct {
 
 func (withdraw) Kind() string { return "streamconfig.set/3" }
 
+// Older implements offline.Newer.
+func (c withdraw) Older() state.Command { return c.replace }
+
 // Restrict implements effect.Restrictor.
 func (c withdraw) Restrict(tx *state.Tx) error {
-	stored, err := readValue(tx, c.Stream, c.Name)
+	restriction, err := c.Restriction(tx)
+	if err == nil && restriction != nil {
+		_, err = restriction.Apply(tx)
+	}
+	return err
+}
+
+// Restriction implements offline.Newer.
+func (c withdraw) Restriction(q state.Querier) (state.Command, error) {
+	stored, err := readValue(q, c.Stream, c.Name)
 	if err != nil || stored == "" {
-		return err
+		return nil, err
 	}
 	rest, err := Withdraw(stored, c.Withdrawals)
 	if err != nil || rest == stored {
-		return err
+		return nil, err
 	}
-	if rest == "" {
-		_, err := set{Stream: c.Stream, Name: c.Name}.Apply(tx)
-		return err
-	}
-	_, err = tx.Exec(`UPDATE stream_config SET value = ?3 WHERE video_id = `+liveID+` AND name = ?2`, c.Stream, c.Name, rest)
-	return err
+	admin, err := state.Value[bool](context.Background(), q, "stream setting",
+		`SELECT admin FROM stream_config WHERE video_id = `+liveID+` AND name = ?2`, c.Stream, c.Name)
+	return replace{Stream: c.Stream, Name: c.Name, Old: stored, Value: rest, Admin: admin}, err
 }
 
 // Withdraw returns a setting's JSON after the withdrawals, or "" if they remove it.

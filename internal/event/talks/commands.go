@@ -24,11 +24,7 @@ func (s *Store) Save(ctx context.Context, stream, revision int64, talks []Talk) 
 	if err := s.proposeEdit(ctx, save); !errors.Is(err, state.ErrNotYet) {
 		return err
 	}
-	var command state.Command = save
-	if !slices.ContainsFunc(talks, func(t Talk) bool { return t.Abstract != "" }) {
-		command = save.downgrade()
-	}
-	_, err := s.proposer.Propose(ctx, command)
+	_, err := s.proposer.Propose(ctx, save.oldestForm())
 	return err
 }
 

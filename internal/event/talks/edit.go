@@ -20,6 +20,8 @@ type editProgram struct {
 	Base    string   `json:"base"`
 	Order   []string `json:"order"` // the IDs of all talks
 	Changed []Talk   `json:"changed,omitempty"`
+
+	whole saveProgram // set only where the edit is proposed
 }
 
 func (editProgram) Kind() string { return "talks.program.edit/1" }
@@ -33,7 +35,7 @@ func readDigest(ctx context.Context, q state.Querier, stream int64) (string, err
 // proposeEdit proposes the difference that a save makes. It returns state.ErrNotYet if the whole
 // program must be proposed instead, as when this node lags behind the revision.
 func (s *Store) proposeEdit(ctx context.Context, save saveProgram) error {
-	edit := editProgram{Stream: save.Stream}
+	edit := editProgram{Stream: save.Stream, whole: save}
 	old, err := state.Get(ctx, s.reader, func(q state.Querier) (p Program, err error) {
 		edit.Base, err = readDigest(ctx, q, save.Stream)
 		if err != nil {
@@ -86,12 +88,24 @@ func (c editProgram) Apply(tx *state.Tx) (any, error) {
 	return save.Apply(tx)
 }
 
-// Restrict implements effect.Restrictor. The talks that the edit marks Do not record are marked in the
-// server's program, and added if it lacks them.
+// Older implements offline.Newer.
+func (c editProgram) Older() state.Command { return c.whole.oldestForm() }
+
+// Restrict implements effect.Restrictor.
 func (c editProgram) Restrict(tx *state.Tx) error {
-	p, err := loadProgram(tx, c.Stream)
+	restriction, err := c.Restriction(tx)
+	if err == nil && restriction != nil {
+		_, err = restriction.Apply(tx)
+	}
+	return err
+}
+
+// Restriction implements offline.Newer. The talks that the edit marks Do not record are marked in the
+// server's program, and added if it lacks them.
+func (c editProgram) Restriction(q state.Querier) (state.Command, error) {
+	p, err := readProgram(context.Background(), q, c.Stream)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	changed := false
 	for _, t := range c.Changed {
@@ -104,9 +118,8 @@ func (c editProgram) Restrict(tx *state.Tx) error {
 		}
 	}
 	if !changed {
-		return nil
+		return nil, nil
 	}
 	slices.SortStableFunc(p.Talks, func(a, b Talk) int { return a.Start.Compare(b.Start) })
-	_, err = saveProgram{Stream: c.Stream, Revision: p.Revision, Talks: p.Talks}.Apply(tx)
-	return err
+	return saveProgram{Stream: c.Stream, Revision: p.Revision, Talks: p.Talks}, nil
 }

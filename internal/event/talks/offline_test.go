@@ -76,9 +76,15 @@ type venueRoom struct {
 
 // newBoard returns a board that has just lost its line, and its rooms.
 func newBoard(t *testing.T, rooms, talksPerRoom int) (*board, []*venueRoom) {
-	b := &board{State: fsmtest.New(t, registerVenue), t: t, online: true}
+	return newBoardAt(t, state.CommandSet060, rooms, talksPerRoom)
+}
+
+func newBoardAt(t *testing.T, commandSet, rooms, talksPerRoom int) (*board, []*venueRoom) {
 	reg := state.NewRegistry()
 	registerVenue(reg)
+	versions := reg.Versions()
+	versions.Commands = commandSet
+	b := &board{State: fsmtest.NewAt(t, registerVenue, versions), t: t, online: true}
 	options := offline.Options{Node: b, Self: "board", Registry: reg, Enabled: func() bool { return true }, Peers: func() []string { return nil }}
 	b.store, b.queue = offline.OpenWithQueue(options, filepath.Join(t.TempDir(), "offline.json"), slog.New(slog.DiscardHandler))
 	b.talks = New(b.queue, b.queue)
@@ -199,7 +205,13 @@ func TestThreeDaysOffline(t *testing.T) {
 
 // Both sides edit the program. The board's second edit has the revision that the server has reached.
 func TestDoNotRecordWinsOnBothSides(t *testing.T) {
-	b, all := newBoard(t, 1, 3)
+	for _, commandSet := range []int{state.CommandSet050, state.CommandSet060} {
+		t.Run(fmt.Sprint("command set ", commandSet), func(t *testing.T) { testDoNotRecordWins(t, commandSet) })
+	}
+}
+
+func testDoNotRecordWins(t *testing.T, commandSet int) {
+	b, all := newBoardAt(t, commandSet, 1, 3)
 	r, server := all[0], New(b.State, b.State)
 	onBoard := slices.Insert(slices.Clone(r.program), 2, newTalk(1))
 	onBoard[0].Title, onBoard[1].DoNotRecord, onBoard[2].DoNotRecord = "Renamed", true, true

@@ -1,6 +1,7 @@
 package talks
 
 import (
+	"slices"
 	"time"
 
 	"shoal/cluster/state"
@@ -42,6 +43,14 @@ func (c saveProgramV1) upgrade() saveProgram {
 		})
 	}
 	return result
+}
+
+// oldestForm returns the oldest command that can carry c, which more clusters understand.
+func (c saveProgram) oldestForm() state.Command {
+	if slices.ContainsFunc(c.Talks, func(t Talk) bool { return t.Abstract != "" }) {
+		return c
+	}
+	return c.downgrade()
 }
 
 func (c saveProgram) downgrade() saveProgramV1 {

@@ -1,0 +1,155 @@
+package offline
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/internal/sys/effect"
+)
+
+// While a node runs Shoal 0.5.0, a queue holds only the commands of that release, and a merge drops
+// what some of them withdraw. Such an entry therefore also carries the newer command that it stands for.
+// If the merge refuses the entry, the board applies that command's restriction itself: at once in its
+// preview, and in the cluster before it sends any media.
+
+// A Newer command is an effect.Restrictor that Shoal 0.5.0 lacks.
+type Newer interface {
+	state.Command
+	// Older returns a command that Shoal 0.5.0 has, and that does the same unless it is refused.
+	Older() state.Command
+	// Restriction returns such a command for what Restrict would do to the given state, or nil if
+	// nothing is left to withdraw. The result is refused if that state has changed.
+	Restriction(state.Querier) (state.Command, error)
+}
+
+// newerField holds the encoded Newer command, beside the fields of the older one's encoding. Shoal
+// 0.5.0 ignores it there, but keeps it in its files and in its copy of another board's queue.
+const newerField = "newer"
+
+// standFor returns r for an older command that withdraws what a newer one does.
+func (r rule) standFor(c Newer) rule {
+	newer, _ := ruleOf(c)
+	r.newer, r.Find, r.withdraws = c, newer.Find, newer.withdraws
+	return r
+}
+
+// attach adds a newer command to an entry.
+func (e *entry) attach(reg *state.Registry, c Newer) (err error) {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(e.Command, &fields); err != nil {
+		return err
+	}
+	fields[newerField], err = reg.Encode(c, time.UnixMilli(0))
+	if err != nil {
+		return err
+	}
+	e.Command, err = json.Marshal(fields)
+	return err
+}
+
+// attached returns an entry's newer command for the given state, or nil if it has none.
+func (e *entry) attached(reg *state.Registry, q state.Querier) (Newer, error) {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(e.Command, &fields); err != nil || fields[newerField] == nil {
+		return nil, err
+	}
+	c, _, err := reg.Decode(fields[newerField])
+	if err != nil {
+		return nil, err
+	}
+	if id := effect.Of(c).Offline.Target.ID; id != nil {
+		*id, err = videoID(q, e.Video)
+		if err != nil || *id == 0 {
+			return nil, err
+		}
+	}
+	newer, _ := c.(Newer)
+	return newer, nil
+}
+
+// lostWithdrawals returns the newer commands of the entries that a merge has refused. The state records
+// refusals only by video and label, so a similar entry that was accepted counts too.
+func (b *batch) lostWithdrawals(ctx context.Context, reg *state.Registry, q state.Querier) (all []Newer, err error) {
+	type change struct{ video, label string }
+	refused := map[change]bool{}
+	err = state.Each(ctx, q, "dropped changes", func(r state.Row) error {
+		var c change
+		err := r.Scan(&c.video, &c.label)
+		refused[c] = true
+		return err
+	}, `SELECT video, label FROM offline_dropped WHERE queue = ?`, b.Queue)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range b.Commands {
+		if !refused[change{e.Video, e.Label}] {
+			continue
+		}
+		c, err := e.attached(reg, q)
+		if err != nil {
+			return nil, err
+		}
+		if c != nil {
+			all = append(all, c)
+		}
+	}
+	return all, nil
+}
+
+// previewLostWithdrawals does to a preview what repeatLostWithdrawals will do to the cluster.
+func (b *batch) previewLostWithdrawals(tx *state.Tx) error {
+	lost, err := b.lostWithdrawals(context.Background(), b.registry, tx)
+	if err != nil {
+		return err
+	}
+	for _, c := range lost {
+		restriction, err := c.Restriction(tx)
+		if err == nil && restriction != nil {
+			_, err = restriction.Apply(tx)
+		}
+		if err != nil && !state.IsRefusal(err) {
+			return err
+		}
+	}
+	return nil
+}
+
+// repeatLostWithdrawals follows the commit of a batch. Its entries stay in the queue until this has
+// succeeded, which keeps media from leaving the venue.
+func (q *Queue) repeatLostWithdrawals(ctx context.Context, b *batch) error {
+	lost, err := state.Get(ctx, state.TableReader(q.Node, "offline_dropped"), func(db state.Querier) ([]Newer, error) {
+		return b.lostWithdrawals(ctx, q.Registry, db)
+	})
+	if err != nil {
+		return err
+	}
+	for _, c := range lost {
+		err := q.restrict(ctx, c)
+		if state.IsRefusal(err) {
+			q.store.log.Error("failed to repeat a withdrawal made without quorum", "kind", c.Kind(), "error", err)
+		} else if err != nil {
+			return fmt.Errorf("repeat a withdrawal made without quorum: %w", err)
+		}
+	}
+	return nil
+}
+
+// restrict proposes a command's restriction, and tries again if another change has come first.
+func (q *Queue) restrict(ctx context.Context, c Newer) error {
+	var refused state.Command
+	for {
+		restriction, err := state.Get(ctx, q.Node, c.Restriction)
+		if err != nil || restriction == nil {
+			return err
+		}
+		_, err = q.Node.Propose(ctx, restriction)
+		if !state.IsRefusal(err) || reflect.DeepEqual(restriction, refused) {
+			return err
+		}
+		refused = restriction
+	}
+}
