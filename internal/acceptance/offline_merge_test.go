@@ -3,14 +3,18 @@
 package acceptance
 
 import (
+	"bytes"
+	"context"
 	"fmt"
 	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -183,6 +187,7 @@ func TestThreeDaysWithoutServer(t *testing.T) {
 		t.Error("the last Next talk costs more than twice the first")
 	}
 
+	stopWatching := d.watchPlaylist(all[0])
 	healed := time.Now()
 	d.net.Heal()
 	for replays(d.world) < rooms*rounds && time.Since(healed) < 5*time.Minute {
@@ -195,7 +200,40 @@ func TestThreeDaysWithoutServer(t *testing.T) {
 	d.hall.waitFor("the board has caught up", func() bool {
 		return d.hall.Call(waitContext(t), http.MethodPut, "/api/v1/users/me", map[string]any{"displayName": "Root"}, nil) == nil
 	})
+	slowest, longestPause := stopWatching()
+	testenv.Within(t, "the slowest playlist during the merge", slowest, time.Second)
+	testenv.Within(t, "the longest pause in the media during the merge", longestPause, 2*time.Second)
 	for _, room := range all {
 		d.hall.awaitNewSegment(room) // an encoder that was disconnected does not return
 	}
+}
+
+// watchPlaylist is a viewer in the hall. It reports its slowest request, and the longest time for which
+// the playlist did not change.
+func (d *offlineDay) watchPlaylist(room string) (stop func() (slowest, longestPause time.Duration)) {
+	ctx, cancel := context.WithCancel(d.hall.Context())
+	var watching sync.WaitGroup
+	var slowest, longestPause time.Duration
+	watching.Go(func() {
+		var last []byte
+		changed := time.Now()
+		for range retry.Poll(ctx, 100*time.Millisecond) {
+			asked := time.Now()
+			status, list, err := d.board.Get(ctx, d.board.URL("/static/streaming-playlists/hls/"+room+"/main.m3u8"))
+			if ctx.Err() == nil && (err != nil || status != http.StatusOK) {
+				d.hall.Errorf("the hall's playlist has the status %d: %v", status, err)
+			}
+			slowest, longestPause = max(slowest, time.Since(asked)), max(longestPause, time.Since(changed))
+			if !bytes.Equal(list, last) {
+				last, changed = list, time.Now()
+			}
+		}
+	})
+	stop = func() (time.Duration, time.Duration) {
+		cancel()
+		watching.Wait()
+		return slowest, longestPause
+	}
+	d.hall.Cleanup(func() { stop() })
+	return stop
 }
