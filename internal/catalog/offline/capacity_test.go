@@ -151,6 +151,9 @@ func TestLargeQueueIsAppliedAtOnce(t *testing.T) {
 	v := newEvent(t, true)
 	hall := v.addHall()
 	session := v.queueLargeDay()
+	for range 10 { // like Run, because a part can time out on a busy machine
+		v.queue.sendCopies(t.Context())
+	}
 	hall.restart()
 	var seen []string
 	hall.onPropose = func(c state.Command) error {
