@@ -29,6 +29,19 @@ var troubles = []trouble{
 	{name: "restore", begin: (*event).backUp, end: (*event).restore},
 }
 
+// promotion ends some outages. It is drawn apart from the other troubles, so that seeds keep their steps.
+var promotion = trouble{name: "promotion", cutsLine: true, begin: (*event).cutLine, end: (*event).promoteBoard}
+
+// withPromotion returns an episode in which the server is lost, and with it whatever the crew does there.
+func (ep episode) withPromotion() episode {
+	ep.trouble = promotion
+	ep.during = slices.DeleteFunc(ep.during, func(m move) bool { return m.action.place == serverOnly })
+	for i := range ep.during {
+		ep.during[i].onServer = false
+	}
+	return ep
+}
+
 // place says where an action is possible.
 type place int
 
@@ -96,16 +109,21 @@ type move struct {
 func newPlan(seed uint64, episodes int) plan {
 	random := rand.New(rand.NewPCG(seed, 3))
 	p := plan{hasServer: random.IntN(4) > 0, publishesAll: random.IntN(2) > 0}
+	promotions := rand.New(rand.NewPCG(seed, 4))
 	for len(p.episodes) < episodes {
 		t := troubles[random.IntN(len(troubles))]
 		if t.cutsLine && !p.hasServer {
 			continue
 		}
-		p.episodes = append(p.episodes, episode{
+		ep := episode{
 			trouble: t,
 			during:  drawMoves(random, movesDuring, t.cutsLine),
 			after:   drawMoves(random, movesAfter, false),
-		})
+		}
+		if t.cutsLine && promotions.IntN(5) == 0 {
+			ep = ep.withPromotion()
+		}
+		p.episodes = append(p.episodes, ep)
 	}
 	return p
 }

@@ -276,6 +276,26 @@ func (e *event) rejoin() {
 	e.reconnect()
 }
 
+// promoteBoard follows the manual: the board takes over from its lost server, which is paired again
+// with an empty card and the old disk.
+func (e *event) promoteBoard() {
+	e.endBroadcast(e.room)
+	e.survey(e.board)
+	e.emptyCard(e.server)
+	var voter struct{ Unreachable string }
+	e.await("the board takes over", func() error {
+		if err := e.board.crew.Call(e.t.Context(), http.MethodGet, "/api/v1/shoal/cluster/voter", nil, &voter); err != nil {
+			return err
+		}
+		return e.board.crew.Call(e.t.Context(), http.MethodPost, "/api/v1/shoal/cluster/takeover", map[string]any{"node": voter.Unreachable}, nil)
+	})
+	e.reconnect()
+	e.server.start(e.t)
+	e.server.node.Pair(e.deadline(), e.board.node)
+	e.logIn()
+	e.reconnect()
+}
+
 // confirmReview is an administrator who keeps everything that waits after a restore.
 func (e *event) confirmReview() {
 	var access struct {

@@ -13,8 +13,8 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// TestPromises runs a random event through outages, restores, a full queue and a full card, with
-// schedules, a restream, a webhook and a WebDAV folder. The crew works on both sides of the line.
+// TestPromises runs a random event through outages, restores, promotions, a full queue and a full card,
+// with schedules, a restream, a webhook and a WebDAV folder. The crew works on both sides of the line.
 // The oracle knows only that nothing recorded is lost, and that nothing withdrawn is published.
 //
 // It uses only the HTTP API, RTMP and the CLI, so TEST_BINARY can name another release. CI runs the
