@@ -9,6 +9,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/sys/effect"
+	"shoal/internal/sys/effect/precondition"
 )
 
 // While a node runs Shoal 0.5.0, a queue holds only the commands of that release, and a merge drops
@@ -127,6 +128,7 @@ func (q *Queue) repeatLostWithdrawals(ctx context.Context, b *batch) error {
 	if err != nil {
 		return err
 	}
+	ctx = precondition.Without(ctx) // any user's request can cause the commit
 	for _, c := range lost {
 		err := q.restrict(ctx, c)
 		if state.IsRefusal(err) {
