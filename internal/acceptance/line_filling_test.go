@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"shoal/federation/rest/shape"
 	"shoal/internal/live/capacity"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/moqclient"
@@ -57,8 +56,16 @@ func (l *fillingLine) newHome() *testnet.Host {
 	return home
 }
 
+// lineOffer is the part of a stream's status that concerns sharing.
+type lineOffer struct {
+	Bitrate int
+	Full    bool
+	Line    string
+	Mesh    *struct{ Ask bool }
+}
+
 // status returns what a guest on a host is told about a stream.
-func (l *fillingLine) status(from *testnet.Host, stream string) (live shape.Live) {
+func (l *fillingLine) status(from *testnet.Host, stream string) (live lineOffer) {
 	body, err := getBody(from.HTTP(), l.node.URL("/api/v1/shoal/lives/"+stream))
 	fatalIf(l.T, err)
 	fatalIf(l.T, json.Unmarshal([]byte(body), &live))
