@@ -185,6 +185,5 @@ func TestFillingLine(t *testing.T) {
 
 	studio.Goto("about:blank")
 	second.Goto("about:blank")
-	first.Do(`window.WebSocket = class extends WebSocket { constructor(url, ...rest) { super(url, ...rest); window.lastSocket = String(url); } }`)
-	first.Wait(time.Minute, `window.lastSocket?.includes("/moq/") && `+isPlayingNow)
+	first.Wait(time.Minute, playsOver("WebSocket")+" || "+playsOver("WebRTC")) // it has no peer any more
 }
