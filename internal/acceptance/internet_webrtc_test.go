@@ -86,11 +86,13 @@ func (h *homeLine) expectWHEPOutside(p *browser.Page, stream, protocol string) {
 			h.Errorf("the answer names %s, want only %s:\n%s", address, h.router.Addr, answer)
 		}
 	}
-	p.Wait(waitTimeout, fmt.Sprintf(`viewer.getStats().then((stats) => {
+	p.Do(`void (window.polling = setInterval(async () => {
+		const stats = await viewer.getStats();
 		const pair = stats.get([...stats.values()].find((s) => s.type === "transport")?.selectedCandidatePairId);
-		return pair?.bytesReceived > 5000 && stats.get(pair.remoteCandidateId).protocol === %q;
-	})`, protocol))
-	p.Do(`viewer.close()`)
+		if (pair?.bytesReceived > 5000) window.arrivedBy = stats.get(pair.remoteCandidateId).protocol;
+	}, 200))`)
+	p.Wait(waitTimeout, fmt.Sprintf(`window.arrivedBy === %q`, protocol))
+	p.Do(`(clearInterval(polling), viewer.close())`)
 }
 
 // changeAddress has the provider change the line's address, and waits for the name to follow. Only
