@@ -2,13 +2,16 @@ package web_test
 
 import (
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"shoal/internal/testkit/browser"
+	process "shoal/internal/testkit/node"
 )
 
-// TestAddAndRevokeNode lets a venue's board add a server, which later revokes the stolen board.
+// TestAddAndRevokeNode lets a venue's board add a server, and add it again after a restore. The server
+// later revokes the stolen board.
 func TestAddAndRevokeNode(t *testing.T) {
 	t.Parallel() // it mostly waits
 	board := startProcess(t, []string{"PATH="}, "--cluster.name", "board", "--cluster.timing", "wifi")
@@ -55,7 +58,12 @@ func TestAddAndRevokeNode(t *testing.T) {
 	server.AwaitVoter(t.Context())
 	auditPage(t, p, "voter")
 
-	oldSession := client{t, server.URL(""), s.rootCookie}
+	board = restoreNode(t, board)
+	rejoin(t, setup, server, p, board)
+	boardID = newSession(t, board.URL(""), "root", password).get("/shoal/nodes").text("self")
+	server.AwaitVoter(t.Context())
+
+	oldSession := newSession(t, server.URL(""), "root", password)
 	oldSession.await("/shoal/lives/"+live.uuid, "name", "Concert")
 	logInAt(p, server.URL(""), "root")
 	board.Kill()
@@ -71,7 +79,9 @@ func TestAddAndRevokeNode(t *testing.T) {
 	p.Wait(waitTimeout, texts(".node-name")+` === 'server'`)
 	p.Click("#revocation a")
 	p.Wait(waitTimeout, contains("#theft", "new stream keys")+` && `+contains("#theft-password", "password"))
-	auditPage(t, p, "revoked")
+	p.Click("#theft-password summary")
+	p.Wait(waitTimeout, contains("#theft-password a", "Change password")+` && !document.querySelector('#theft-password .danger')`)
+	auditBothWidths(t, p, "revoked")
 
 	if got := oldSession.status(http.MethodGet, "/users/me", nil); got != http.StatusUnauthorized {
 		t.Errorf("an old session got status %d", got)
@@ -85,4 +95,42 @@ func TestAddAndRevokeNode(t *testing.T) {
 	}
 	p.Click("#theft > .form-actions button")
 	p.Wait(waitTimeout, `document.querySelector('#theft').hidden`)
+}
+
+// restoreNode replaces the board with a new one that has its backup and its addresses.
+func restoreNode(t *testing.T, old *process.Node) *process.Node {
+	file := filepath.Join(t.TempDir(), "backup")
+	if _, err := old.Shoal(t.Context(), "backup", file); err != nil {
+		t.Fatal(err)
+	}
+	old.Kill()
+	fresh := process.NeverStarted(t)
+	if _, err := fresh.Shoal(t.Context(), "restore", file); err != nil {
+		t.Fatal(err)
+	}
+	args := []string{"--cluster.name", "board", "--cluster.timing", "wifi", "--http", old.HTTP, "--cluster.listen", old.Cluster}
+	return process.Start(t, process.Options{Data: fresh.Data, Args: args, Env: []string{"PATH="}})
+}
+
+// rejoin follows the alert of a node that its restored cluster rejects.
+func rejoin(t *testing.T, p *browser.Page, rejected *process.Node, approver *browser.Page, restored *process.Node) {
+	logInAt(p, rejected.URL(""), "root")
+	p.Goto(rejected.URL("/admin/overview"))
+	p.Wait(waitTimeout, visible("[data-problem=node_rejected] a"))
+	auditBothWidths(t, p, "rejected")
+	p.Click("[data-problem=node_rejected] a")
+	p.Wait(waitTimeout, `document.querySelector('#join-code code') && `+contains("h1", "Join the site again"))
+	auditBothWidths(t, p, "rejoin")
+	code := browser.Eval[string](p, `document.querySelector('#join-code code').textContent`)
+	port := browser.Eval[string](p, `document.querySelector('#join-code').textContent.match(/port (\d+)/)[1]`)
+
+	logInAt(approver, restored.URL(""), "root")
+	approver.Goto(restored.URL("/admin/nodes"))
+	approver.Wait(waitTimeout, `document.querySelector('#pair-form')`)
+	approver.Do(fill("#pair-form", map[string]string{"code": code, "address": "127.0.0.1:" + port}))
+	submit(approver, "#pair-form")
+	p.Wait(waitTimeout, `document.querySelector('#join-done')`)
+	auditBothWidths(t, p, "rejoined")
+	p.Goto("about:blank")
+	approver.Wait(waitTimeout, texts(".node-card .badge.good")+` === 'Online,Online'`)
 }

@@ -11,7 +11,10 @@ import { type Key, known, label, number, say, t } from "../i18n.ts";
 import "../words/revoke.ts";
 import { isAdmin, startMyPage } from "./common.ts";
 
-await startMyPage(isAdmin);
+const me = await startMyPage(isAdmin);
+
+/** The kinds that administrators cannot revoke from themselves. */
+const accountKinds = ["user", "administrator", "moderator", "password"];
 
 /** Reloads the lists after an action. The button that had the focus is gone. */
 async function finish(message: Key, grant?: Grant): Promise<void> {
@@ -33,6 +36,15 @@ async function blockAccount(grant: Grant): Promise<void> {
 function revoke(grant: Grant, said: HTMLElement): HTMLElement {
   const done = () => finish("grants.revoked.named", grant);
   return revokeButton(grant, said, done, grant.kind === "user" ? blockAccount : revokeGrant);
+}
+
+function actionsOf(grant: Grant, said: HTMLElement): HTMLElement[] {
+  const isOwn = accountKinds.includes(grant.kind) && grant.label === me.username;
+  if (!isOwn) return [revoke(grant, said)];
+  if (grant.kind !== "password") return [];
+  const link = el("a", { class: "button slim", href: "/my/account#password-form" });
+  say(link, "grants.changePassword");
+  return [link];
 }
 
 function waitingRow(grant: Grant): HTMLElement {
@@ -75,7 +87,7 @@ function group(prefix: string, kind: string, grants: Grant[], advice?: Key): HTM
   );
   const fill = () => {
     if (!details.open || rows.hasChildNodes()) return;
-    rows.append(...grants.map((grant) => grantRow(grant, false, (said) => [revoke(grant, said)])));
+    rows.append(...grants.map((grant) => grantRow(grant, false, (said) => actionsOf(grant, said))));
   };
   details.addEventListener("toggle", fill);
   fill();

@@ -29,8 +29,8 @@ const purpose = form.hidden ? undefined : startChooser(me, form);
 if (purpose) offerStoredBackup().catch(console.error);
 // A node that its cluster rejects is set up, but must join again.
 if (form.hidden && location.hash === "#join") {
-  const { default: joinForm } = await import("../setup/join.ts");
-  find("#setup-again").replaceWith(await joinForm());
+  const { rejoinForm } = await import("../setup/join.ts");
+  find("#setup-again").replaceWith(await rejoinForm());
 }
 
 /** Turns on those of the protocols that are off, unless that would interrupt a stream. */

@@ -2,7 +2,7 @@
 import { findInstances, getPairing, hasJoined, joinCluster } from "../api/join.ts";
 import { button, outcome, words } from "../buttons.ts";
 import { copyField } from "../clipboard.ts";
-import { el, refill } from "../dom.ts";
+import { el, find, refill } from "../dom.ts";
 import { field, onSubmit } from "../form.ts";
 import { type Key, say } from "../i18n.ts";
 import { blameField } from "../nodes/fields.ts";
@@ -13,8 +13,21 @@ const pollInterval = 1500;
 /** How often the pairing code is requested again, in case it has expired. In ms. */
 const codeInterval = 60_000;
 
-export default async function joinForm(): Promise<HTMLElement> {
-  const root = el("div", { class: "form" }, words("p", "join.intro", {}, "lead"), words("p", "join.two", {}, "notice"));
+export default function joinForm(): Promise<HTMLElement> {
+  return formWith(words("p", "join.intro", {}, "lead"), words("p", "join.two", {}, "notice"));
+}
+
+/** Returns the form for a node that its own cluster rejects, and gives the page its heading. */
+export async function rejoinForm(): Promise<HTMLElement> {
+  say(find("h1"), "join.again");
+  find("#cut-off").remove(); // it says that waiting will help
+  const form = await formWith(words("p", "join.again.intro", {}, "lead"));
+  form.id = "rejoin";
+  return form;
+}
+
+async function formWith(...introduction: HTMLElement[]): Promise<HTMLElement> {
+  const root = el("div", { class: "form" }, ...introduction);
   root.append(await approvalSection(), tokenForm());
   void awaitJoin(root);
   return root;
