@@ -128,7 +128,7 @@ func (q *Queue) changeCopies(c *api.Call, _ *api.None, in *copiesRequest) (none 
 func (s *Store) request(ctx context.Context, d *destination, in *copiesRequest, videos []catalog.Video) error {
 	keepOld := s.canKeepOld(ctx)
 	for _, v := range videos {
-		if err := s.updateCopy(ctx, d.ID, v.UUID, func(c *videoCopy) { in.apply(c, &v, keepOld) }); err != nil {
+		if err := s.updateCopy(ctx, d.ID, v.UUID, func(c *videoCopy) { in.apply(c, &v, d.Kind, keepOld) }); err != nil {
 			return err
 		}
 	}
@@ -168,7 +168,7 @@ func (in *copiesRequest) check(videos []catalog.Video) error {
 	return nil
 }
 
-func (in *copiesRequest) apply(c *videoCopy, v *catalog.Video, keepOld bool) {
+func (in *copiesRequest) apply(c *videoCopy, v *catalog.Video, kind string, keepOld bool) {
 	c.Name = v.Name
 	c.Chosen = v.Privacy
 	c.Excluded = in.Action == "remove"
@@ -178,7 +178,9 @@ func (in *copiesRequest) apply(c *videoCopy, v *catalog.Video, keepOld bool) {
 		c.replace(keepOld)
 	case in.Action == "remove", c.Refusal != "" && c.hasUpload():
 		c.Discard = c.hasBegun()
-	case c.Ref.ID != "": // on PeerTube, it is checked again
+	case c.Ref.ID != "" && kind == kindWebDAV: // describing it checks it again
+		c.Retry, c.Details = true, ""
+	case c.Ref.ID != "": // it is checked again
 		c.Retry, c.Playable = true, false
 	}
 	if c.Refusal != "" {

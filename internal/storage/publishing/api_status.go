@@ -123,7 +123,7 @@ func (it *item) status(a activity) CopyStatus {
 		UUID:    it.uuid,
 		Name:    cmp.Or(it.source.name, it.Name),
 		State:   it.state(a),
-		Private: it.Confirmed && it.Privacy == catalog.Private,
+		Private: it.isPrivate(),
 		URL:     it.Ref.URL,
 	}
 	if s.Private && it.Hidden.ID != "" {
@@ -141,6 +141,12 @@ func (it *item) status(a activity) CopyStatus {
 		s.Reason, s.Detail = remote.Refused, it.Refusal
 	}
 	return s
+}
+
+// isPrivate returns CopyStatus.Private. An outdated copy on PeerTube is not confirmed again after a revert.
+func (it *item) isPrivate() bool {
+	isSettled := it.Confirmed || it.to.Kind == kindPeerTube && it.nextStep() == stepNone
+	return isSettled && it.Privacy == catalog.Private
 }
 
 func (it *item) state(a activity) string {

@@ -137,7 +137,7 @@ func TestReplaceUploadsFirst(t *testing.T) {
 		"finished":   {func(f *fixture, _ int64) { f.tube.Do(func(s *peertube.State) { s.QuotaUsed = false }) }, []string{"New:1"}},
 		"deleted":    {(*fixture).delete, nil},
 		"removed":    {func(f *fixture, talk int64) { f.act("remove", talk) }, nil},
-		"freed":      {(*fixture).free, []string{"Old:3"}},
+		"freed":      {(*fixture).free, []string{"Old:1"}},
 		"unreadable": {func(f *fixture, _ int64) { f.unreadable = true }, []string{"Old:3"}},
 		"restricted, and deleted later": {func(f *fixture, talk int64) {
 			f.edit(talk, "privacy = 3")
@@ -157,6 +157,70 @@ func TestReplaceUploadsFirst(t *testing.T) {
 			f.expectPlaylists("owner[]")
 			c.change(f, talk)
 			f.expectVideos(c.want...)
+		})
+	}
+}
+
+func TestOldCopyOutlivesFreedVideo(t *testing.T) {
+	for name, c := range map[string]struct {
+		isTrimmed, hasArrived bool
+		want                  string
+	}{
+		"trim undone":                 {want: "Keynote:1"},
+		"trim undone, new copy fails": {hasArrived: true, want: "Keynote:1"},
+		"trimmed":                     {isTrimmed: true, want: "Keynote:3"},
+		"trimmed, new copy fails":     {isTrimmed: true, hasArrived: true, want: "Keynote:3"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newTubeFixture(t, peertube.State{})
+			talk := f.addTalk("Keynote")
+			if c.isTrimmed {
+				f.settle()
+				f.trim(talk)
+			} else {
+				f.trim(talk)
+				f.settle()
+				f.exec(`DELETE FROM trim`)
+			}
+			f.tube.Do(func(s *peertube.State) { s.Busy, s.QuotaUsed = true, !c.hasArrived })
+			f.act("replace", talk)
+			f.settle()
+			f.free(talk)
+			f.tube.Do(func(s *peertube.State) { s.Videos = s.Videos[:1] })
+			f.expectVideos(c.want)
+		})
+	}
+}
+
+func TestOutdatedCopyStaysPrivateAfterFailedReplacement(t *testing.T) {
+	f := newTubeFixture(t, peertube.State{})
+	talk := f.addTalk("Keynote")
+	f.settle()
+	f.trim(talk)
+	f.tube.Do(func(s *peertube.State) { s.Busy = true })
+	f.act("replace", talk)
+	f.expectVideos("Keynote:3", "Keynote:3")
+	f.tube.Do(func(s *peertube.State) { s.Videos = s.Videos[:1] })
+	f.expectVideos("Keynote:3")
+	if s := f.expectStatus(talk, "outdated "+string(reasonHidden)); !s.Private {
+		t.Errorf("the copy is not reported as private: %+v", s)
+	}
+}
+
+func TestTryAgainDoesNotUndoLaterDeletion(t *testing.T) {
+	for reason, initial := range map[string]peertube.State{
+		"moderation": {AutoBlock: true},
+		"processing": {Busy: true},
+	} {
+		t.Run(reason, func(t *testing.T) {
+			f := newTubeFixture(t, initial)
+			talk := f.addTalk("Keynote")
+			f.settle()
+			f.act("publish", talk)
+			f.expectStatus(talk, "updating "+reason)
+			f.tube.Do(func(s *peertube.State) { s.Videos = nil })
+			f.expectVideos()
+			f.expectStatus(talk, "removed")
 		})
 	}
 }

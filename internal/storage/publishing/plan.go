@@ -167,8 +167,10 @@ func (it *item) copyPrivacy() catalog.Privacy {
 }
 
 // hasRemovedPart reports whether the copy may show something that a trim or a moved cut has removed.
-func (it *item) hasRemovedPart() bool {
-	return it.source.privacy != 0 && it.Ref.ID != "" && it.isOutdated() && !it.source.excerpt.contains(it.Excerpt)
+func (it *item) hasRemovedPart() bool { return it.source.hasRemovedPartOf(&it.transfer) }
+
+func (s *source) hasRemovedPartOf(t *transfer) bool {
+	return s.privacy != 0 && t.Ref.ID != "" && t.Media != s.media && !s.excerpt.contains(t.Excerpt)
 }
 
 // privacy returns the video's last privacy, or 0 if a user has deleted it.

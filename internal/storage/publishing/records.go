@@ -94,6 +94,8 @@ type transfer struct {
 	Privacy   catalog.Privacy `json:"privacy,omitempty"`
 	Confirmed bool            `json:"confirmed,omitempty"`
 	Playable  bool            `json:"playable,omitempty"`
+	// RemovedPart is item.hasRemovedPart for an old copy, as of when videoCopy.Kept was set.
+	RemovedPart bool `json:"removedPart,omitempty"`
 	// Hidden is where a copy on WebDAV may be instead of at Ref. Confirmed means that it is there.
 	Hidden remote.Ref `json:"hidden,omitzero"`
 

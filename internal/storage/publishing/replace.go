@@ -21,7 +21,13 @@ func (c *videoCopy) replace(keepOld bool) {
 func (c *videoCopy) isReplacing() bool { return c.Replaced.Ref.ID != "" }
 
 // revert gives up a replacement.
-func (c *videoCopy) revert() { c.transfer, c.Replaced = c.Replaced, transfer{} }
+func (c *videoCopy) revert() {
+	c.transfer, c.Replaced = c.Replaced, transfer{}
+	c.Confirmed = false // it meant that the old copy was hidden, which must now be undone
+	if c.Kept != 0 && c.RemovedPart {
+		c.Kept = catalog.Private
+	}
+}
 
 // nextReplacingStep returns the next step of an item that has an old copy, given that of its new one.
 func (it *item) nextReplacingStep(next step) step {

@@ -49,8 +49,18 @@ func (q *Queue) syncCopy(ctx context.Context, t task) error {
 		return q.confirmGone(ctx, it)
 	case errors.Is(err, remote.ErrUnusable) && it.Retry:
 		return q.uploadAgain(ctx, it)
+	case isPending(err) && it.Retry: // a later deletion there must not be undone
+		if err := q.save(ctx, it, func(c *videoCopy) { c.Retry = false }); err != nil {
+			return err
+		}
 	}
 	return err
+}
+
+// isPending reports whether an error means that the server has the copy, and has yet to release it.
+func isPending(err error) bool {
+	reason := remote.ReasonOf(err)
+	return reason == remote.Processing || reason == remote.Moderation
 }
 
 // awaitBoards fails while a step that uploads or reveals a video must wait for the boards.

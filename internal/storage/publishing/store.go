@@ -213,15 +213,14 @@ func digest(values ...any) string {
 // KeepCopies lets a video's copies outlive it. It precedes a deletion that only frees space.
 func (s *Store) KeepCopies(ctx context.Context, video string) error {
 	return s.updateCopies(ctx, video, func(c *videoCopy, it *item) {
-		c.Kept = cmp.Or(it.source.privacy, c.Kept)
-		c.Name = cmp.Or(it.source.name, c.Name)
-		remaining := *it
-		if it.Ref.ID == "" {
-			remaining.revert()
+		if it.source.privacy == 0 {
+			return
 		}
-		if remaining.hasRemovedPart() {
+		c.Kept, c.Name = it.source.privacy, it.source.name
+		if it.source.hasRemovedPartOf(&c.transfer) {
 			c.Kept = catalog.Private
 		}
+		c.Replaced.RemovedPart = it.source.hasRemovedPartOf(&c.Replaced)
 	})
 }
 

@@ -93,6 +93,15 @@ func TestOnlyCopyIsHidden(t *testing.T) {
 	}
 }
 
+func TestTryAgainDoesNotUndoLaterDeletionInFolder(t *testing.T) {
+	f := newFolderFixture(t)
+	f.act("publish", f.talk)
+	files := f.expectFiles(1, 0)
+	f.must(os.Remove(files[0]))
+	f.edit(f.talk, "name = 'Edited'")
+	f.expectFiles(0, 0)
+}
+
 func TestReplaceInFolder(t *testing.T) {
 	f := newFolderFixture(t)
 	f.refused.Store("PUT")
