@@ -221,12 +221,15 @@ type batchV1 struct {
 	Commands []queued `json:"commands,omitempty"`
 	Running  []string `json:"running,omitempty"`
 	Preview  bool     `json:"preview,omitempty"`
+
+	registry *state.Registry // set by Unpack
 }
 
 func (*batchV1) Kind() string { return "offline.queue.commit/1" }
 
 // Unpack implements state.Container.
 func (old *batchV1) Unpack(reg *state.Registry) error {
+	old.registry = reg
 	for i := range old.Commands {
 		if err := old.Commands[i].unpack(reg); err != nil {
 			return err
@@ -236,7 +239,7 @@ func (old *batchV1) Unpack(reg *state.Registry) error {
 }
 
 func (old *batchV1) Apply(tx *state.Tx) (any, error) {
-	b := batch{Node: old.Node, Queue: old.Queue, Running: old.Running, Preview: old.Preview}
+	b := batch{Node: old.Node, Queue: old.Queue, Running: old.Running, Preview: old.Preview, registry: old.registry}
 	for _, c := range old.Commands {
 		b.Commands = append(b.Commands, entry{queued: c})
 	}

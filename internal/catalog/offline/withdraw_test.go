@@ -123,6 +123,19 @@ func TestWithdrawalReachesOlderServer(t *testing.T) {
 	wantRestream("on the server", v.remote(), switches{"a": false, "c": true})
 }
 
+// Today, every entry with a newer command has a basis, so the test must remove it.
+func TestOldestBatchPreviewsLostWithdrawal(t *testing.T) {
+	v := newMixedEvent(t, true)
+	v.set(v.remote(), "restream", switches{"a": true})
+	v.flip(switches{"a": false})
+	v.set(v.remote(), "restream", switches{"a": true, "b": true})
+	v.queue.store.publish(func(c *changes) {
+		c.Batch.Queue = "oldest"
+		c.Batch.Commands = []entry{{queued: c.Batch.Commands[0].queued}}
+	})
+	v.wantSettings("caught up", v.local(), `restream={"a":false,"b":true}`)
+}
+
 func TestDeletedRoomKeepsOfflineReplays(t *testing.T) {
 	v := newEvent(t, true)
 	first := v.beginOn(v.Catalog)
