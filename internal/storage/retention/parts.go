@@ -3,7 +3,6 @@ package retention
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"shoal/internal/catalog"
 	"shoal/internal/storage/trim"
@@ -27,7 +26,7 @@ func (e *Enforcer) withParts(ctx context.Context, sessions []catalog.Session) ([
 	var add func(candidate) error
 	add = func(origin candidate) error {
 		for _, p := range byOrigin[origin.session] {
-			chosen, err := e.isChosen(ctx, p.Video, origin.video)
+			chosen, err := e.isChosen(ctx, p, origin.video)
 			if err == nil && !chosen {
 				err = add(candidate{video: p.Video, session: p.Session}) // a part can be split again
 			}
@@ -47,8 +46,8 @@ func (e *Enforcer) withParts(ctx context.Context, sessions []catalog.Session) ([
 }
 
 // isChosen reports whether the owner has renamed a part or published it by hand, as for an episode.
-func (e *Enforcer) isChosen(ctx context.Context, partUUID, originUUID string) (bool, error) {
-	part, err := e.catalog.Video(ctx, partUUID)
+func (e *Enforcer) isChosen(ctx context.Context, p trim.Part, originUUID string) (bool, error) {
+	part, err := e.catalog.Video(ctx, p.Video)
 	if err != nil {
 		return false, catalog.IgnoreNotFound(err)
 	}
@@ -56,8 +55,6 @@ func (e *Enforcer) isChosen(ctx context.Context, partUUID, originUUID string) (b
 	if err != nil {
 		return true, catalog.IgnoreNotFound(err)
 	}
-	// A split appends " (LABEL)" to the name, which it may shorten.
-	label := strings.LastIndex(part.Name, " (")
-	isRenamed := label < 0 || !strings.HasPrefix(origin.Name, part.Name[:label])
+	isRenamed := !p.IsDefaultName(part.Name, origin.Name)
 	return isRenamed || part.Privacy.MorePublicThan(origin.Privacy), nil
 }

@@ -3,6 +3,7 @@ package retention
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,7 +28,8 @@ func (c splitOff) Apply(tx *state.Tx) (any, error) {
 	if err := catalog.SplitReplay(tx, catalog.Recording{Session: c.Origin}, []catalog.ReplayPart{part}); err != nil {
 		return nil, err
 	}
-	_, err := tx.Exec(`INSERT INTO trim VALUES (?, json_object('origin', ?), 0, 0, 0, 0, '', 0)`, c.Session, c.Origin)
+	_, err := tx.Exec(`INSERT INTO trim VALUES (?, json_object('origin', ?, 'format', json_object('audio', 'mp4a.40.2')), 0, 0, 0, 0, '', 0)`,
+		c.Session, c.Origin)
 	return nil, err
 }
 
@@ -66,6 +68,12 @@ func TestFullDiskDeletesParts(t *testing.T) {
 	part, renamed, published, newer := split(sessions[0]), split(sessions[0]), split(sessions[0]), split(sessions[1])
 	partOfPart := split(part.Session)
 	must(c.UpdateVideo(ctx, renamed.Video, catalog.VideoChange{Name: new("The storm (live)")}))
+	extended, relabeled := split(sessions[0]), split(sessions[0])
+	for video, replacement := range map[string]string{extended.Video: "(AAC) KEEP", relabeled.Video: "(keep)"} {
+		v, err := c.Video(ctx, video)
+		must(nil, err)
+		must(c.UpdateVideo(ctx, video, catalog.VideoChange{Name: new(strings.Replace(v.Name, "(AAC)", replacement, 1))}))
+	}
 	must(c.UpdateVideo(ctx, published.Video, catalog.VideoChange{Privacy: new(catalog.Public)}))
 
 	e := New(c, stations.New(db, db), disk, upgraded(t), slog.New(slog.DiscardHandler))
@@ -80,6 +88,8 @@ func TestFullDiskDeletesParts(t *testing.T) {
 		{"its part", part.Session, false},
 		{"part of that part", partOfPart.Session, false},
 		{"renamed part", renamed.Session, true},
+		{"part with text after its label", extended.Session, true},
+		{"part with another label", relabeled.Session, true},
 		{"published part", published.Session, true},
 		{"newer replay", sessions[1], true},
 		{"newer part", newer.Session, true},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf16"
 
 	"shoal/internal/storage/recording"
 )
@@ -18,13 +19,41 @@ func label(part, kept recording.Format, all []recording.Format) string {
 		words = append(words, codecs)
 	}
 	if slices.ContainsFunc(sameCodecs, func(f recording.Format) bool { return f.AAC.SampleRate != part.AAC.SampleRate }) {
-		words = append(words, fmt.Sprintf("%g kHz", float64(part.AAC.SampleRate)/1000))
+		words = append(words, rateName(part.AAC.SampleRate))
 	}
 	if slices.ContainsFunc(sameCodecs, func(f recording.Format) bool { return f.AAC.Channels != part.AAC.Channels }) {
 		words = append(words, layoutName(part.AAC.Channels))
 	}
 	return strings.Join(words, ", ")
 }
+
+// maxPartName is the length, in UTF-16 code units, to which catalog.SplitReplay limits a part's name.
+const maxPartName = 120
+
+// IsDefaultName reports whether a split could have given the part that name, which is the replay's
+// name with " (LABEL)" appended. The label is not stored, so any that fits the part's format counts.
+func (p Part) IsDefaultName(name, replayName string) bool {
+	start := strings.LastIndex(name, " (")
+	if start < 0 {
+		return false
+	}
+	base := name[:start]
+	text, isClosed := strings.CutSuffix(name[start+len(" ("):], ")")
+	isFull := len(utf16.Encode([]rune(name))) >= maxPartName-1 // a surrogate pair is never cut in half
+	isShortened := isFull && strings.HasPrefix(replayName, base)
+	return (base == replayName || isShortened) && isClosed && isLabel(text, p.format)
+}
+
+// isLabel reports whether label can return text for a part's format.
+func isLabel(text string, part recording.Format) bool {
+	rest := text + ", "
+	for _, word := range []string{part.String(), rateName(part.AAC.SampleRate), layoutName(part.AAC.Channels)} {
+		rest = strings.TrimPrefix(rest, word+", ")
+	}
+	return rest == ""
+}
+
+func rateName(hertz int) string { return fmt.Sprintf("%g kHz", float64(hertz)/1000) }
 
 // layoutName returns the name of AAC's channel layout with that many channels.
 func layoutName(channels int) string {

@@ -284,6 +284,9 @@ func TestSplitAgain(t *testing.T) {
 	if len(parts) != 1 || parts[0].Origin != showSession || parts[0].Video == showVideo {
 		t.Fatalf("the parts are %+v", parts)
 	}
+	if !parts[0].IsDefaultName("Video (44.1 kHz)", "Video") {
+		t.Errorf("%+v counts as renamed", parts[0])
+	}
 	for session, want := range map[string]string{showSession: "[{2s 4s}]", parts[0].Session: "[{0s 4s} {6s 4s}]"} {
 		if trim, err := n.Get(t.Context(), session); err != nil || fmt.Sprint(trim.Gaps) != want {
 			t.Errorf("the gaps are %v (%v), want %s", trim.Gaps, err, want)

@@ -137,16 +137,22 @@ func (s *Store) FailedSplits() map[string]error {
 type Part struct {
 	Video, Session string
 	Origin         string // the session of the replay that was split
+
+	format recording.Format
 }
 
 // Parts returns the parts of all split replays.
 func (s *Store) Parts(ctx context.Context) ([]Part, error) {
 	scan := func(r state.Row) (p Part, err error) {
-		err = r.Scan(&p.Video, &p.Session, &p.Origin)
+		var format []byte
+		if err := r.Scan(&p.Video, &p.Session, &p.Origin, &format); err != nil {
+			return p, err
+		}
+		err = json.Unmarshal(format, &p.format)
 		return p, err
 	}
 	return state.Get(ctx, s.reader, func(q state.Querier) ([]Part, error) {
-		return state.List(ctx, q, "videos of parts", scan, `SELECT v.uuid, t.session, t.section ->> 'origin'
+		return state.List(ctx, q, "videos of parts", scan, `SELECT v.uuid, t.session, t.section ->> 'origin', coalesce(t.section -> 'format', '{}')
 			FROM trim t CROSS JOIN recording r ON r.session = t.session CROSS JOIN video v ON v.id = r.video_id
 			WHERE instr(t.section, '"origin":') ORDER BY v.id`)
 	})
