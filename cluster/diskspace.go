@@ -3,23 +3,14 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"sync"
-	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 
 	"shoal/cluster/state"
-	"shoal/internal/sys/diskio"
+	"shoal/internal/sys/ballast"
 )
 
 const (
-	// ballastFile is a placeholder file of ballastSize bytes. It reserves disk space that other
-	// programs cannot use.
-	ballastFile = "ballast"
-	ballastSize = 8 << 20
 	// ballastStepBytes is how many bytes are released from the ballast at a time when the disk is
 	// full. The rest stays allocated, in case the program that filled the disk is still writing.
 	ballastStepBytes = 2 << 20
@@ -27,12 +18,6 @@ const (
 	// ballast as free.
 	minEssentialSpace = 512 << 10
 )
-
-// ballast is disk space that is given back to the file system when the disk is full.
-type ballast struct {
-	resizeMu sync.Mutex
-	size     atomic.Int64
-}
 
 // freeSpace returns the bytes that can still be written to dir.
 func freeSpace(dir string) (int64, error) {
@@ -56,7 +41,7 @@ func (n *Node) checkSpaceFor(c state.Command) error {
 	}
 	n.yieldLeadership(err)
 	if c != nil && n.reg.Essential(c.Kind()) {
-		return n.requireSpace(minEssentialSpace, n.ballast.size.Load())
+		return n.requireSpace(minEssentialSpace, ballast.Size(n.dir))
 	}
 	return err
 }
@@ -74,11 +59,10 @@ func (n *Node) requireSpace(needBytes, extraBytes int64) error {
 	return err
 }
 
-// openBallast reads the ballast's size. On a full disk it shrinks the ballast, to make room for the
-// files that a node writes when it starts.
+// openBallast shrinks the ballast on a full disk, to make room for the files that a node writes when
+// it starts.
 func (n *Node) openBallast() {
-	if info, err := os.Stat(filepath.Join(n.dir, ballastFile)); err == nil {
-		n.ballast.size.Store(info.Size())
+	if ballast.Size(n.dir) > 0 {
 		n.adjustBallast(ballastStepBytes)
 	}
 }
@@ -87,46 +71,18 @@ func (n *Node) openBallast() {
 // ballast to its full size if the disk has plenty of space. Failures are only logged, because the
 // write that follows may still succeed.
 func (n *Node) adjustBallast(wantFreeBytes int64) {
-	b := &n.ballast
-	b.resizeMu.Lock()
-	defer b.resizeMu.Unlock()
 	free, err := freeSpace(n.dir)
-	size := b.size.Load()
+	size := ballast.Size(n.dir)
 	switch {
 	case err != nil:
 		return
 	case free < wantFreeBytes/2 && size > 0:
-		size = max(0, size-(wantFreeBytes-free))
-		n.log.Warn("disk is full; using reserved space", "folder", n.dir, "remaining_bytes", size)
-	case size < ballastSize && free >= n.reserve+2*ballastSize:
-		size = ballastSize
-	default:
-		return
+		err = ballast.Release(n.dir, wantFreeBytes-free)
+		n.log.Warn("disk is full; using reserved space", "folder", n.dir, "remaining_bytes", ballast.Size(n.dir))
+	case size < ballast.FullSize && free >= n.reserve+2*ballast.FullSize:
+		err = ballast.Fill(n.dir)
 	}
-	switch err := resize(filepath.Join(n.dir, ballastFile), size); {
-	case err == nil:
-		b.size.Store(size)
-	case !errors.Is(err, errors.ErrUnsupported):
+	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		n.log.Warn("failed to adjust reserved disk space", "error", err)
 	}
-}
-
-// resize sets the length of a file and allocates all of it.
-func resize(path string, size int64) (err error) {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	info, err := f.Stat()
-	if err != nil {
-		return err
-	}
-	if size <= info.Size() {
-		return f.Truncate(size)
-	}
-	if err := diskio.Allocate(f, size); err != nil {
-		return &fs.PathError{Op: "allocate", Path: path, Err: err}
-	}
-	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/ballast"
 	"shoal/internal/testkit/smalldisk"
 )
 
@@ -175,12 +176,12 @@ func TestEssentialCommandsUseTheBallast(t *testing.T) {
 		for i := range 1000 {
 			set(t, n, "a", fmt.Sprint(i))
 		}
-		if left := n.ballast.size.Load(); left < ballastStepBytes || left >= ballastSize {
+		if left := ballast.Size(n.dir); left < ballastStepBytes || left >= ballast.FullSize {
 			t.Errorf("ballast has %d bytes left", left)
 		}
 		freeSpace()
 		set(t, n, "a", "3")
-		if info, err := os.Stat(filepath.Join(n.dir, ballastFile)); err != nil || info.Size() != ballastSize {
+		if info, err := os.Stat(filepath.Join(n.dir, ballast.FileName)); err != nil || info.Size() != ballast.FullSize {
 			t.Errorf("ballast was not refilled: %v, %v", info, err)
 		}
 	})

@@ -20,6 +20,7 @@ import (
 	"shoal/cluster/fsm"
 	"shoal/cluster/logstore"
 	"shoal/cluster/state"
+	"shoal/internal/sys/ballast"
 )
 
 // Names in the data directory.
@@ -34,7 +35,6 @@ type Node struct {
 
 	dir      string
 	reserve  int64
-	ballast  ballast
 	reg      *state.Registry
 	log      *slog.Logger
 	metrics  metrics
@@ -236,7 +236,7 @@ func (n *Node) setFull(flag *atomic.Bool, err error) {
 	case full:
 		flag.Store(true)
 		n.log.Error("disk is full; changes are rejected until space is freed", "folder", n.dir, "error", err)
-		n.adjustBallast(ballastSize) // release the whole ballast, as one step may not be enough
+		n.adjustBallast(ballast.FullSize) // release the whole ballast, as one step may not be enough
 	default:
 		flag.Store(false)
 		n.log.Info("disk space is available again; changes resumed")

@@ -14,6 +14,7 @@ import (
 	"shoal/cluster/fsm"
 	"shoal/cluster/logstore"
 	"shoal/internal/sys/atomicfile"
+	"shoal/internal/sys/ballast"
 	"shoal/internal/sys/damage"
 )
 
@@ -37,7 +38,7 @@ func (n *Node) repair(d diagnosis) error {
 		r.report.Part, r.report.File = damage.Log, filepath.Join(dirName, logFile)
 	}
 	r.salvage()
-	wantFree := int64(2 * ballastSize)
+	wantFree := int64(2 * ballast.FullSize)
 	if info, err := os.Stat(n.path(stateName)); err == nil {
 		wantFree += 4 * info.Size() // half of it holds the new database and its WAL
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/logstore"
+	"shoal/internal/sys/ballast"
 	"shoal/internal/sys/damage"
 	"shoal/internal/testkit/testenv"
 )
@@ -88,7 +89,7 @@ func copyData(t *testing.T, from string) string {
 	entries, err := os.ReadDir(filepath.Join(from, dirName))
 	fatalIf(t, errors.Join(err, os.Mkdir(filepath.Join(to, dirName), 0o700)))
 	for _, e := range entries {
-		if e.Name() != ballastFile {
+		if e.Name() != ballast.FileName {
 			fatalIf(t, os.WriteFile(filepath.Join(to, dirName, e.Name()), readFile(t, from, dirName, e.Name()), 0o600))
 		}
 	}

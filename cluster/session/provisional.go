@@ -16,7 +16,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
-	"shoal/internal/sys/damage"
+	"shoal/internal/sys/ballast"
 )
 
 // silenceThreshold is how long an encoder must be silent before it counts as absent.
@@ -257,7 +257,7 @@ func (f *provisionalFile) write(record provisionalRecord) error {
 	if err != nil {
 		return err
 	}
-	if err := damage.WriteFile(f.path(), text); err != nil {
+	if err := ballast.WriteFile(f.path(), text); err != nil {
 		return fmt.Errorf("save provisional claim: %w", err)
 	}
 	return nil

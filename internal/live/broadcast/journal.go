@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"shoal/internal/media"
-	"shoal/internal/sys/damage"
+	"shoal/internal/sys/ballast"
 )
 
 // journalEntry is a broadcast whose start or end has not been committed to the register, usually
@@ -95,7 +95,7 @@ func (j *journal) update(f func([]journalEntry) []journalEntry) error {
 	if j.path != "" {
 		text, err := json.Marshal(all)
 		if err == nil {
-			err = damage.WriteFile(j.path, text)
+			err = ballast.WriteFile(j.path, text)
 		}
 		if err != nil {
 			return fmt.Errorf("write journal of uncommitted broadcasts: %w", err)

@@ -1,0 +1,26 @@
+package session
+
+import (
+	"testing"
+
+	"shoal/internal/sys/ballast"
+	"shoal/internal/testkit/smalldisk"
+)
+
+// Without quorum, no encoder can connect unless its claim is on the disk.
+func TestProvisionalClaimOnFullDisk(t *testing.T) {
+	smalldisk.Run(t, ballast.FullSize+1<<20, func(t *testing.T, dir string) {
+		if err := ballast.Fill(dir); err != nil {
+			t.Fatal(err)
+		}
+		smalldisk.Fill(t, dir)
+		file := provisionalFile{dir: dir}
+		want := provisionalRecord{streamMark: streamMark{Live: live}, P: 1}
+		if err := file.write(want); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := file.read(live); got != want {
+			t.Errorf("got %+v (%v), want %+v", got, err, want)
+		}
+	})
+}
