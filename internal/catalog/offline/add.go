@@ -22,14 +22,41 @@ type addition struct {
 	found  effect.Finding
 	room   int64 // in the journal
 
-	value      any  // the command's result
-	restricted bool // a user has narrowed an audience
+	value      any       // the command's result
+	texts      textSizes // after the command
+	restricted bool      // a user has narrowed an audience
 }
 
 // add queues a command if it succeeds on this node, and returns its result once it is on the disk.
 func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (any, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	a, err := q.newAddition(ctx, c, r, user)
+	if err != nil {
+		return nil, err
+	}
+	// The checks follow readBefore, so the entry's guard was read while they still passed.
+	err = precondition.Locally(ctx, q, c, func() error { return q.extend(ctx, a) })
+	if errors.Is(err, ErrFull) && a.found == effect.AlreadyWithdrawn {
+		return a.value, q.save(withdrawal) // the first attempt may have failed to save it
+	}
+	if err != nil {
+		return nil, err
+	}
+	if a.restricted {
+		q.gate.resetAll()
+	}
+	if err := q.addTextRemoval(ctx, a, user); err != nil { // the edit is in the queue, so it must be saved
+		q.store.log.Error("failed to protect a removed description from conflicts", "video", a.Video, "error", err)
+	}
+	if err := q.save(r.priority(a.found)); err != nil {
+		return nil, err
+	}
+	return a.value, nil
+}
+
+// newAddition returns a command's entry for the current state. The caller must hold q.mu.
+func (q *Queue) newAddition(ctx context.Context, c state.Command, r rule, user int64) (*addition, error) {
 	e, err := q.newEntry(c)
 	if err != nil {
 		return nil, err
@@ -44,21 +71,7 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (a
 			return nil, err
 		}
 	}
-	// The checks follow readBefore, so the entry's guard was read while they still passed.
-	err = precondition.Locally(ctx, q, c, func() error { return q.extend(ctx, a) })
-	if errors.Is(err, ErrFull) && a.found == effect.AlreadyWithdrawn {
-		return a.value, q.save(withdrawal) // the first attempt may have failed to save it
-	}
-	if err != nil {
-		return nil, err
-	}
-	if a.restricted {
-		q.gate.resetAll()
-	}
-	if err := q.save(r.priority(a.found)); err != nil {
-		return nil, err
-	}
-	return a.value, nil
+	return a, nil
 }
 
 // save writes the new entries. They apply even if that fails, but perhaps only until a restart.
@@ -111,11 +124,11 @@ func (a *addition) readAfter(ctx context.Context, db state.Querier) (err error) 
 	if err != nil {
 		return err
 	}
-	textSize, err := readTextSize(db, a.Video)
+	a.texts, err = readTextSizes(db, a.Video)
 	if err != nil {
 		return err
 	}
-	if a.restricted && a.narrows(a.rule, a.before) || textSize < a.before.textSize {
+	if a.restricted && a.narrows(a.rule, a.before) || a.texts.total() < a.before.texts.total() {
 		a.found = effect.Withdrawn
 	}
 	return a.prepare()

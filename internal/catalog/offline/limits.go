@@ -12,14 +12,8 @@ import (
 // snapshot is the state of an entry's video before its command.
 type snapshot struct {
 	owner     int64
-	textSize  int
+	texts     textSizes
 	audiences []catalog.Audience
-}
-
-// readTextSize returns the length of a video's texts. A change that shortens them is a withdrawal.
-func readTextSize(q state.Querier, video string) (int, error) {
-	return state.One(context.Background(), q, "texts", nil, state.ScanColumn[int],
-		`SELECT length(description) + length(support) FROM video WHERE uuid = ?`, video)
 }
 
 func readOwner(q state.Querier, video string) (int64, error) {
@@ -32,7 +26,7 @@ func (e *entry) takeSnapshot(q state.Querier, r rule) (s snapshot, err error) {
 	if err != nil || s.owner == 0 || e.Basis == nil {
 		return s, err
 	}
-	s.textSize, err = readTextSize(q, e.Video)
+	s.texts, err = readTextSizes(q, e.Video)
 	if err != nil {
 		return s, err
 	}

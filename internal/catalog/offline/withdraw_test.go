@@ -196,3 +196,46 @@ func TestOlderServerKeepsOfflineReplays(t *testing.T) {
 	v.delete(v.majority, v.stream.UUID)
 	v.reconnectWith("unknown", session)
 }
+
+func TestRemovedDescriptionOutlivesItsEdit(t *testing.T) {
+	t.Run("upgraded", func(t *testing.T) { newEvent(t, true).checkRemovedDescription() })
+	t.Run("mixed", func(t *testing.T) { newMixedEvent(t, true).checkRemovedDescription() })
+}
+
+// The server's edits conflict with the board's, because they change the audience.
+func (v *venue) checkRemovedDescription() {
+	v.edit(v.majority, v.stream.UUID, catalog.VideoChange{Description: new("A private address")})
+	session := v.beginOn(v.majority)
+	ownReplay, _ := v.rollOver(session, "Talk")
+	v.edit(v.Catalog, ownReplay, catalog.VideoChange{Description: new("A private address")})
+	for _, video := range []string{v.stream.UUID, ownReplay} {
+		// A form also sends the support text, which was empty already.
+		v.edit(v.Catalog, video, catalog.VideoChange{Name: new("Board"), Description: new(""), Support: new("")})
+	}
+	v.restart()
+
+	v.giveUp(session, time.Minute)
+	replay, err := v.majority.VideoOfRecording(v.t.Context(), session)
+	v.must(err)
+	videos := map[string]string{"stream": v.stream.UUID, "replay": replay.UUID}
+	for _, video := range videos {
+		v.edit(v.majority, video, catalog.VideoChange{
+			Name:        new("Server"),
+			Description: new("A private address, and more"),
+			Support:     new("Donate"),
+			Privacy:     new(catalog.Unlisted),
+		})
+	}
+	check := func(when string, in *catalog.Catalog) {
+		for name, video := range videos {
+			got, err := in.Video(v.t.Context(), video)
+			v.must(err)
+			if got.Description != "" || got.Name != "Server" || got.Support != "Donate" || got.Privacy != catalog.Unlisted {
+				v.t.Errorf("%s: the %s has %q, %q, %q and privacy %v", when, name, got.Name, got.Description, got.Support, got.Privacy)
+			}
+		}
+	}
+	check("caught up", v.Catalog)
+	v.reconnect()
+	check("committed", v.majority)
+}
