@@ -14,7 +14,7 @@ import (
 // attachP2P serves the WebSocket tracker and the mesh, which let viewers share media peer to peer.
 // The instance's sharing setting determines which viewers may do so.
 func (n *services) attachP2P() (*mesh.Server, error) {
-	modes := map[catalog.Sharing]socket.Mode{catalog.SharingLocal: socket.Local, catalog.SharingOn: socket.On, sharing.Auto: socket.On}
+	modes := map[catalog.Sharing]socket.Mode{catalog.SharingLocal: socket.Local, catalog.SharingOn: socket.On, sharing.Auto: socket.Asked}
 	tracker, err := socket.New(socket.Options{
 		Self: n.agent.ID(), Mode: func() socket.Mode { return modes[n.sharingSetting()] }, Home: n.trackerNode, Network: n.agent, Metrics: n.metrics,
 	})
@@ -25,10 +25,11 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 	n.mux.Handle(socket.Path, n.line.guard(tracker))
 	n.serve(untilCanceled("tracker", tracker.Run))
 
-	scopes := map[catalog.Sharing]mesh.Scope{catalog.SharingLocal: mesh.SameNetwork, catalog.SharingOn: mesh.Everybody, sharing.Auto: mesh.Everybody}
+	scopes := map[catalog.Sharing]mesh.Scope{catalog.SharingLocal: mesh.SameNetwork, catalog.SharingOn: mesh.Everybody, sharing.Auto: mesh.Asked}
 	server := mesh.New(mesh.Options{
 		Source: &n.source, Scope: func() mesh.Scope { return scopes[n.sharingSetting()] }, Busy: n.statusBoard.Overloaded,
-		STUN: n.webrtc.STUNURI, SpareRate: n.line.spareRate, PartHoldBack: n.cfg.HLS.PartHoldBack, Metrics: n.metrics,
+		STUN: n.webrtc.STUNURI, SpareRate: n.capacity.SpareLine, IsListed: n.line.isListed,
+		PartHoldBack: n.cfg.HLS.PartHoldBack, Metrics: n.metrics,
 	})
 	n.mux.Handle(mesh.Pattern, n.line.guard(server))
 	n.line.mesh, n.line.tracker = server, tracker

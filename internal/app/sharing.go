@@ -63,10 +63,14 @@ func (p *linePolicy) sample(ctx context.Context, viewerBitRate int64) capacity.L
 
 func (p *linePolicy) isAutomatic() bool { return p.sharingSetting() == sharing.Auto }
 
-// spareRate implements mesh.Options.SpareRate. It leaves a tenth of the line for pages and keyframes.
-func (p *linePolicy) spareRate() (int64, bool) {
-	line := p.capacity.Status().Line
-	return line.Speed*9/10 - line.Used, line.Speed > 0
+// pace makes a handler's responses to outside clients yield to the viewers on the line.
+func (p *linePolicy) pace(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if p.meter.IsOutside(api.RemoteAddr(r)) {
+			w = p.capacity.PaceOnLine(r.Context(), w)
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // stunReachable reports whether outside viewers can learn their public addresses from this node.

@@ -17,7 +17,7 @@ const (
 	idleTimeout  = 20 * time.Second // peers report every two seconds
 	writeTimeout = 3 * time.Second
 	queueLength  = 64
-	requestRate  = 10 // per second
+	requestRate  = 20 // per second
 	requestBurst = 100
 	rttSamples   = 3
 )

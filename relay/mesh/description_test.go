@@ -14,4 +14,8 @@ func TestOwnRelayHidesItsNetwork(t *testing.T) {
 			t.Errorf("%s got %q, want %q", viewer, got, want)
 		}
 	}
+	proxied, _ := locate(&http.Request{RemoteAddr: "192.168.0.9:9", Header: http.Header{"X-Forwarded-For": {"198.51.100.7"}}}, Everybody)
+	if got := own.descriptionFor(proxied, private); got != "" {
+		t.Errorf("a viewer behind a proxy got %q", got)
+	}
 }

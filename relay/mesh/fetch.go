@@ -15,16 +15,19 @@ import (
 const (
 	// fetchPeriod is how long after its announcement a part can be fetched over the socket.
 	fetchPeriod = 3 * time.Second
+	// excusePeriod is how long after a shortage links may still time out because of it.
+	excusePeriod = 10 * time.Second
 	// minRationPercent of the stream's bit rate is always sent, so that the roots never starve.
-	minRationPercent = 150
+	minRationPercent = 130
 )
 
 // fetcher answers a swarm's Fetch requests as fast as the line allows. The swarm's goroutine owns it.
 type fetcher struct {
-	parts []recentPart // consecutive, oldest first
-	queue ration.Queue
-	due   <-chan time.Time // fires when more requests can be served
-	rate  int64            // bit/s
+	parts   []recentPart // consecutive, oldest first
+	queue   ration.Queue
+	due     <-chan time.Time // fires when more requests can be served
+	shortAt time.Time        // when several requests last had to wait
+	rate    int64            // bit/s
 	// sent has the bytes of each plan interval in the last rateInterval, newest first.
 	sent [rateInterval / tree.PlanInterval]int64
 }
@@ -77,11 +80,20 @@ func (sw *swarm) serveFetches() {
 			c.send(encodePart(r.Seq, part.Part))
 		}
 	}
+	if f.queue.Len() > wire.Trees {
+		f.shortAt = time.Now()
+	}
 	f.due = nil
 	if next > 0 {
 		f.due = time.After(next - now)
 	}
 }
+
+// wasShort reports whether the line has been too slow lately. It then delays parts and session
+// descriptions, and links time out although both peers work.
+func (f *fetcher) wasShort() bool { return time.Since(f.shortAt) < excusePeriod }
+
+func isTimeout(reason wire.Reason) bool { return reason == wire.Stalled || reason == wire.Unreachable }
 
 // adjustRation lets the swarm send what it has sent lately, and its share of the rest of the line.
 // It must be called every plan interval.
@@ -100,7 +112,13 @@ func (sw *swarm) adjustRation() {
 		return
 	}
 	current := sent * 8 / int64(rateInterval/time.Second)
-	f.rate = max(current+spare, relay.BitRate(sw.stream)*minRationPercent/100)
+	// The line's figures lag, and parts queue in the sockets once it is full. The rate therefore
+	// rises cautiously and falls quickly.
+	wanted := current + spare/2
+	if spare < 0 {
+		wanted = current/2 + spare
+	}
+	f.rate = max(wanted, relay.BitRate(sw.stream)*minRationPercent/100)
 }
 
 // spareRate returns one swarm's share of Options.SpareRate.

@@ -13,13 +13,17 @@ import (
 // Scope selects which viewers may be linked, and thus learn each other's addresses.
 type Scope uint8
 
-// The scopes, from most to least restrictive. With SameNetwork, only viewers on the same network
-// are linked.
+// The scopes. With SameNetwork, only viewers on the same network are linked. Asked is like Everybody,
+// but the caller admits only viewers who have agreed, and unlisted streams are not shared.
 const (
 	Nobody Scope = iota
 	SameNetwork
 	Everybody
+	Asked
 )
+
+// spansNetworks reports whether viewers on different networks may be linked.
+func (s Scope) spansNetworks() bool { return s == Everybody || s == Asked }
 
 // Offer returns the URL path at which a viewer can join a stream's mesh, or "" if the viewer may
 // not join. The second result reports whether the viewer should prefer the mesh. It is false for a
@@ -39,6 +43,9 @@ func (s *Server) STUN(r *http.Request) string { return s.opts.STUN(r) }
 // isPublic reports whether a stream needs no token. Other streams are never shared: the node could
 // not stop a peer from forwarding to a viewer whose access was revoked.
 func (s *Server) isPublic(id media.LiveID) bool {
+	if s.opts.Scope() == Asked && !s.opts.IsListed(id) {
+		return false
+	}
 	return s.opts.Source.Gate.Admit(id, "") == relay.Open
 }
 
@@ -47,6 +54,7 @@ func (s *Server) isPublic(id media.LiveID) bool {
 type location struct {
 	onLAN         bool
 	isRelay       bool   // the peer is a relay instead of a viewer
+	isProxied     bool   // the viewer may be anywhere
 	isOwnRelay    bool   // the peer is a relay on the node's private network
 	network       string // only peers of the same network are linked
 	exclusionKey  string // peers sharing a non-empty key are never linked; see tree.Planner.Join
@@ -56,7 +64,7 @@ type location struct {
 // descriptionFor returns the part of this peer's session description that another peer may see. A
 // relay on the node's network must not reveal that network to the Internet.
 func (l location) descriptionFor(to location, sdp string) string {
-	isOnInternet := to.nearbyNetwork != "" && !to.onLAN
+	isOnInternet := to.isProxied || to.nearbyNetwork != "" && !to.onLAN
 	if l.isOwnRelay && isOnInternet {
 		return webrtc.WithoutPrivateCandidates(sdp)
 	}
@@ -71,7 +79,7 @@ func locate(r *http.Request, scope Scope) (location, bool) {
 	proxied := len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0
 	// The viewer's real address is unknown, so it can join only if the scope allows any peer.
 	if err != nil || proxied || addr.IsLoopback() {
-		return location{}, scope == Everybody
+		return location{isProxied: proxied}, scope.spansNetworks()
 	}
 	loc := location{onLAN: addr.IsPrivate() || addr.IsLinkLocalUnicast() || nodes.OnLink(r, addr)}
 	network := netip.PrefixFrom(addr, min(64, addr.BitLen())).Masked().String()

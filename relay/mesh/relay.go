@@ -38,12 +38,12 @@ type Need struct {
 }
 
 // Needs lists the swarms in which another relay would reduce the node's upload. Only swarms with
-// the scope Everybody are listed, because relays learn their children's addresses.
+// a scope that spans networks are listed, because relays learn their children's addresses.
 func (s *Server) Needs() (needs []Need) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, sw := range s.swarms {
-		if copies := int(sw.unservedCopies.Load()); copies > 1 && key.scope == Everybody {
+		if copies := int(sw.unservedCopies.Load()); copies > 1 && key.scope.spansNetworks() {
 			needs = append(needs, Need{key.stream.ID(), key.rendition, key.stream.Info().Rates[key.rendition].Average, copies})
 		}
 	}
@@ -57,10 +57,11 @@ func (s *Server) ServeRelay(conn net.Conn, need Need, host string) error {
 	socket := &lineSocket{rpc.Service{MaxSize: wire.MaxRequest + 1}.Attach(context.Background(), conn), conn}
 	defer socket.close(nil)
 	stream, ok := s.opts.Source.Lives.Stream(need.Stream)
-	if !ok || !s.isPublic(need.Stream) || s.opts.Scope() != Everybody {
+	scope := s.opts.Scope()
+	if !ok || !s.isPublic(need.Stream) || !scope.spansNetworks() {
 		return errNotShared
 	}
-	sw, err := s.acquire(swarmKey{stream, need.Rendition, Everybody})
+	sw, err := s.acquire(swarmKey{stream, need.Rendition, scope})
 	if err != nil {
 		return err
 	}

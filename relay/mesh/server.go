@@ -37,6 +37,8 @@ type Options struct {
 	Source *relay.Source
 	// Scope returns the current sharing setting.
 	Scope func() Scope
+	// IsListed reports whether a stream is public rather than unlisted. The scope Asked needs it.
+	IsListed func(media.LiveID) bool
 	// Busy reports whether the node is so loaded that even viewers on its own LAN should share
 	// parts.
 	Busy func() bool

@@ -35,6 +35,7 @@ type fixture struct {
 	stream                 *live.Stream
 	parts                  uint32
 	private, withheld, off atomic.Bool
+	asked, unlisted        atomic.Bool
 }
 
 func (f *fixture) AdmitEpoch(media.LiveID, media.Epoch, bool) bool { return !f.withheld.Load() }
@@ -49,13 +50,24 @@ func (f *fixture) Admit(_ media.LiveID, query string) relay.Verdict {
 	return relay.Forbidden
 }
 
+func (f *fixture) scope() Scope {
+	switch {
+	case f.off.Load():
+		return Nobody
+	case f.asked.Load():
+		return Asked
+	}
+	return Everybody
+}
+
 func newFixture(t *testing.T, maxPeers int) *fixture {
 	hub := live.NewHub(live.DefaultConfig())
 	f := &fixture{t: t, stream: hub.Open("s", media.Position{})}
 	f.Server = New(Options{
 		Source: &relay.Source{Lives: hub, Gate: f}, MaxPeers: maxPeers, Metrics: prometheus.NewRegistry(),
-		Scope: func() Scope { return map[bool]Scope{false: Everybody}[f.off.Load()] },
-		STUN:  func(*http.Request) string { return "" },
+		Scope:    f.scope,
+		IsListed: func(media.LiveID) bool { return !f.unlisted.Load() },
+		STUN:     func(*http.Request) string { return "" },
 	})
 	mux := http.NewServeMux()
 	mux.Handle(Pattern, f)
@@ -194,6 +206,16 @@ func TestOneDescriptionPerAssignedLink(t *testing.T) {
 	if u := f.read(child); u.Route == nil || u.Route[0].Parent != 0 {
 		t.Fatalf("got %+v, want a route without parents", u)
 	}
+}
+
+func TestAskingEndsEarlierSwarms(t *testing.T) {
+	f := newFixture(t, 0)
+	notAsked := f.join()
+	f.asked.Store(true)
+	f.wantClosed(notAsked, "settings changed")
+	agreed := f.join()
+	f.unlisted.Store(true)
+	f.wantClosed(agreed, "settings changed")
 }
 
 func TestSilentParentLosesItsChildren(t *testing.T) {

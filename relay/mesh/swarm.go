@@ -183,7 +183,11 @@ func (sw *swarm) handle(c *client, r wire.Request) {
 	case r.Fetch != nil && !c.isRelay:
 		sw.fetch(c, r.Fetch.Seq)
 	case r.Drop != nil:
-		if planner.Drop(time.Since(sw.started), c.id, r.Drop.Peer) {
+		drop := planner.Drop
+		if isTimeout(r.Drop.Reason) && sw.fetcher.wasShort() {
+			drop = planner.Excuse
+		}
+		if drop(time.Since(sw.started), c.id, r.Drop.Peer) {
 			sw.server.metrics.drops.WithLabelValues(string(r.Drop.Reason)).Inc()
 		}
 	case r.Signal != nil:

@@ -31,6 +31,7 @@ const (
 	Off   Mode = iota // the tracker is disabled
 	Local             // only viewers on the same network, so addresses stay within it
 	On                // all viewers
+	Asked             // like On, but the caller admits only viewers who have agreed
 )
 
 const (
@@ -174,13 +175,17 @@ func locationOf(r *http.Request) swarm.Location {
 // Run expires peers until ctx ends, and then closes all connections.
 func (s *Server) Run(ctx context.Context) error {
 	s.wg.Go(s.host.run)
+	previous := s.Mode()
 	for range retry.Every(ctx, maintenanceInterval) {
 		s.swarmsMu.Lock()
 		s.swarms.Expire(time.Now())
 		s.swarmsMu.Unlock()
-		if s.Mode() == Off {
+		// The viewers of another mode have not been asked.
+		mode := s.Mode()
+		if mode == Off || mode == Asked && previous != Asked && previous != Off {
 			s.closeAll()
 		}
+		previous = mode
 	}
 	s.mu.Lock()
 	s.closed = true

@@ -3,6 +3,8 @@ package capacity
 import (
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"shoal/internal/network/linemeter"
 )
 
@@ -10,12 +12,14 @@ const (
 	// lineSamples is shorter than meterSamples, so that the room that sharing makes is used soon.
 	lineSamples = 4
 	// Push viewers may use pushPercent of the line. The rest is for keyframes and pages.
-	pushPercent = 95
+	pushPercent = 90
 	// The line is filling after it has been that full for fillDelay, which outlasts a page's download.
 	fillDelay = 6 * time.Second
 	// It is calm again once push would have needed less than calmPercent for calmDelay.
 	calmPercent = 70
 	calmDelay   = 30 * time.Second
+	// While the line is filling, push viewers must leave meshCopies for the mesh's roots and repairs.
+	meshCopies = 2
 	// A viewer who is fed by others needs 1/fedDivisor of a copy, for signaling and repairs.
 	fedDivisor = 8
 )
@@ -70,7 +74,8 @@ type line struct {
 	LineSample
 	all       rateMeter
 	sustained rateMeter
-	bitRate   int64 // of the latest outside newcomer's video
+	downloads *downloads // see PaceOnLine
+	bitRate   int64      // of the latest outside newcomer's video
 
 	filling  bool
 	roomAt   time.Time // when the line last had room
@@ -80,6 +85,7 @@ type line struct {
 func newLine() line {
 	return line{
 		all:       rateMeter{span: lineSamples},
+		downloads: &downloads{meter: rateMeter{span: lineSamples}, pacer: rate.NewLimiter(rate.Inf, downloadBurstBytes)},
 		sustained: rateMeter{span: lineSamples, lag: int(linemeter.Warmup / sampleInterval)},
 	}
 }
@@ -112,7 +118,7 @@ func (l *Limiter) fitsLine(v Viewer) bool {
 	case v.Sharing >= Seeds:
 		return needed <= speed
 	case v.Sharing == MayShare && l.line.filling:
-		needed += v.BitRate // the copy that feeds the mesh
+		needed += meshCopies * v.BitRate
 	}
 	return needed <= speed/100*pushPercent
 }
@@ -122,6 +128,8 @@ func (l *Limiter) sampleLine(s LineSample, now time.Time) {
 	l.line.LineSample = s
 	l.line.all.sample(s.Delivered, now)
 	l.line.sustained.sample(s.Sustained, now)
+	l.line.downloads.meter.sample(l.line.downloads.sent.Load(), now)
+	l.updateLineDownloadRate()
 
 	speed, committed := l.lineUsage()
 	if speed == 0 || committed <= speed/100*pushPercent || l.line.roomAt.IsZero() {

@@ -130,3 +130,26 @@ func TestEnteredSpeed(t *testing.T) {
 		n.wantRoom("near the uplink budget", map[Viewer]bool{fedViewer: true, hallViewer: false})
 	})
 }
+
+func TestPagesYieldToOutsideViewers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newTestLine(t, 0)
+		for _, step := range []struct {
+			copies   float64
+			min, max time.Duration // for a page of 4 Mbit
+		}{
+			{0, 0, 100 * time.Millisecond},
+			{2, 2 * time.Second, 2500 * time.Millisecond},
+			{5, 7 * time.Second, 9 * time.Second},
+		} {
+			n.carry(step.copies, 2*lineSamples)
+			start := time.Now()
+			if _, err := n.PaceOnLine(t.Context(), fastClient{sent: &n.Sent}).Write(make([]byte, 4*mbit/8)); err != nil {
+				t.Fatal(err)
+			}
+			if took := time.Since(start); took < step.min || took > step.max {
+				t.Errorf("beside %v copies, a page took %v, want %v to %v", step.copies, took, step.min, step.max)
+			}
+		}
+	})
+}

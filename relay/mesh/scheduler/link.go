@@ -31,6 +31,7 @@ type link struct {
 type transfer struct {
 	seq          uint32
 	complete     bool // all fragments have arrived
+	isLate       bool // a Miss has arrived before the announcement
 	pullSent     bool // a Pull was sent
 	pullReceived bool // a Pull was received
 	sent         bool
@@ -132,7 +133,11 @@ func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
 		}
 	case wire.Miss:
 		if p != nil && p.parent == l && !p.promised {
-			p.promised, p.fetchAt = true, p.announcedAt+lastFetchDelay
+			p.promise()
+			return true
+		}
+		if p == nil && !t.isLate { // a full line delays some peers' announcements
+			t.isLate = true
 			return true
 		}
 		if p == nil || p.pullingFrom != l {

@@ -158,6 +158,9 @@ func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
 	}
 	if l := s.link(position.Parent); l != nil && l.open && !p.skipped {
 		p.parent = l
+		if l.transfer(p.Seq).isLate {
+			p.promise()
+		}
 	}
 	if s.earlyParts > 0 {
 		s.earlyParts--
@@ -215,6 +218,12 @@ func (s *Scheduler) checkParts(now time.Duration) {
 			s.settledParts++
 		}
 	}
+}
+
+// promise records that the parent has reported the part as late.
+func (p *part) promise() {
+	p.promised = true
+	p.fetchAt = p.announcedAt + lastFetchDelay
 }
 
 // dueAt returns when repair or checkParent may next have something to do.
@@ -298,7 +307,7 @@ func (s *Scheduler) checkParent(now time.Duration, p *part) {
 	if l == nil || now < p.fetchAt+pushGrace {
 		return
 	}
-	if p.promised && p.data == nil {
+	if p.data == nil {
 		return // the parent is to blame only if someone else can supply the part
 	}
 	p.parent = nil

@@ -137,6 +137,17 @@ func (p *Planner) Drop(now time.Duration, reporter, other wire.PeerID) bool {
 	return true
 }
 
+// Excuse is like Drop for a link that may have failed through the node's fault. It keeps the two peers
+// apart only briefly, and counts against neither.
+func (p *Planner) Excuse(now time.Duration, reporter, other wire.PeerID) bool {
+	if !p.Drop(now, reporter, other) {
+		return false
+	}
+	p.byID[reporter].drops[other] = drop{at: now, ttl: relayDropTTL}
+	p.byID[other].drops[reporter] = drop{at: now, ttl: relayDropTTL}
+	return true
+}
+
 // Plan repairs and improves the trees, and returns the routes that are new or have changed.
 func (p *Planner) Plan(now time.Duration) []Change {
 	p.members = slices.DeleteFunc(p.members, func(m *member) bool { return m.hasLeft })

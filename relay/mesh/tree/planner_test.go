@@ -76,3 +76,18 @@ func TestOnlyProvenPeersDemoteAParent(t *testing.T) {
 		}
 	}
 }
+
+func TestExcusedLinksCountAgainstNobody(t *testing.T) {
+	var p Planner
+	p.Join(1, "")
+	p.Report(1, wire.Report{Slots: wire.MaxSlots})
+	p.Join(2, "")
+	p.Report(2, wire.Report{Received: 1})
+	for i := range 2 * maxFailures {
+		now := time.Duration(i) * relayDropTTL
+		p.Plan(now)
+		if !p.Excuse(now, 2, 1) {
+			t.Fatalf("the peers were not linked again after %d excused drops", i)
+		}
+	}
+}

@@ -9,6 +9,8 @@ export class Transfer {
   data: Bytes | undefined;
   readonly arrived = new Set<number>();
   complete = false;
+  /** A miss has arrived before the announcement. */
+  isLate = false;
   /** A pull was sent. */
   asked = false;
   /** A pull was received. */

@@ -110,6 +110,7 @@ export class Scheduler {
     const { parent } = this.position(part);
     if (!this.isRoot(part.seq % trees)) part.fetchAt += fetchDelay;
     if (this.links.get(parent)?.open && !part.skipped) part.parent = this.links.get(parent);
+    if (part.parent?.transfer(part.seq).isLate) this.promise(part);
     this.parts.set(part.seq, part);
     this.next = part.seq + 1;
     for (const link of this.links.values()) this.verify(now, link, part); // a push can overtake its announcement
@@ -198,8 +199,11 @@ export class Scheduler {
         return true;
       case kinds.miss:
         if (part?.parent === link && !part.promised) {
-          part.promised = true;
-          part.fetchAt = part.announced + lastFetchDelay;
+          this.promise(part);
+          return true;
+        }
+        if (!part && !transfer.isLate) {
+          transfer.isLate = true;
           return true;
         }
         if (part?.pulling !== link) return false;
@@ -208,6 +212,12 @@ export class Scheduler {
         this.repair(now, part);
         return true;
     }
+  }
+
+  /** Records that the parent has reported a part as late. */
+  private promise(part: PartState): void {
+    part.promised = true;
+    part.fetchAt = part.announced + lastFetchDelay;
   }
 
   /** Sends a miss to the children if a part is late, so that they do not repair it too. */
@@ -244,7 +254,7 @@ export class Scheduler {
   private checkParent(now: number, part: PartState): void {
     const link = part.parent;
     if (!link || now < part.fetchAt + pushGrace) return;
-    if (part.promised && !part.data) return; // the parent is to blame only if someone else can supply the part
+    if (!part.data) return; // the parent is to blame only if someone else can supply the part
     part.parent = undefined;
     if (!link.open || link.id !== this.position(part).parent) return;
     const transfer = link.transfer(part.seq);

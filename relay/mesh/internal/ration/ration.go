@@ -43,6 +43,9 @@ func (q *Queue) Add(r Request) {
 	q.waiting = slices.Insert(q.waiting, i, r)
 }
 
+// Len returns the number of waiting requests.
+func (q *Queue) Len() int { return len(q.waiting) }
+
 // Take removes and returns the requests that may be served now, at a positive rate in bit/s. If
 // others remain, it also returns when to call it again.
 func (q *Queue) Take(now time.Duration, rate int64) (served []Request, next time.Duration) {
