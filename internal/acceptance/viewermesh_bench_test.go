@@ -23,17 +23,24 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// meshClip is 360p, with enough noise to fill the bit rate, in kbit/s. It is long, because players
-// seek over the gap that each loop leaves in the video.
+// meshFrameRate is low, because five browsers at 25 fps can saturate two cores. The load on the
+// network is the same.
+const meshFrameRate = 10
+
+// noisyPaintClip is 360p, with enough noise to fill the bit rate, in kbit/s. It should last the whole test,
+// because players seek over the gap that each loop leaves in the video.
+func noisyPaintClip(t *testing.T, bitrate int, length time.Duration) *encoder.Clip {
+	const audioBitrate = 100
+	options := fmt.Sprintf("-vf noise=c0s=6:c0f=t -b:v %[1]dk -maxrate %[1]dk -bufsize %[1]dk -aac_coder fast", bitrate-audioBitrate)
+	return paint.Clip(t, length, meshFrameRate, 2*meshFrameRate, strings.Fields(options)...)
+}
+
+// meshClip returns the clip for a long test of the mesh, and skips that test in CI.
 func meshClip(t *testing.T, bitrate int) *encoder.Clip {
-	// At 25 fps, five browsers can saturate two cores. The load on the network is the same.
-	const fps = 10
 	if !testenv.Bench() && !testenv.Soak() {
 		t.Skip("runs in make bench and make soak; TestMeshTwoTabs is the short form")
 	}
-	const audioBitrate = 100
-	options := fmt.Sprintf("-vf noise=c0s=6:c0f=t -b:v %[1]dk -maxrate %[1]dk -bufsize %[1]dk -aac_coder fast", bitrate-audioBitrate)
-	return paint.Clip(t, 160*time.Second, fps, 2*fps, strings.Fields(options)...)
+	return noisyPaintClip(t, bitrate, 160*time.Second)
 }
 
 // joinMesh opens a watch page and waits until it shares. It then scales the video down: Chromium

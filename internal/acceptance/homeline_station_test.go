@@ -1,0 +1,118 @@
+//go:build linux
+
+//shoal:test playback delivery
+
+package acceptance
+
+import (
+	"fmt"
+	"math"
+	"net/http"
+	"sort"
+	"testing"
+	"time"
+
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/testenv"
+)
+
+const (
+	presenterTone     = 1000  // Hz
+	stationSampleRate = 44100 // of the music in startStation
+)
+
+// TestHomeLineStation is TestHomeLineAudience for a station. Halfway through the arrivals, a presenter
+// goes on the air from behind a firewall that blocks UDP.
+func TestHomeLineStation(t *testing.T) {
+	if !testenv.Bench() && !testenv.Soak() {
+		t.Skip("runs in make bench and make soak; TestHomeLineAudience is the short form")
+	}
+	a := openHomeAudience(t)
+	a.isStation, a.pushHoldBack, a.meshHoldBack = true, 600*time.Millisecond, 2625*time.Millisecond
+	admin := logInAsRoot(t, a.board)
+	station := a.startStation()
+	var bea struct{ Password string }
+	admin.mustCall(http.MethodPost, station.api+"/presenters", map[string]any{"name": "Bea"}, &bea)
+
+	office := a.network.NAT(t, "presenter")
+	office.AllowOnlyHTTPS(t)
+	microphone := microphoneFlags(t, fmt.Sprintf("0.3*sin(2*PI*%d*t)", presenterTone), 10)
+	presenter := a.startBrowser(office, a.outside.Host.Addr.String(), microphone...).Open(t, smallWindow)
+	presenter.Goto(homePublicOrigin + "/present#" + bea.Password)
+	awaitVisibleText(presenter, "#status", "Off air")
+	presenter.Click("#browser-music")
+	a.halfway = func() { presenter.Click("#toggle") }
+
+	a.run(chooseAudience(), station.uuid, func() {})
+	awaitVisibleText(presenter, "#status", "can hear you")
+}
+
+// clockScript samples which moment of the stream a page is playing, in seconds of the stream's own
+// timestamps.
+const clockScript = `{
+	window.clock = [];
+	let buffer;
+	const add = MediaSource.prototype.addSourceBuffer;
+	MediaSource.prototype.addSourceBuffer = function (type) {
+		return (buffer = add.call(this, type));
+	};
+	setInterval(() => {
+		const media = document.querySelector("video");
+		if (media?.played.length > 0) clock.push([Date.now(), media.currentTime - buffer.timestampOffset]);
+	}, 100);
+}`
+
+// toneScript returns the loudest frequency of the audio that a page is decoding, in Hz.
+const toneScript = `(async () => {
+	const context = new AudioContext(), analyser = new AnalyserNode(context, {fftSize: 4096});
+	context.createMediaStreamSource(document.querySelector("video").captureStream()).connect(analyser);
+	await new Promise((resolve) => setTimeout(resolve, 1500));
+	const levels = new Float32Array(analyser.frequencyBinCount);
+	analyser.getFloatFrequencyData(levels);
+	return levels.indexOf(Math.max(...levels)) * context.sampleRate / analyser.fftSize;
+})()`
+
+// expectPresenter checks that a page plays the presenter's voice.
+func (b *browserViewer) expectPresenter() {
+	b.eventually(b.host.Name+" hears the presenter", func() error {
+		if tone := browser.Eval[float64](b.Page, toneScript); math.Abs(tone-presenterTone) > 50 {
+			return fmt.Errorf("it hears %.0f Hz", tone)
+		}
+		return nil
+	})
+}
+
+// readAudio judges playback by the media clock, which stops when no decoded audio is left.
+func (b *browserViewer) readAudio(arrived, end time.Time) (e experience) {
+	const minFreeze = 150 * time.Millisecond
+	samples := browser.Eval[[][2]float64](b.Page, "clock")
+	b.source.mu.Lock()
+	defer b.source.mu.Unlock()
+	var movedAt time.Time
+	for i, sample := range samples {
+		at, position := time.UnixMilli(int64(sample[0])), sample[1]
+		if at.After(end) {
+			break
+		}
+		if i == 0 {
+			e.wait, e.watched, movedAt = at.Sub(arrived), end.Sub(at), at
+			continue
+		}
+		progress := time.Duration(max(position-samples[i-1][1], 0) * float64(time.Second))
+		if position == samples[i-1][1] {
+			continue
+		}
+		if lost := at.Sub(movedAt) - progress; lost >= minFreeze {
+			e.frozen += lost
+		}
+		movedAt = at
+		next := sort.Search(len(b.source.order), func(i int) bool { return float64(b.source.order[i]) > position*stationSampleRate })
+		if next > 0 {
+			e.delays = append(e.delays, at.Sub(b.source.at[b.source.order[next-1]]))
+		}
+	}
+	if lost := end.Sub(movedAt); e.watched > 0 && lost >= 2*minFreeze {
+		e.frozen += lost
+	}
+	return e
+}
