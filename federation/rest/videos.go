@@ -80,6 +80,8 @@ func (a *API) getDescription(c *call, _ *None, _ *None) (shape.Description, erro
 func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 	change := videoChange(&b.VideoText)
 	change.Name = b.Name
+	change.Description = omitUnchanged(change.Description, c.Video.Description)
+	change.Support = omitUnchanged(change.Support, c.Video.Support)
 	if b.ChannelID != nil && *b.ChannelID != c.Video.Channel.ID {
 		if err := c.checkCanMove(*b.ChannelID); err != nil {
 			return None{}, err
@@ -104,6 +106,15 @@ func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 	}
 	_, err = a.catalog.UpdateVideo(c.Context(), c.Video.UUID, change)
 	return None{}, err
+}
+
+// omitUnchanged returns nil for a text that a form has only sent back. In an edit made offline, that
+// text would otherwise return after it had been removed on another node.
+func omitUnchanged(text *string, current string) *string {
+	if text != nil && *text != "" && *text == current {
+		return nil
+	}
+	return text
 }
 
 // videoChange converts a request's metadata, except for passwords and images.

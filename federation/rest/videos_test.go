@@ -195,3 +195,20 @@ func TestErrorResponses(t *testing.T) {
 		}
 	}
 }
+
+// An edit can be committed long after it was made, for example on a board that is offline.
+func TestEditKeepsALaterRemoval(t *testing.T) {
+	s := newFixture(t)
+	v := s.createStream("alice", func(n *catalog.NewLive) { n.Description, n.Support = "A private address", "Give" })
+	s.state.refuse = func(c state.Command) error {
+		if !strings.HasPrefix(c.Kind(), "catalog.video.update") {
+			return nil // the login
+		}
+		s.state.refuse = nil
+		_, err := s.catalog.UpdateVideo(t.Context(), v.UUID, catalog.VideoChange{Description: new(""), Support: new("")})
+		return err
+	}
+	path := "/api/v1/videos/" + v.UUID
+	s.do("alice", "PUT", path, map[string]any{"name": "Another name", "description": v.Description, "support": v.Support}).want(204)
+	s.do("", "GET", path, nil).want(200).wantFields("name", "Another name", "description", nil, "support", nil)
+}
