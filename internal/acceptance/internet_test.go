@@ -260,7 +260,7 @@ func TestInternetBehindCarrierNAT(t *testing.T) {
 // TestInternetStoredBoard starts a board with expired certificates at another address, first offline.
 func TestInternetStoredBoard(t *testing.T) {
 	testenv.SoakOnly(t)
-	const lifetime = 45 * time.Second
+	const lifetime = 150 * time.Second // the hall's certificate alone takes 80 s
 	h := newHomeLine(t, lifetime)
 	h.router.StartMiniUPnPd(t, "enable_upnp=no", "enable_natpmp=yes")
 	h.startBoard(localHTTPSFlags...)
