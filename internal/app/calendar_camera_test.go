@@ -190,6 +190,15 @@ func TestCalendarRemovedWithoutQuorum(t *testing.T) {
 	const minute = `{"minutes":1}`
 	board.expect("409 live_not_running", "POST", calendar+"/extend", minute, nil) // the calendar holds the stream back
 	server.start()
+	// Before the removal has arrived, Extend would succeed and keep the stream on the air.
+	server.await("the removal arrives", func() error {
+		var reply struct{ Value any }
+		server.retry("200", "GET", calendar, "", &reply)
+		if reply.Value != nil {
+			return fmt.Errorf("the calendar is %v", reply.Value)
+		}
+		return nil
+	})
 	server.retry("404", "POST", calendar+"/extend", minute, nil)
 	wantRemoved(server)
 	var studio shape.EventSettings
