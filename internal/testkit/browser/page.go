@@ -230,8 +230,43 @@ func (p *Page) Press(keys string) {
 }
 
 // Click clicks the center of the first element that matches a CSS selector, once it is visible. It
-// retries if a layout shift makes the click miss.
+// first opens the collapsed sections around the element, as a user would.
 func (p *Page) Click(selector string) {
+	p.tb.Helper()
+	p.Reveal(selector)
+	p.click(selector)
+}
+
+// Reveal waits for an element, and clicks the summary of each closed details element around it.
+func (p *Page) Reveal(selector string) {
+	p.tb.Helper()
+	element := `document.querySelector(` + strconv.Quote(selector) + `)`
+	p.Wait(time.Minute, element)
+	// This returns a selector for the summary of the outermost one.
+	findClosed := `(() => {
+		let summary;
+		for (let e = ` + element + `; e; e = e.parentElement) {
+			if (e.matches('details:not([open]) > :not(summary)')) summary = e.parentElement.querySelector('summary');
+		}
+		const steps = [];
+		for (let e = summary; e; e = e.id ? null : e.parentElement) {
+			const position = [...e.parentNode.children].indexOf(e) + 1;
+			steps.unshift(e.id ? '#' + CSS.escape(e.id) : e.localName + ':nth-child(' + position + ')');
+		}
+		return steps.join(' > ');
+	})()`
+	for range 10 {
+		summary := Eval[string](p, findClosed)
+		if summary == "" {
+			return
+		}
+		p.click(summary)
+	}
+	p.tb.Fatalf("the sections around %s do not open", selector)
+}
+
+// click retries if a layout shift makes the click miss.
+func (p *Page) click(selector string) {
 	p.tb.Helper()
 	if p.bidi != nil {
 		p.bidi.click(selector)

@@ -2,10 +2,10 @@
 import { privacy, type Privacy } from "./api/lives.ts";
 import type { MyChannel } from "./api/session.ts";
 import type { LiveSetting } from "./api/videos.ts";
-import { worded } from "./controls.ts";
 import { el, find } from "./dom.ts";
 import { entries, field, Mistake } from "./form.ts";
 import { say, type Key } from "./i18n.ts";
+import { choiceCard } from "./parts/choice-cards.ts";
 import "./words/form.ts";
 
 const order: Privacy[] = [privacy.public, privacy.unlisted, privacy.internal, privacy.private, privacy.protected];
@@ -33,9 +33,7 @@ export function fillPrivacies(select: HTMLSelectElement, chosen: Privacy, all = 
 }
 
 function privacyCard(value: Privacy, checked: boolean): HTMLElement {
-  const input = el("input", { type: "radio", name: "privacy", value: String(value), checked });
-  const hint = worded("span", privacyHints[value], { class: "hint" });
-  return el("label", { class: "option-card" }, input, worded("strong", privacyWords[value]), hint);
+  return choiceCard("privacy", { value: String(value), title: privacyWords[value], hint: privacyHints[value], checked });
 }
 
 /**

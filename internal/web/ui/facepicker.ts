@@ -6,6 +6,7 @@ import { explain } from "./failure.ts";
 import { Mistake, onSubmit } from "./form.ts";
 import { say, type Key } from "./i18n.ts";
 import { filled, jpegOf } from "./picture.ts";
+import { filePicker } from "./parts/file-picker.ts";
 import "./words/face.ts";
 
 export interface Picked {
@@ -36,7 +37,7 @@ export function facePicker({ id, kind, whose, path, none, changed }: Picked): HT
   say(send, "face.send");
   const remove = el("button", { type: "button", class: "button danger" });
   say(remove, `face.${kind}.remove`);
-  const form = el("form", { class: "form face-form" }, el("div", { class: "form-row" }, name, place, file, hint), el("div", { class: "form-actions" }, send, remove));
+  const form = el("form", { class: "form face-form" }, el("div", { class: "form-row" }, name, place, filePicker(file), hint), el("div", { class: "form-actions" }, send, remove));
 
   const show = (now: string) => {
     const picture = now === "" ? none?.() : kind === "banner" ? banner(now) : el("img", { src: now, alt: "", class: "face large" });

@@ -4,6 +4,7 @@ import { explain, goLogIn, showFailure } from "./failure.ts";
 import { Failure } from "./api/call.ts";
 import { hush, label, say, type Args, type Key } from "./i18n.ts";
 import { icon, setIcon } from "./icons.ts";
+import { reveal } from "./parts/reveal.ts";
 import "./words/form.ts";
 
 /** A mistake that the page finds before the node is asked. */
@@ -73,10 +74,12 @@ export function onSubmit(form: HTMLFormElement, { send, done, explain: special }
       say(outcome, told.key, told.args);
       outcome.classList.add("bad");
       invalid?.setAttribute("aria-invalid", "true");
+      if (invalid) reveal(invalid);
       invalid?.focus();
     } finally {
       busy = false;
       pressed.removeAttribute("aria-disabled");
+      form.dispatchEvent(new Event("shoal:sent", { bubbles: true }));
     }
   });
 }

@@ -20,7 +20,7 @@ function protocolRow({ name, tcp, udp }: Protocol) {
   const port = el("input", { type: "number", name, id: `${id}-port`, min: "1", max: "65535", inputmode: "numeric" });
   label(port, "network.port", { name: t(`network.name.${name}`) });
   const transport = el("span", { class: "hint" }, [tcp && "TCP", udp && "UDP"].filter(Boolean).join(" + "));
-  const state = el("div", { id: `${id}-state`, class: "setting-state" });
+  const state = el("div", { id: `${id}-state`, class: "field-state" });
   const hint = worded("p", `network.use.${name}`, { id: `${id}-hint`, class: "hint" });
   const head = el("div", { class: "protocol-head" }, row, transport, port);
   find("#protocols").append(el("div", { class: "form-row protocol" }, head, state, hint));

@@ -1,8 +1,8 @@
 // The setup page's list of purposes.
 import type { Me } from "../api/session.ts";
-import { worded } from "../controls.ts";
 import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
+import { choiceCard } from "../parts/choice-cards.ts";
 import { type Purpose, purposes } from "./purposes.ts";
 
 /** Shows the choices, and the chosen one's form or else `instanceForm`. Returns a function that gets the choice. */
@@ -29,22 +29,16 @@ export function startChooser(me: Me, instanceForm: HTMLElement): () => Purpose |
   }
 
   for (const purpose of purposes) {
-    const id = `purpose-${purpose.id}`;
-    const input = el("input", {
-      type: "radio",
-      name: "purpose",
-      id,
+    const card = choiceCard("purpose", {
+      value: purpose.id,
+      title: purpose.title,
+      hint: purpose.text,
       checked: purpose === chosen,
-      "aria-labelledby": `${id}-title`,
-      "aria-describedby": `${id}-text`,
     });
-    input.addEventListener("change", () => {
+    card.addEventListener("change", () => {
       chosen = purpose;
       void show();
     });
-    const title = worded("strong", purpose.title, { id: `${id}-title` });
-    const text = worded("span", purpose.text, { id: `${id}-text`, class: "hint" });
-    const card = el("label", { class: "option-card" }, input, title, text);
     if (purpose.common) find("#purposes-other").before(card);
     else find("#purposes-other").append(card);
   }

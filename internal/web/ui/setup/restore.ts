@@ -8,6 +8,7 @@ import { el } from "../dom.ts";
 import { explain } from "../failure.ts";
 import { addReveal, Mistake, onSubmit } from "../form.ts";
 import { hush, type Key, label, say } from "../i18n.ts";
+import { filePicker } from "../parts/file-picker.ts";
 import "../words/backup.ts";
 import "../words/errors.ts";
 import { describeBackup, formatBackupDate } from "./stored.ts";
@@ -37,6 +38,7 @@ export async function restoreForm(hint: Key, next: string, headers: Record<strin
   const row = (key: Key, input: HTMLElement, hidden: boolean) =>
     el("div", { class: "form-row", hidden }, worded("label", key, { for: input.id }), input);
   const fileRow = row("restore.file", file, backups.length > 0);
+  filePicker(file);
   source.addEventListener("change", () => {
     fileRow.hidden = source.value !== "";
   });
