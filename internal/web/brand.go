@@ -44,6 +44,7 @@ type customization struct {
 	stylesheets string // link elements
 	origin      string
 	pushPath    string // see UsePush
+	article     string // a page of the manual, as HTML
 }
 
 func (h *Handler) customize(r *http.Request, head string) customization {
@@ -116,6 +117,7 @@ func (c *customization) apply(page []byte) []byte {
 	if c.pushPath != "" {
 		page = bytes.Replace(page, []byte(bootTag), []byte(bootTag+` data-push="`+html.EscapeString(c.pushPath)+`"`), 1)
 	}
+	page = bytes.Replace(page, []byte("<!-- article -->"), []byte(c.article), 1)
 	if c.head != "" {
 		replace(titleElement, c.head)
 	} else if c.Name != "" {

@@ -11,6 +11,7 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { adminNavigation, adminPages } from "./admin.mjs";
 import { placeholder, readArchive, writeArchive } from "./archive.mjs";
+import { fillManual, renderManual } from "./manual.mjs";
 import { playerCore } from "./player.mjs";
 import { buildPlugins } from "./plugins.mjs";
 import { readLanguages, textsOf, translationScript, writeKeyType } from "./translations.mjs";
@@ -20,6 +21,7 @@ const dist = join(here, "dist");
 const browsers = JSON.parse(await readFile(join(here, "browsers.json"), "utf8"));
 const languages = await readLanguages(join(here, "ui/locales"));
 const english = textsOf(languages[0]);
+const manual = renderManual((name) => `/help/${name}`, "/");
 const pages = [
   ...["home", "watch", "embed", "channel", "search", "about", "notfound", "login", "setup", "welcome"],
   ...["studio", "live", "videos", "eventreport", "video", "upload", "library", "account"],
@@ -33,6 +35,7 @@ const pages = [
   "relay",
   ...["hall", "interpret", "present", "phonetest"],
   "recovery",
+  "help",
   ...adminPages,
 ];
 
@@ -58,7 +61,7 @@ const icon = `data:image/svg+xml;base64,${await readFile(join(here, "ui/style/ic
 async function bundle() {
   const result = await build({
     absWorkingDir: here,
-    entryPoints: [...pages.map(entryOf), "ui/style/style.css", "ui/style/station-pages.css", "ui/style/calendar.css", "ui/style/tour.css", "ui/style/afterwards.css"],
+    entryPoints: [...pages.map(entryOf), "ui/style/style.css", "ui/style/station-pages.css", "ui/style/calendar.css", "ui/style/tour.css", "ui/style/afterwards.css", "ui/style/manual.css"],
     plugins: [await playerCore(here, entryOf("watch"), { whole: true }), await playerCore(here, entryOf("embed"), { whole: false })],
     outdir: "dist/assets",
     entryNames: "[name]-[hash]",
@@ -101,7 +104,7 @@ async function markup(name) {
   const read = (file) => readFile(join(here, "ui/html", `${file}.html`), "utf8");
   let html = (await read(name)).replace("<!-- include admintabs -->\n", () => adminNavigation(name));
   for (const [tag, part] of html.matchAll(/<!-- include (\w+) -->\n/g)) html = html.replace(tag, await read(part));
-  return html;
+  return fillManual(html, manual, "/");
 }
 
 /** Returns the source files that a page imports, lazily or not. */
@@ -194,6 +197,7 @@ async function make() {
     return found;
   };
   for (const [path, content] of await buildPlugins(here, browsers)) files.push({ path, content });
+  files.push(...manual.assets);
   await checkWords(metafile.inputs);
   const notices = await thirdParty(metafile.inputs);
   const noticesName = `assets/third-party-${createHash("sha256").update(notices).digest("hex").slice(0, 8).toUpperCase()}.txt`;

@@ -65,6 +65,8 @@ var contentTypes = map[string]string{
 	".html": "text/html; charset=utf-8",
 	".js":   "text/javascript; charset=utf-8",
 	".css":  "text/css; charset=utf-8",
+	".json": "application/json",
+	".png":  "image/png",
 	".mp4":  "video/mp4",
 	".svg":  "image/svg+xml",
 	".txt":  "text/plain; charset=utf-8",

@@ -11,7 +11,7 @@ import (
 )
 
 // hashedName matches a reference to an asset.
-var hashedName = regexp.MustCompile(`/([\w-]+-[0-9A-Z]{8}\.(?:js|css|mp4|txt))`)
+var hashedName = regexp.MustCompile(`/([\w-]+-[0-9A-Z]{8}\.(?:js|json|css|mp4|png|txt)\b)`)
 
 func embeddedBundle(t testing.TB) *bundle {
 	t.Helper()

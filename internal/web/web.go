@@ -157,6 +157,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 	})
 	h.mux.HandleFunc("GET /assets/{name}", h.asset)
 	h.mountPlugins()
+	h.mountManual()
 	h.mux.HandleFunc("/", h.page("notfound", http.StatusNotFound))
 	return h, h.mountAdmin()
 }

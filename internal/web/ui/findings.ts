@@ -3,6 +3,7 @@ import type { Finding, Severity } from "./api/studio.ts";
 import { el } from "./dom.ts";
 import { bitRate, known, number, percent, say, t, time, type Args, type Key } from "./i18n.ts";
 import { icon, type IconName } from "./icons.ts";
+import { helpLink } from "./manual/link.ts";
 import "./words/studio.ts";
 
 /** Some codes mean different things, told apart by a value. */
@@ -64,5 +65,5 @@ export function findingItem(finding: Finding): HTMLElement {
   }
   const since = el("p", { class: "quiet-text" });
   say(since, "finding.since", { time: time(new Date(finding.since)) });
-  return el("li", { class: `finding ${finding.severity}`, "data-code": finding.code }, icon(icons[finding.severity]), el("div", {}, severity, title, words && cure, since));
+  return el("li", { class: `finding ${finding.severity}`, "data-code": finding.code }, icon(icons[finding.severity]), el("div", {}, severity, title, words && cure, helpLink(`finding.${finding.code}`), since));
 }

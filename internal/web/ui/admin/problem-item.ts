@@ -6,6 +6,7 @@ import { confirmed } from "../confirm.ts";
 import { el } from "../dom.ts";
 import { known, number, say } from "../i18n.ts";
 import { icon } from "../icons.ts";
+import { helpLink } from "../manual/link.ts";
 import { technicalDetails } from "./details.ts";
 import "../words/overview.ts";
 import "../words/problems.ts";
@@ -121,6 +122,7 @@ export function problemItem(p: Problem, changed?: () => Promise<void>, heading: 
         name,
       ),
       known(advice) && words("p", advice),
+      helpLink(p.check ? `check.${topic}` : `problem.${topic}`),
       p.detail && technicalDetails(p.detail),
       el("p", { class: "hint age" }),
     ),

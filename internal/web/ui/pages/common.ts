@@ -7,6 +7,7 @@ import { seconds } from "../duration.ts";
 import { face } from "../face.ts";
 import { goLogIn, showFailure } from "../failure.ts";
 import { chooseLanguage, language, languages, say, startLanguage, t, type Key } from "../i18n.ts";
+import { helpLink } from "../manual/link.ts";
 import "../words/site.ts";
 
 /** Starts a page for everybody. */
@@ -50,6 +51,7 @@ function markTabs(): void {
 /** Starts a page for those who are logged in; who is not goes to log in, and comes back. */
 export async function startMyPage(allowed: (me: Me) => boolean = () => true): Promise<Me> {
   startPage();
+  document.querySelector(".top-end")?.prepend(helpLink(location.pathname, "button slim page-help"));
   const place = find("#failure");
   for (;;) {
     try {
@@ -189,6 +191,7 @@ function menu({ name, role: as, account = name, avatar, station }: Known): HTMLE
     entry("/my/account", "nav.account"),
     as !== role.user && entry("/moderation/reports", "nav.moderation"),
     as === role.admin && entry("/admin", "nav.admin"),
+    el("li", {}, helpLink(location.pathname, "")),
     el("li", {}, out, said),
   );
   const root = el("details", { class: "menu" }, summary, list);

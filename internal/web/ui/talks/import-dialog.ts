@@ -6,6 +6,7 @@ import { el } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { onSubmit } from "../form.ts";
 import { known, language, t } from "../i18n.ts";
+import { filePicker } from "../parts/file-picker.ts";
 import { row, text } from "../studio/panel.ts";
 import type { Draft } from "./merge.ts";
 import "../words/talkedit.ts";
@@ -81,6 +82,7 @@ export function openImportDialog(target: ImportTarget): HTMLFormElement {
     failure,
     result,
   );
+  filePicker(file);
 
   let shownColumn: number | undefined;
 
