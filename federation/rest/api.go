@@ -17,6 +17,7 @@ import (
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/sharing"
+	"shoal/internal/event/collections"
 	"shoal/internal/live/audience"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
@@ -34,6 +35,8 @@ type API struct {
 	cdn      *cdn.CDN // nil without Options.SiteConfig
 
 	talks       talkSource                    // nil without UseTalks
+	plans       planSource                    // nil without UsePlans
+	collections *collections.Store            // nil without UseCollections
 	sessionEnds memo.Cache[string, time.Time] // by session UUID
 
 	listeners    Listeners

@@ -12,12 +12,10 @@ import (
 
 	"shoal/internal/api"
 	"shoal/internal/catalog"
+	"shoal/internal/sys/recurrence"
 )
 
 const typeCalendar = "text/calendar" // UTF-8 by default (RFC 5545, section 3.1.4)
-
-// eventLength is how long an event appears in calendars. Streams have no scheduled end.
-const eventLength = time.Hour
 
 // getCalendar serves a stream's scheduled start times as an iCalendar file.
 func (a *API) getCalendar(c *call, _, _ *None) (api.Raw, error) {
@@ -29,25 +27,33 @@ func (a *API) getCalendar(c *call, _, _ *None) (api.Raw, error) {
 	if len(e.Schedules) == 0 {
 		return api.Raw{}, api.Errorf(http.StatusNotFound, "This video has no scheduled start time.")
 	}
+	var periods []recurrence.Period
+	for _, start := range e.Schedules {
+		end, err := c.plannedEnd(v, start)
+		if err != nil {
+			return api.Raw{}, err
+		}
+		periods = append(periods, recurrence.Period{Start: start, End: end})
+	}
 	pageURL := c.absolute("/w/" + v.UUID)
 	if v.Remote != nil {
 		pageURL = v.Remote.Page
 	}
 	c.Writer.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": catalog.ShortUUID(v.UUID) + ".ics"}))
-	return api.Raw{Data: buildCalendar(v, e.Schedules, pageURL), Cache: "private, no-store"}, nil
+	return api.Raw{Data: buildCalendar(v, periods, pageURL), Cache: "private, no-store"}, nil
 }
 
-// buildCalendar returns an RFC 5545 file with one event per start time.
-func buildCalendar(v *catalog.Video, starts []time.Time, pageURL string) []byte {
+// buildCalendar returns an RFC 5545 file with one event per period.
+func buildCalendar(v *catalog.Video, periods []recurrence.Period, pageURL string) []byte {
 	cal := ics.NewCalendarFor("Shoal")
-	for i, start := range starts {
+	for i, period := range periods {
 		// The UID stays the same when a time changes, so that importing the file again moves the
 		// existing event.
 		e := cal.AddEvent(fmt.Sprintf("%s-%d", v.UUID, i+1))
 		e.SetDtStampTime(v.Updated)
 		e.SetSequence(int(max(0, v.Updated.Sub(v.Created)/time.Second)))
-		e.SetStartAt(start)
-		e.SetEndAt(start.Add(eventLength))
+		e.SetStartAt(period.Start)
+		e.SetEndAt(period.End)
 		e.SetSummary(calendarText(v.Name))
 		e.SetDescription(calendarText(strings.TrimSpace(v.Description + "\n\n" + pageURL)))
 		e.SetURL(strings.ReplaceAll(calendarText(pageURL), "\n", ""))

@@ -26,6 +26,7 @@ func (a *API) eventOperations() []api.Operation {
 		handle(api.Operation{ID: "goLive", Method: "POST", Path: "/studio/{id}/release", Subject: api.LiveSubject, Access: api.Owner, Summary: "Go live: end the rehearsal and broadcast from the encoder's next keyframe, or as soon as it connects."}, a.postRelease),
 		handle(api.Operation{ID: "cancelGoLive", Method: "DELETE", Path: "/studio/{id}/release", Subject: api.LiveSubject, Access: api.Owner, Summary: "Return to rehearsal, unless the broadcast has started."}, a.deleteRelease),
 		handle(api.Operation{ID: "listUpcoming", Method: "GET", Path: "/upcoming", CORS: true, Summary: "List the streams that are waiting to start, the earliest first."}, a.getUpcoming),
+		handle(api.Operation{ID: "listCollections", Method: "GET", Path: "/collections", CORS: true, Summary: "List the local videos by event and series, the most recent first."}, a.getCollections),
 		handle(api.Operation{ID: "getCalendar", Method: "GET", Path: "/lives/{id}/calendar.ics", Subject: api.VideoSubject, CORS: true, ReplyType: typeCalendar, Summary: "Get a stream's start times as an iCalendar file."}, a.getCalendar),
 	}
 }
@@ -169,7 +170,10 @@ func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broad
 		reply.SourceLost = !e.Paused && !c.isResuming(v)
 	}
 	if v.State == catalog.WaitingForLive {
-		reply.ScheduledAt = shape.Time(e.NextStart(c.Now))
+		reply.ScheduledAt, err = c.nextStart(v, e)
+		if err != nil {
+			return err
+		}
 	}
 	switch {
 	case reply.State == stateEnded && status.State == broadcast.Ended:

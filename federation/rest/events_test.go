@@ -13,6 +13,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/sys/recurrence"
 )
 
 func startingAt(times ...time.Time) map[string]any {
@@ -76,7 +77,7 @@ func FuzzCalendar(f *testing.F) {
 		if !utf8.ValidString(name) || !utf8.ValidString(description) || strings.TrimSpace(calendarText(name)) == "" {
 			t.Skip()
 		}
-		file := string(buildCalendar(&catalog.Video{UUID: "id", Name: name, Description: description}, []time.Time{time.Unix(1e9, 0)}, "https://live.example/w/id"))
+		file := string(buildCalendar(&catalog.Video{UUID: "id", Name: name, Description: description}, []recurrence.Period{{Start: time.Unix(1e9, 0), End: time.Unix(2e9, 0)}}, "https://live.example/w/id"))
 		for line := range strings.SplitSeq(file, "\r\n") {
 			if len(line) > 75 || strings.ContainsAny(line, "\r\n\x00") || !utf8.ValidString(line) {
 				t.Fatalf("invalid line %q", line)

@@ -8,6 +8,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
+	"shoal/internal/catalog/branding"
 	"shoal/internal/live/audience"
 	"shoal/internal/media/captions"
 )
@@ -34,7 +35,7 @@ func (a *API) getConfig(c *call, _ *None, _ *None) (shape.Config, error) {
 		return shape.Config{}, err
 	}
 	config := a.fixedConfig()
-	config.Instance.Name, config.Instance.ShortDescription = settings.Name, settings.Short
+	config.Instance.Name, config.Instance.ShortDescription = settings.Name, branding.Tagline(settings)
 	config.Instance.Avatars, config.Instance.Banners = c.instanceImages()
 	config.Live.Enabled.Enabled = settings.Live.Enabled && a.RTMPPort != 0
 	config.Live.AllowReplay = settings.Replays.Allowed
@@ -118,7 +119,7 @@ func (a *API) getAbout(c *call, _ *None, _ *None) (s shape.About, err error) {
 		return s, err
 	}
 	instance := &s.Instance
-	instance.Name, instance.ShortDescription, instance.Description, instance.Terms = settings.Name, settings.Short, settings.Description, settings.Terms
+	instance.Name, instance.ShortDescription, instance.Description, instance.Terms = settings.Name, branding.Tagline(settings), settings.Description, settings.Terms
 	instance.Languages, instance.Categories = []string{}, []int64{}
 	if settings.Language != "" {
 		instance.Languages = append(instance.Languages, settings.Language)

@@ -11,6 +11,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/avatars"
+	"shoal/internal/catalog/branding"
 	"shoal/internal/live/broadcast"
 )
 
@@ -27,7 +28,7 @@ func (a *API) getNode(c *call, _ *None, _ *None) (shape.Node, error) {
 		return shape.Node{}, err
 	}
 	reply := shape.Node{
-		Name: settings.Name, Short: settings.Short, Version: a.Version, Source: a.Source, RTMPPort: a.RTMPPort,
+		Name: settings.Name, Short: branding.Tagline(settings), Version: a.Version, Source: a.Source, RTMPPort: a.RTMPPort,
 		Language: settings.Language, SetUp: settings.SetUp, SecureOrigin: c.secureOrigin(),
 		Avatar: c.imagePath(avatars.Slot{Kind: avatars.Avatar}, ""), Banner: c.imagePath(avatars.Slot{Kind: avatars.Banner}, ""),
 	}

@@ -109,6 +109,7 @@ func (c *call) videoBase(v *catalog.Video) shape.VideoBase {
 		OriginallyPublishedAt: shape.Time(v.Original),
 		IsLive:                v.IsLive,
 		MediaMissing:          c.mediaMissing(v),
+		EndedAt:               c.endedAt(v),
 	}
 	c.addInterruption(&b, v)
 	if talk := c.recordedTalk(v); talk != nil {

@@ -41,7 +41,7 @@ const (
 		/hall/{public} /interpret /present /phone-test
 		/admin/access /admin/delivery /admin/signup /admin/webhooks /admin/overview /admin/alerts
 		/help /help/venue
-		/streams /poster/{public}
+		/streams /archive /poster /poster/{public}
 		/feeds/subscriptions.xml /feeds/subscriptions.atom /feeds/subscriptions.json
 		/services/oembed?url=https://shoal.test/w/{upload}`
 	federationRoutes = `/.well-known/nodeinfo /.well-known/host-meta /nodeinfo/2.0.json

@@ -89,6 +89,7 @@ var metadataProbes = []struct {
 	{path: "/api/v1/shoal/lives/{uuid}/calendar.ics", audience: "link", optional: true},
 	{path: "/api/v1/shoal/upcoming?count=100", audience: "browsing"},
 	{path: "/api/v1/videos?count=100&includeScheduledLive=true", audience: "browsing"},
+	{path: "/api/v1/shoal/collections?videoCount=100", audience: "browsing", optional: true},
 	{path: "/feeds/videos.xml", audience: "browsing"},
 	{path: "/feeds/videos.atom", audience: "browsing"},
 	{path: "/feeds/videos.json", audience: "browsing"},

@@ -14,6 +14,7 @@ import (
 	"shoal/internal/api/appliance"
 	clusterapi "shoal/internal/api/cluster"
 	"shoal/internal/catalog"
+	"shoal/internal/event/collections"
 	"shoal/internal/media"
 	"shoal/internal/network/listen"
 	"shoal/internal/network/nodes"
@@ -78,6 +79,8 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	api.UseLiveCaptions(n.captions.Languages)
 	api.UseCuts(n.controller.AwaitCut)
 	api.UseTalks(n.newGuestTalks())
+	api.UsePlans(guestPlans{Routes: n.programs, calendar: n.calendar})
+	api.UseCollections(collections.New(n.queue, n.queue.Index))
 	api.UseGrants(n.grants)
 	api.UseLine(n.lineAccess)
 	api.UseListeners(rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: n.cfg.TLS.LocalCA})

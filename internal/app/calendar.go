@@ -33,6 +33,7 @@ func (n *streams) attachCalendar(ctx context.Context) (err error) {
 		return err
 	}
 	n.offline.Calendar = n.calendar
+	n.register.Zone = n.calendar.ReplayZone
 	n.mount(n.calendar)
 	return nil
 }

@@ -2,9 +2,11 @@ package app
 
 import (
 	"context"
+	"time"
 
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
+	"shoal/internal/event/collections"
 	"shoal/internal/event/program"
 	"shoal/internal/event/talks"
 	"shoal/internal/sys/memo"
@@ -16,6 +18,7 @@ type guestTalks struct {
 	programs *program.Routes
 	store    *talks.Store
 	index    func() uint64
+	now      func() time.Time
 	recorded memo.Cache[replayVersion, *shape.RecordedTalk]
 }
 
@@ -28,6 +31,7 @@ func (n *features) newGuestTalks() guestTalks {
 		programs: n.programs,
 		store:    n.register.Talks,
 		index:    n.queue.Index,
+		now:      n.cluster.Now,
 		recorded: memo.New[replayVersion, *shape.RecordedTalk](cachedReplays),
 	}
 }
@@ -48,7 +52,17 @@ func (g guestTalks) Lineup(ctx context.Context, stream int64) (*shape.Lineup, er
 	if err != nil || current.Count == 0 {
 		return nil, err
 	}
-	return &shape.Lineup{Revision: current.Revision, Now: lineupTalk(current.Now), Next: lineupTalk(current.Next)}, nil
+	event, err := g.programs.Period(ctx, stream, g.now(), collections.EventGap)
+	if err != nil {
+		return nil, err
+	}
+	return &shape.Lineup{
+		Revision: current.Revision,
+		Start:    event.Start,
+		End:      event.End,
+		Now:      lineupTalk(current.Now),
+		Next:     lineupTalk(current.Next),
+	}, nil
 }
 
 func lineupTalk(t *talks.Talk) *shape.LineupTalk {

@@ -102,7 +102,7 @@ func (c *customization) apply(page []byte) []byte {
 	replace := func(part *regexp.Regexp, with string) { page = part.ReplaceAllLiteral(page, []byte(with)) }
 	if c.Name != "" {
 		replace(brandLink, c.homeLink())
-		replace(heroSection, `<section class="hero own">`+htmlLine(`<h1>%s</h1><p id="intro">%s</p>`, c.Name, c.Tagline)+"</section>")
+		replace(heroSection, c.banner())
 	}
 	if c.Icon != "" {
 		icons := htmlLine(`<link rel="icon" href="%s">`, c.Icon)
@@ -135,8 +135,27 @@ func (c *customization) homeLink() string {
 	if c.LogoWidth > 2*c.LogoHeight {
 		class += " wordmark" // a wide logo most likely contains the name
 	}
-	return htmlLine(`<a class="%s" href="/"><img class="logo %s" src="%s" width="%s" height="%s" alt=""><span>%s</span></a>`,
-		class, c.LogoBackground, c.Logo, fmt.Sprint(c.LogoWidth), fmt.Sprint(c.LogoHeight), c.Name)
+	return `<a class="` + class + `" href="/">` + c.logoImage() + htmlLine(`<span>%s</span></a>`, c.Name)
+}
+
+// logoImage returns the logo's element, or "" if there is no logo.
+func (c *customization) logoImage() string {
+	if c.Logo == "" {
+		return ""
+	}
+	return strings.TrimSpace(htmlLine(`<img class="logo %s" src="%s" width="%s" height="%s" alt="">`,
+		c.LogoBackground, c.Logo, fmt.Sprint(c.LogoWidth), fmt.Sprint(c.LogoHeight)))
+}
+
+// banner returns the top of the home page, where it replaces the header's name and logo. The page's
+// script adds the dates.
+func (c *customization) banner() string {
+	name := html.EscapeString(c.Name)
+	if c.FrontPage != "" {
+		name = `<a href="/">` + name + `</a>`
+	}
+	return fmt.Sprintf(`<section class="hero own">%s<div><h1>%s</h1><p id="dates"></p><p id="intro">%s</p></div></section>`,
+		c.logoImage(), name, html.EscapeString(c.Tagline))
 }
 
 // addPreview adds the instance's name to a page's title element, and appends the meta tags for link

@@ -76,6 +76,8 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 	h := &Handler{arrivals: make(arrivals, 1), pages: pages, log: log, files: files, mux: http.NewServeMux()}
 	for pattern, name := range map[string]string{
 		"/streams":    "home",
+		"/archive":    "archive",
+		"/poster":     "poster",
 		"/about":      "about",
 		"/search":     "search",
 		"/login":      "login",

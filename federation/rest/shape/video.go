@@ -42,6 +42,8 @@ type VideoBase struct {
 	SourceLost   bool `json:"sourceLost,omitempty" doc:"Shoal extension: set with onBreak if nobody has announced a break."`
 	OnBreak      bool `json:"onBreak,omitempty" doc:"Shoal extension: the stream is interrupted, and allows breaks."`
 
+	EndedAt *time.Time `json:"endedAt,omitempty" doc:"Shoal extension: the end of a waiting permanent stream's last broadcast, unless it has a new start time."`
+
 	Talk *RecordedTalk `json:"talk,omitempty" doc:"Shoal extension: set for the replay of a talk."`
 }
 

@@ -250,6 +250,8 @@ type Room struct {
 // Lineup has a room's current and next talk.
 type Lineup struct {
 	Revision int64       `json:"revision" doc:"Changes when the program is edited."`
+	Start    time.Time   `json:"start" doc:"The planned start of the current, next or last event. A pause of over 48 hours separates events."`
+	End      time.Time   `json:"end"`
 	Now      *LineupTalk `json:"now,omitempty" doc:"Absent between talks and while the stream is off the air."`
 	Next     *LineupTalk `json:"next,omitempty"`
 }

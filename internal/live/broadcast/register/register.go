@@ -59,6 +59,8 @@ type Options struct {
 	Presenter func(ctx context.Context, password string) (name, key string, err error)
 	// Shows gives scheduled shows their own replays.
 	Shows Shows
+	// Zone returns the time zone for the titles of a stream's replays, or nil for UTC.
+	Zone func(context.Context, media.LiveID) (*time.Location, error)
 	// Talks gives the talks of a program their own replays.
 	Talks *talks.Store
 	// LengthFrom, which must be set with Talks, returns the length of a session's local recording from
@@ -272,17 +274,6 @@ func (r *Register) savesReplay(ctx context.Context, id media.LiveID, session str
 	}
 	settings, err := r.catalog.Settings(ctx)
 	return v.Live.SaveReplay && settings.Replays.Allowed, err
-}
-
-// ReplayName returns the name of a session's talk or show, or "" for the default name.
-func (r *Register) ReplayName(ctx context.Context, session string) string {
-	if talk, _ := r.talk(ctx, session); talk != nil { // a default name is better than no replay
-		return talk.Title
-	}
-	if r.Shows == nil {
-		return ""
-	}
-	return r.Shows.ReplayName(ctx, session)
 }
 
 // KeepsRecording implements broadcast.Register.

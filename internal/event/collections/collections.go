@@ -1,0 +1,116 @@
+// Package collections groups a site's listed videos by event and by series, for its archive.
+//
+// Collections are derived and never stored, so a video that is restricted or deleted no longer
+// affects any name, date or count.
+package collections
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/internal/catalog"
+)
+
+// EventGap is the longest time between two talks of one event.
+const EventGap = 48 * time.Hour
+
+// The kinds of collections.
+const (
+	Event  = "event"  // a channel's talks on consecutive days
+	Series = "series" // the replays of a permanent stream, if there are several
+	Other  = "other"  // all remaining videos
+)
+
+// Collection is a group of at least one video.
+type Collection struct {
+	ID          string
+	Kind        string
+	Name        string // of an event's channel or a series' stream
+	First, Last time.Time
+	Videos      []string // UUIDs: an event's from the oldest, and others from the newest
+}
+
+// Filter selects the videos to group.
+type Filter struct {
+	LoggedIn      bool
+	Channel       string // a handle, or "" for all
+	MutedAccounts []string
+}
+
+// entry is a video with the details that determine its collection.
+type entry struct {
+	uuid          string
+	privacy       catalog.Privacy
+	date          time.Time
+	isTalk        bool
+	account       string
+	channel       string
+	channelName   string
+	stream        string // UUID of the stream that recorded it, or ""
+	streamName    string
+	streamPrivacy catalog.Privacy
+}
+
+func (f Filter) lists(p catalog.Privacy) bool {
+	return p == catalog.Public || p == catalog.Internal && f.LoggedIn
+}
+
+func (f Filter) includes(e *entry) bool {
+	inChannel := f.Channel == "" || strings.EqualFold(f.Channel, e.channel)
+	return inChannel && f.lists(e.privacy) && !slices.Contains(f.MutedAccounts, e.account)
+}
+
+// group returns the collections, the most recent first. The entries must be in order of their dates.
+func group(entries []entry, f Filter) []*Collection {
+	episodes := map[string]int{} // by stream
+	for _, e := range entries {
+		if f.includes(&e) && !e.isTalk && f.lists(e.streamPrivacy) {
+			episodes[e.stream]++
+		}
+	}
+	var all []*Collection
+	type key struct{ kind, source string }
+	latest := map[key]*Collection{}
+	for _, e := range entries {
+		if !f.includes(&e) {
+			continue
+		}
+		k := key{kind: Other}
+		if e.isTalk {
+			k = key{kind: Event, source: e.channel}
+		} else if episodes[e.stream] > 1 {
+			k = key{kind: Series, source: e.stream}
+		}
+		c := latest[k]
+		if c == nil || e.isTalk && e.date.Sub(c.Last) > EventGap {
+			c = newCollection(k.kind, &e)
+			latest[k] = c
+			all = append(all, c)
+		}
+		c.Last = e.date
+		c.Videos = append(c.Videos, e.uuid)
+	}
+	for _, c := range all {
+		if c.Kind != Event {
+			slices.Reverse(c.Videos)
+		}
+	}
+	slices.SortFunc(all, func(a, b *Collection) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.ID, b.ID)) })
+	return all
+}
+
+func newCollection(kind string, first *entry) *Collection {
+	c := &Collection{ID: kind, Kind: kind, First: first.date}
+	switch kind {
+	case Event:
+		c.ID = fmt.Sprintf("%s-%s", first.channel, first.date.Format(time.DateOnly))
+		c.Name = first.channelName
+	case Series:
+		c.ID = first.stream
+		c.Name = first.streamName
+	}
+	return c
+}

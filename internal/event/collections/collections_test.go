@@ -1,0 +1,51 @@
+package collections
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/internal/catalog"
+)
+
+func TestGroup(t *testing.T) {
+	may := func(day int) time.Time { return time.Date(2030, time.May, day, 10, 0, 0, 0, time.UTC) }
+	talk := func(uuid string, day int, privacy catalog.Privacy) entry {
+		return entry{uuid: uuid, date: may(day), privacy: privacy, isTalk: true, account: "ada", channel: "conf", channelName: "Conf"}
+	}
+	replay := func(uuid string, day int, stream string, privacy catalog.Privacy) entry {
+		return entry{uuid: uuid, date: may(day), privacy: catalog.Public, stream: stream, streamName: stream, streamPrivacy: privacy}
+	}
+	entries := []entry{
+		talk("staff", 1, catalog.Internal),
+		talk("opening", 2, catalog.Public),
+		replay("week1", 2, "Service", catalog.Public),
+		talk("closing", 3, catalog.Public),
+		replay("single", 4, "Concert", catalog.Public),
+		replay("excerpt1", 5, "Secret", catalog.Unlisted),
+		replay("excerpt2", 6, "Secret", catalog.Unlisted),
+		replay("week2", 9, "Service", catalog.Public),
+		talk("reunion", 20, catalog.Public),
+	}
+	const replays = "Service 2-9 [week2 week1]; other 4-6 [excerpt2 excerpt1 single]"
+	for name, tt := range map[string]struct {
+		filter Filter
+		want   string
+	}{
+		"guest": {want: "conf-2030-05-20 20-20 [reunion]; " + replays + "; conf-2030-05-02 2-3 [opening closing]"},
+		"muted": {filter: Filter{MutedAccounts: []string{"ada"}}, want: replays},
+		"user in a channel": {
+			filter: Filter{LoggedIn: true, Channel: "conf"},
+			want:   "conf-2030-05-20 20-20 [reunion]; conf-2030-05-01 1-3 [staff opening closing]",
+		},
+	} {
+		var lines []string
+		for _, c := range group(entries, tt.filter) {
+			lines = append(lines, fmt.Sprintf("%s %d-%d %v", c.ID, c.First.Day(), c.Last.Day(), c.Videos))
+		}
+		if got := strings.Join(lines, "; "); got != tt.want {
+			t.Errorf("%s:\ngot  %s\nwant %s", name, got, tt.want)
+		}
+	}
+}

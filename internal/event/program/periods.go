@@ -1,0 +1,48 @@
+package program
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"shoal/internal/event/talks"
+	"shoal/internal/sys/recurrence"
+)
+
+// Period divides a stream's program at pauses longer than gap. It returns the first part that ends
+// after the given time, or else the last one. Without a program, the result is zero.
+func (r *Routes) Period(ctx context.Context, stream int64, after time.Time, gap time.Duration) (recurrence.Period, error) {
+	p, err := r.load(ctx, stream)
+	if err != nil {
+		return recurrence.Period{}, err
+	}
+	var part recurrence.Period
+	for i, talk := range p.Talks {
+		if i == 0 || talk.Start.Sub(part.End) > gap {
+			if part.End.After(after) {
+				break
+			}
+			part.Start = talk.Start
+		}
+		if talk.End.After(part.End) {
+			part.End = talk.End
+		}
+	}
+	return part, nil
+}
+
+// FinishedUntil returns the planned end of a stream's program if the crew has started its last talk,
+// and otherwise the zero time.
+func (r *Routes) FinishedUntil(ctx context.Context, stream int64) (time.Time, error) {
+	p, err := r.load(ctx, stream)
+	if err != nil || len(p.Talks) == 0 || p.hasTalkLeft() {
+		return time.Time{}, err
+	}
+	return p.Talks[len(p.Talks)-1].End, nil
+}
+
+func (s *snapshot) hasTalkLeft() bool {
+	return s.Next != nil && slices.ContainsFunc(s.Talks, func(t talks.Talk) bool {
+		return !t.Start.Before(s.Next.Start) && !slices.Contains(s.breaks, t.ID)
+	})
+}

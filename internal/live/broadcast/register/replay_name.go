@@ -1,0 +1,50 @@
+package register
+
+import (
+	"context"
+	"strings"
+	"unicode"
+	"unicode/utf16"
+)
+
+// maxNameLength is the catalog's limit for a video's name, in UTF-16 code units.
+const maxNameLength = 120
+
+// ReplayName returns the name of a session's talk or show, or else its stream's name with the local
+// time. It returns "" for the catalog's default, also after an error: any name is better than no replay.
+func (r *Register) ReplayName(ctx context.Context, session string) string {
+	if talk, _ := r.talk(ctx, session); talk != nil && talk.Title != "" {
+		return talk.Title
+	}
+	if r.Shows != nil {
+		if name := r.Shows.ReplayName(ctx, session); name != "" {
+			return name
+		}
+	}
+	return r.localName(ctx, session)
+}
+
+// localName dates a permanent stream's replay. A Raft command cannot do that in local time, because
+// nodes may have different time zone databases.
+func (r *Register) localName(ctx context.Context, session string) string {
+	if r.Zone == nil {
+		return ""
+	}
+	s, err := r.catalog.Session(ctx, session)
+	if err != nil {
+		return ""
+	}
+	stream, err := r.catalog.Video(ctx, s.Video)
+	if err != nil || stream.Live == nil || !stream.Live.Permanent {
+		return ""
+	}
+	zone, err := r.Zone(ctx, stream.LiveID())
+	if err != nil || zone == nil {
+		return ""
+	}
+	date := s.Start.In(zone).Format(" - 2006-01-02 15:04")
+	units := utf16.Encode([]rune(stream.Name))
+	units = units[:min(len(units), maxNameLength-len(date))]
+	name := string(utf16.Decode(units))
+	return strings.TrimSuffix(name, string(unicode.ReplacementChar)) + date // half of a surrogate pair
+}
