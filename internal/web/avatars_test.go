@@ -80,8 +80,9 @@ func TestAvatars(t *testing.T) {
 
 	p.Goto(s.URL + "/admin/instance")
 	for _, kind := range []string{"avatar", "banner"} {
-		imageForm := "#pictures form:has(#instance-" + kind + ")"
+		imageForm := "#" + kind + " form"
 		p.Wait(waitTimeout, `document.querySelector('#instance-`+kind+`')`)
+		p.Reveal(imageForm)
 		chooseImage(p, "#instance-"+kind, "purple")
 		p.Wait(waitTimeout, formResult(imageForm, "Preview. The image has not been uploaded yet."))
 		submit(p, imageForm)

@@ -40,6 +40,7 @@ func TestGuestPages(t *testing.T) {
 	e.checkHome()
 	e.checkRememberedLanguage()
 	e.checkAllRooms()
+	e.checkPoster()
 	e.checkLostSource()
 	e.checkAfterwards()
 }
@@ -96,6 +97,9 @@ func (e *guestEvent) checkHome() {
 		textsAre("#live .talk-now strong", "Opening keynote|What <video> can do|A history of tide tables"))
 	e.guest.Do(`document.querySelector('#timetable').scrollIntoView()`)
 	e.await(`document.querySelectorAll('.timetable-talk').length === 8`, `document.querySelectorAll('.timetable-talk[aria-current] a').length === 3`)
+	e.await(textsAre(".timetable > :first-child .timetable-rooms a", guestRoomOrder), contains(".timetable-facts", "1 hr"), contains("#dates", "20"))
+	e.guest.Do(`const start = Date.now() - 3 * 3600_000; Date.now = () => start`)
+	e.await(`document.querySelector('.timetable-now')`)
 	e.guest.Do(`scrollTo(0, 0)`)
 	e.audit("home")
 }
@@ -138,6 +142,19 @@ func (e *guestEvent) checkAllRooms() {
 	crew.guest.Goto("about:blank")
 }
 
+// checkPoster prints the event's poster as its owner, whose lists include an internal room.
+func (e *guestEvent) checkPoster() {
+	staff := e.root.newStream("Staff meeting", object{"permanentLive": true, "privacy": 4})
+	talk := object{"title": "Budget", "start": time.Now(), "end": time.Now().Add(time.Hour)}
+	e.root.put(roomRoute(staff, "talks"), object{"talks": []object{talk}})
+	owner := *e
+	owner.guest = e.openAs(e.root, guestPhone)
+	owner.guest.Goto(e.URL + "/poster")
+	owner.await(textsAre("#poster-name, #poster-rooms", "Harbour Conf|Main hall · Workshop · Library"), contains("#poster-time", "20"))
+	owner.audit("poster")
+	owner.guest.Goto("about:blank")
+}
+
 func (e *guestEvent) checkLostSource() {
 	e.guest.Goto(e.URL + "/w/" + e.rooms[2].uuid)
 	e.await(textsAre("#badge", "Interrupted"), status("Stream interrupted"))
@@ -172,4 +189,10 @@ func (e *guestEvent) checkAfterwards() {
 	e.guest.Goto(browser.Eval[string](e.guest, keynote+".href"))
 	e.await(textsAre("#name, #speakers, #room-name, #description", "Opening keynote|Speaker A|Main hall|What we learned in a year on the water."))
 	e.audit("replay")
+
+	e.guest.Goto(e.URL + "/archive")
+	e.await(contains(".shelf.event", "Opening keynote"))
+	e.audit("archive")
+	e.guest.Goto(browser.Eval[string](e.guest, `document.querySelector('.shelf.event header a').href`))
+	e.await(contains("#videos", "Opening keynote"), "!"+contains("#videos", "Incident review"))
 }

@@ -220,7 +220,9 @@ func TestAdministration(t *testing.T) {
 	t.Run("instance", func(t *testing.T) {
 		p.Goto(s.URL + "/admin/instance")
 		p.Wait(waitTimeout, `document.querySelector('#instance-terms').value === 'Be kind.'`)
-		p.Do(fill("#instance-form", map[string]string{"name": "Pier TV", "terms": "Be kinder."}))
+		save("#about-form", map[string]string{"terms": "Be kinder."})
+		p.Wait(waitTimeout, `document.querySelector('#instance-name').value`)
+		p.Do(fill("#instance-form", map[string]string{"name": "Pier TV"}))
 		submit(p, "#instance-form")
 		p.Wait(waitTimeout, formResult("#instance-form", "Saved."))
 		s.root.get("/shoal/settings").expect(object{"name": "Pier TV", "terms": "Be kinder.", "live.maxUser": 2})

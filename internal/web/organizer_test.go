@@ -20,7 +20,7 @@ func TestOrganizerPages(t *testing.T) {
 	const fits = ` && document.documentElement.scrollWidth <= innerWidth`
 
 	p.Goto(n.URL + "/admin/instance")
-	p.Wait(waitTimeout, `!document.querySelector('#appearance-form').hidden && !document.querySelector('#instance-form').hidden`)
+	p.Wait(waitTimeout, `!document.querySelector('#front-form').hidden && document.querySelector('.swatches [aria-pressed]') && !document.querySelector('#instance-form').hidden`)
 	p.Do(fill("#instance-form", map[string]string{"name": "The Hall"}))
 	submit(p, "#instance-form")
 	p.Wait(waitTimeout, formResult("#instance-form", "Saved."))
@@ -29,9 +29,17 @@ func TestOrganizerPages(t *testing.T) {
 		document.querySelector('#logo-file').files = files.files`)
 	submit(p, "#logo-form")
 	p.Wait(waitTimeout, formResult("#logo-form", "Saved."))
-	p.Do(fill("#appearance-form", map[string]string{"color": "#800040", "front": "w:" + liveUUID}))
-	submit(p, "#appearance-form")
-	p.Wait(waitTimeout, formResult("#appearance-form", "Saved."))
+	p.Click(".swatches [aria-label=Blue]")
+	p.Wait(waitTimeout, `document.querySelector('#brand-color').value === '#1d4fb8'`)
+	p.Do(fill("#color-form", map[string]string{"color": "#800040"}))
+	submit(p, "#color-form")
+	p.Wait(waitTimeout, formResult("#color-form", "Saved."))
+	auditPage(t, p, "branding")
+	p.Do(fill("#front-form", map[string]string{"front": "w:" + liveUUID}))
+	submit(p, "#front-form")
+	p.Wait(waitTimeout, formResult("#front-form", "Saved."))
+	p.Goto(n.URL + "/poster")
+	p.Wait(waitTimeout, `document.querySelector('#poster-url').textContent.endsWith('/streams') && document.querySelector('#poster-brand .logo')`)
 	p.Goto(n.URL + "/")
 	p.Wait(waitTimeout, `location.pathname === '/w/`+liveUUID+`' && document.title.endsWith(' · The Hall') && document.querySelector('.brand .logo.light').naturalWidth > 0 &&
 		document.querySelector('.brand').textContent === 'The Hall' && !document.querySelector('.brand').hasAttribute('aria-label') &&

@@ -6,6 +6,7 @@ import { privacyWords } from "./choices.ts";
 import { el, refill } from "./dom.ts";
 import { count, language, say, time } from "./i18n.ts";
 import type { Kept } from "./keyed.ts";
+import { hasEnded } from "./rooms/state.ts";
 
 /** @param href where the row leads */
 export function row({ uuid }: Video, href: string, ...more: (Node | undefined)[]): Kept<Video> {
@@ -15,7 +16,9 @@ export function row({ uuid }: Video, href: string, ...more: (Node | undefined)[]
   return {
     node: el("li", { class: "row", "data-uuid": uuid }, seen, el("div", { class: "row-text" }, link, facts), el("div", { class: "actions" }, ...more.filter((n) => n !== undefined))),
     update: (video) => {
-      const { state, duration, poster, mediaMissing = false } = cardOf(video);
+      const card = cardOf(video);
+      const { duration, poster, mediaMissing = false } = card;
+      const state = hasEnded(card) ? "ended" : card.state;
       const views = video.isLive || video.views === 0 ? undefined : video.views;
       if (link.textContent !== video.name) link.textContent = video.name;
       refill(seen, poster, () => [picture({ uuid, poster })]);

@@ -36,7 +36,7 @@ export interface Live {
   /** The room's place among the others. Only in lists. */
   order?: number;
   /** Set if the stream has a program. Only in lists. */
-  lineup?: { revision: number; now?: TalkSummary; next?: TalkSummary };
+  lineup?: { revision: number; start: string; end: string; now?: TalkSummary; next?: TalkSummary };
   /** Set for the replay of a talk. */
   talk?: RecordedTalk;
   /** The owner's message to viewers during a break. */

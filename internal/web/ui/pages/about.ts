@@ -37,5 +37,6 @@ if (about) {
   if (avatar) find("#instance-face").replaceChildren(face({ name, avatar }));
   if (wide) find("#instance-banner").replaceChildren(banner(wide));
   fill("instance", [shortDescription, description]);
+  if (avatar || wide) find("#instance").hidden = false;
   fill("terms", [terms]);
 }

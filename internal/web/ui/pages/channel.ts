@@ -6,6 +6,8 @@ import { getPlaylistsOf } from "../api/playlists.ts";
 import { cardOf, getChannelsOf, getOwner, getVideosOf, type List, type Owner, type Video } from "../api/videos.ts";
 import { cards, type Shown } from "../card.ts";
 import { el, find } from "../dom.ts";
+import { type Collection, collectionPath, describeCollection, getCollections } from "../event/collections.ts";
+import { summarizeEvent } from "../event/summary.ts";
 import { banner, face } from "../face.ts";
 import { showFailure } from "../failure.ts";
 import { count, number, say } from "../i18n.ts";
@@ -21,6 +23,7 @@ const every = 15_000; // ms
 
 startPage();
 const kind = part(1) === "a" ? "a" : "c";
+find("#main").classList.toggle("one-channel", kind === "c");
 const name = part(2);
 /** "@host" of another instance's, as its name has it here. */
 const host = name.includes("@") ? name.slice(name.indexOf("@")) : "";
@@ -31,6 +34,8 @@ let shown: Shown[] = [];
 const showVideos = cards(find("#videos"));
 const showUpcoming = cards(find("#upcoming-cards"));
 let upcoming: Live[] = [];
+let streams: Live[] = [];
+let collections: Collection[] = [];
 
 async function look(): Promise<void> {
   try {
@@ -38,6 +43,7 @@ async function look(): Promise<void> {
     if (page === 1) {
       const waiting = await getUpcoming(kind === "c" ? { channel: name } : { account: name }).catch(() => upcoming);
       upcoming = groupByState(waiting).upcoming;
+      if (kind === "c") streams = [...waiting, ...lives.filter((l) => l.channel?.name === name)];
     }
     if (!owner) await showOwner(who);
     owner = who;
@@ -68,12 +74,32 @@ async function showOwner(who: Owner): Promise<void> {
   count(followers, "channel.followers", who.followersCount ?? 0);
   showSubscribe(find("#subscribe-place"), who.displayName, kind === "c" ? [name] : []);
   void showPlaylists().catch(() => undefined); // the page is as good without them
+  if (kind === "c" && !host) void loadCollections().catch(console.warn);
   if (kind !== "a") return;
   if (!host) say(above, "channel.account");
   const channels = await getChannelsOf(name).catch((): List<Owner> => ({ total: 0, data: [] }));
   find("#owner-channels").replaceChildren(...channels.data.map((c) => el("li", {}, el("a", { class: "button slim", href: `/c/${encodeURIComponent(c.name + host)}` }, face({ ...c, avatar: pathOf(c.avatars) }), c.displayName))));
   find("#owner-channels").hidden = channels.data.length === 0;
   showSubscribe(find("#subscribe-place"), who.displayName, channels.data.map((c) => c.name + host));
+}
+
+async function loadCollections(): Promise<void> {
+  const { data } = await getCollections({ channel: name, videoCount: 0 });
+  collections = data.length > 1 ? data.filter((collection) => collection.kind !== "other") : [];
+  showCollections();
+}
+
+function showCollections(): void {
+  const links = collections.map((collection) => {
+    const title = `${describeCollection(collection).title} (${number(collection.total)})`;
+    return el("li", {}, el("a", { class: "button slim", href: collectionPath(collection) }, title));
+  });
+  find("#owner-collections").replaceChildren(...links);
+  find("#owner-collections").hidden = links.length === 0;
+}
+
+function showDates(): void {
+  find("#dates").textContent = summarizeEvent(streams).dates;
 }
 
 async function showPlaylists(): Promise<void> {
@@ -88,6 +114,7 @@ function show(list: List<Video>, lives: Live[]): void {
   shown = [...all.filter(isOnAir).sort(byRoom), ...all.filter((v) => !isOnAir(v))];
   showVideos(shown);
   showUpcoming(upcoming);
+  showDates();
   find("#upcoming").hidden = upcoming.length === 0;
   find("#videos-none").hidden = shown.length > 0;
   find("#videos-heading").parentElement!.hidden = shown.length === 0 && upcoming.length > 0;
@@ -95,6 +122,8 @@ function show(list: List<Video>, lives: Live[]): void {
 }
 
 document.addEventListener("shoal:language", () => {
+  showDates();
+  showCollections();
   showVideos(shown);
   showUpcoming(upcoming);
 });

@@ -2,11 +2,13 @@
 import { getUpcoming } from "../api/events.ts";
 import { getLives, getNode, type Live, type NodeInfo } from "../api/lives.ts";
 import { knownSession } from "../api/session.ts";
-import { cardOf, getVideos, type Video } from "../api/videos.ts";
+import { cardOf, getVideos, type List, type Video } from "../api/videos.ts";
 import { cards } from "../card.ts";
 import { find, refill } from "../dom.ts";
+import { type Collection, getCollections, shelfSize, shelves } from "../event/collections.ts";
+import { mergeStreams, summarizeEvent } from "../event/summary.ts";
 import { face } from "../face.ts";
-import { hush, say } from "../i18n.ts";
+import { say } from "../i18n.ts";
 import { byRoom, groupByState } from "../rooms/state.ts";
 import { school } from "../school.ts";
 import { Timetable } from "../talks/timetable.ts";
@@ -15,7 +17,6 @@ import { startPage, whileSeen } from "./common.ts";
 
 const every = 3000; // ms between two looks
 const latest = 12; // replays
-const maxPageSize = 100;
 const replaysEvery = 10; // looks: they change seldom
 
 const ownHero = document.querySelector(".hero.own");
@@ -31,17 +32,15 @@ const moreReplays = find("#more-replays");
 const loading = find("#loading");
 const offline = find("#offline");
 
-const [showNow, showReplays, showLater, showElsewhere] = [cards(find("#live-cards")), cards(find("#replay-cards")), cards(find("#later-cards")), cards(find("#elsewhere-cards"))] as const;
+const [showNow, showReplays, showLater, showElsewhere] = [cards(find("#live-cards")), shelves(find("#replay-cards"), "h3"), cards(find("#later-cards")), cards(find("#elsewhere-cards"))] as const;
 
 const showUpcoming = cards(find("#upcoming-cards"));
 
 let waiting: Live[] = [];
 let node: NodeInfo | undefined;
 let lives: Live[] | undefined;
-let replays: Video[] = [];
+let archive: List<Collection> = { total: 0, data: [] };
 let elsewhere: Video[] = [];
-let wantedReplays = latest;
-let totalReplays = 0;
 let tour: Promise<void> | undefined;
 let looks = 0;
 let on = "";
@@ -50,7 +49,9 @@ function show(): void {
   if (!lives) return;
   loading.hidden = true;
   showNode();
-  const streams = [...new Map([...waiting, ...lives].map((l) => [l.uuid, l])).values()];
+  const streams = mergeStreams(waiting, lives);
+  const replays = archive.data.flatMap(({ videos }) => videos);
+  if (ownHero) find("#dates").textContent = summarizeEvent(streams).dates;
   const { onAir, upcoming, ended } = groupByState(streams);
   const rooms = streams.filter((l) => l.lineup).sort(byRoom);
   const hasTalks = replays.some((v) => v.talk);
@@ -61,18 +62,18 @@ function show(): void {
   laterSection.hidden = ended.length === 0;
   noneSection.hidden = onAir.length > 0 || (upcoming.length + replays.length > 0 && node?.setUp !== false);
   replaySection.hidden = replays.length === 0;
-  moreReplays.hidden = totalReplays <= replays.length;
+  moreReplays.hidden = archive.total <= 1 && (archive.data[0]?.total ?? 0) <= replays.length;
   elsewhereSection.hidden = elsewhere.length === 0;
-  say(find("#replays-heading"), hasTalks ? "home.talks" : "home.replays");
+  say(find("#replays-heading"), replays.every((v) => v.talk) ? "home.talks" : "home.replays");
   find("#upcoming-cards").classList.toggle("small", onAir.length > 0 || hasTalks);
   placeReplays(hasTalks && onAir.length === 0 && !upcoming.some((l) => l.scheduledAt));
   showNone(ended.length > 0);
   showNow(onAir);
   showUpcoming(upcoming);
-  showReplays(replays.map(cardOf));
+  showReplays(archive.data);
   showLater(ended);
   showElsewhere(elsewhere.map(cardOf));
-  timetable.show(rooms, `${totalReplays} ${replays[0]?.uuid}`);
+  timetable.show(rooms, archive.data.map(({ total, last }) => `${total} ${last}`).join());
 }
 
 /** After an event its talks lead the page, even if a spare room was never used. */
@@ -87,14 +88,12 @@ function showNode(): void {
   if (demo) tour ??= import("../tour/tour.ts").then((m) => m.showTour(find("#tour"), demo, !!knownSession()));
   if (node && ownHero) {
     // The node has written the name and the tagline into the page.
-    if (node.avatar && !ownHero.querySelector(".face")) ownHero.prepend(face({ name: node.name, avatar: node.avatar }));
+    if (node.avatar && !ownHero.querySelector(".face, .logo")) ownHero.prepend(face({ name: node.name, avatar: node.avatar }));
     return;
   }
-  if (!node?.short) return;
-  const { name, avatar = "" } = node;
-  refill(find("#node-name"), [name, avatar], () => [...(avatar ? [face({ name, avatar })] : []), document.createTextNode(name)]);
-  hush(find("#intro"));
-  find("#intro").textContent = node.short;
+  if (!node?.avatar) return;
+  const { name, avatar } = node;
+  refill(find("#node-name"), [name, avatar], () => [face({ name, avatar }), document.createTextNode(name)]);
 }
 
 /** Nothing is live: what to do. */
@@ -145,23 +144,8 @@ async function lookReplays(): Promise<void> {
 }
 
 async function loadReplays(): Promise<void> {
-  const loaded: Video[] = [];
-  for (let start = 0; start < wantedReplays; start += maxPageSize) {
-    const count = Math.min(maxPageSize, wantedReplays - start);
-    const page = await getVideos({ start, count, isLive: false, isLocal: true, sort: "-publishedAt" });
-    loaded.push(...page.data);
-    totalReplays = page.total;
-  }
-  replays = loaded;
+  archive = await getCollections({ count: latest / shelfSize, videoCount: latest });
 }
-
-moreReplays.addEventListener("click", async () => {
-  const shown = replays.length;
-  wantedReplays = shown + 2 * latest;
-  await lookReplays();
-  show();
-  replaySection.querySelectorAll("a")[shown]?.focus();
-});
 
 startPage();
 if (!ownHero) find(".hero").append(school("shoal"));

@@ -1,6 +1,10 @@
-// A printable page with a video's QR code (/poster/UUID). ?access includes the password.
-import { privacy } from "../api/lives.ts";
+// A printable page with the QR code of the whole event (/poster) or of one video (/poster/UUID).
+// ?access includes the video's password.
+import { watchUrl } from "../address.ts";
+import { getUpcoming } from "../api/events.ts";
+import { getLives, getNode, privacy } from "../api/lives.ts";
 import { find } from "../dom.ts";
+import { mergeStreams, summarizeEvent } from "../event/summary.ts";
 import { showFailure } from "../failure.ts";
 import { dateLocale, label, say } from "../i18n.ts";
 import { channelName, getChannels } from "../languages/channels.ts";
@@ -13,33 +17,69 @@ import { nameTab, part, startMyPage } from "./common.ts";
 await startMyPage();
 find("#content").hidden = true;
 
-async function show(): Promise<void> {
-  const { live, origin, path, access } = await loadShareable(part(2));
-  const fragment = new URLSearchParams(location.search).has("access") ? access : "";
+/** Longer lists of rooms would not fit on the sheet. */
+const maxRoomsLength = 180;
+const brand = document.querySelector(".brand.own");
+
+function showHeading(name: string, time: string, subtitle: string): void {
+  nameTab(name);
+  find("#poster-name").textContent = name;
+  find("#poster-name").classList.toggle("long", name.length > 50);
+  find("#poster-time").textContent = time;
+  find("#poster-channel").textContent = subtitle;
+  find("#poster-channel").classList.toggle("long", subtitle.length > 80);
+}
+
+/** Without an origin, other devices cannot reach the site. */
+function showCode(origin: string | undefined, path: string, fragment = ""): void {
   const url = (origin ?? location.origin) + path;
-  nameTab(live.name);
-  find("#poster-name").textContent = live.name;
-  find("#poster-name").classList.toggle("long", live.name.length > 50);
-  find("#poster-time").textContent = live.scheduledAt
-    ? new Date(live.scheduledAt).toLocaleString(dateLocale(), { dateStyle: "full", timeStyle: "short" })
-    : "";
   find("#poster-code").replaceChildren(qrCode(url + fragment));
   find("#poster-url").textContent = url;
-  find("#poster-long").hidden = !path.startsWith("/w/") || origin === undefined;
   find("#poster-local").hidden = origin !== undefined;
   for (const id of ["#print", "#wifi", ".poster-sheet"]) find(id).hidden = origin === undefined;
-  find("#poster-access").hidden = fragment === "";
-  say(find("#poster-scan"), live.privacy === privacy.protected && !fragment ? "poster.scan.password" : "poster.scan");
-  const own = document.querySelector(".brand.own");
-  find("#poster-brand").replaceChildren(...(own?.cloneNode(true).childNodes ?? []));
-  find("#poster-brand").classList.toggle("wordmark", own?.classList.contains("wordmark") === true);
+}
+
+async function showEvent(): Promise<void> {
+  const [site, waiting, running] = await Promise.all([getNode(), getUpcoming(), getLives()]);
+  const { dates, rooms } = summarizeEvent(mergeStreams(waiting, running));
+  showHeading(site.name, dates, site.short ?? "");
+  const address = watchUrl(new URL(location.href), "", site);
+  const hasOtherFrontPage = !find('.bottom [href="/streams"]').hidden;
+  showCode(address && new URL(address).origin, hasOtherFrontPage ? "/streams" : "");
+  say(find("#poster-scan"), rooms.some((room) => room.lineup) ? "poster.scan.program" : "poster.scan");
+  const logo = brand?.querySelector(".logo");
+  if (logo) find("#poster-brand").replaceChildren(logo.cloneNode());
+  const names = rooms.map(({ name }) => name).join(" · ");
+  find("#poster-rooms").textContent = names.length <= maxRoomsLength ? names : "";
+  find("#poster-empty").hidden = rooms.length > 0;
+  find(".poster-sheet").classList.add("whole-event");
+}
+
+async function showVideo(ref: string): Promise<void> {
+  const { live, origin, path, access } = await loadShareable(ref);
+  const fragment = new URLSearchParams(location.search).has("access") ? access : "";
+  const time = live.scheduledAt
+    ? new Date(live.scheduledAt).toLocaleString(dateLocale(), { dateStyle: "full", timeStyle: "short" })
+    : "";
   // Setup names the first channel after the site.
   const channel = live.channel?.displayName ?? "";
-  find("#poster-channel").textContent = channel === own?.textContent?.trim() ? "" : channel;
+  showHeading(live.name, time, channel === brand?.textContent?.trim() ? "" : channel);
+  showCode(origin, path, fragment);
+  find("#poster-event").hidden = live.privacy !== privacy.public || !live.isLive;
+  find("#poster-long").hidden = !path.startsWith("/w/") || origin === undefined;
+  find("#poster-access").hidden = fragment === "";
+  say(find("#poster-scan"), live.privacy === privacy.protected && !fragment ? "poster.scan.password" : "poster.scan");
+  find("#poster-brand").replaceChildren(...(brand?.cloneNode(true).childNodes ?? []));
+  find("#poster-brand").classList.toggle("wordmark", brand?.classList.contains("wordmark") === true);
   const names = live.languages ? (await getChannels(live.uuid)).channels.map((c) => channelName(c)) : [];
   find("#poster-languages").hidden = names.length === 0;
   find(".poster-sheet").classList.toggle("with-languages", names.length > 0);
   say(find("#poster-languages"), "languages.poster", { names: names.join(" · ") });
+}
+
+async function show(): Promise<void> {
+  const ref = part(2);
+  await (ref ? showVideo(ref) : showEvent());
   showWifi();
   find("#content").hidden = false;
 }

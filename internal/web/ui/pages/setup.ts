@@ -1,6 +1,7 @@
 // The first set-up: what the admin is asked once.
 import { getNode } from "../api/lives.ts";
 import { getNetworkSettings } from "../api/network.ts";
+import { scheduleBrandingOffer } from "../brand/offer.ts";
 import { find } from "../dom.ts";
 import { addReveal, field, onSubmit } from "../form.ts";
 import { applyNetwork } from "../network/apply.ts";
@@ -55,6 +56,7 @@ onSubmit(form, {
       replays: true,
       events: purpose?.()?.id === "event",
     });
+    scheduleBrandingOffer();
     const { protocols = [], next = "/studio" } = purpose?.() ?? {};
     // The setup is complete by now, and the studio offers a protocol that is still off.
     await openProtocols(protocols).catch(console.error);
