@@ -24,7 +24,7 @@ export function collectionPath({ id }: Collection): string {
 export function describeCollection(collection: Collection): { title: string; facts: string } {
   const { kind, name, first, last, total, videos } = collection;
   const size = t(plural(kind === "event" ? "archive.talks" : "archive.videos", total), { n: number(total) });
-  if (kind === "other") return { title: t("archive.other"), facts: size };
+  if (kind === "other") return { title: t("archive.remaining"), facts: size };
   const dates = dateRange(first, last);
   const title = kind === "event" ? videos[0]?.channel.displayName : name;
   if (!title || (kind === "event" && title === siteName())) return { title: dates, facts: size };

@@ -68,12 +68,22 @@ export class DayGrid {
     const place = locate(this.lines, now);
     if (!place) {
       this.nowLine.remove();
+      this.hideCoveredTimes();
       return;
     }
     this.clock.textContent = new Date(now).toLocaleTimeString(dateLocale(), { timeStyle: "short" });
     this.nowLine.style.setProperty("--row", String(place.row + 1));
     this.nowLine.style.setProperty("--elapsed", `${100 * place.fraction}%`);
     this.list.insertBefore(this.nowLine, this.items.find(({ start }) => start > now)?.node ?? null);
+    this.hideCoveredTimes();
+  }
+
+  private hideCoveredTimes(): void {
+    const clock = this.clock.getBoundingClientRect();
+    for (const time of this.list.querySelectorAll(".timetable-time")) {
+      const { top, bottom } = time.getBoundingClientRect();
+      time.classList.toggle("covered", clock.height > 0 && top < clock.bottom && bottom > clock.top);
+    }
   }
 
   /** A row's height follows its duration, and grows if a title needs more space. */
@@ -105,6 +115,7 @@ export class DayGrid {
       "p",
       { class: "timetable-facts" },
       !inAllRooms && el("span", { class: "timetable-room", dir: "auto" }, room.name),
+      el("span", { class: "timetable-start", "aria-hidden": "true" }, startOf(talk)),
       seconds > 0 && el("span", {}, span(seconds)),
     );
     if (isBreak) return el("div", { class: "timetable-break" }, el("span", { dir: "auto" }, talk.title), facts);
