@@ -20,7 +20,7 @@ const typeCalendar = "text/calendar" // UTF-8 by default (RFC 5545, section 3.1.
 // getCalendar serves a stream's scheduled start times as an iCalendar file.
 func (a *API) getCalendar(c *call, _, _ *None) (api.Raw, error) {
 	v := &c.Video
-	e, err := a.catalog.Event(c.Context(), v.UUID)
+	e, err := a.Offline.Event(c.Context(), v.UUID)
 	if err != nil {
 		return api.Raw{}, err
 	}

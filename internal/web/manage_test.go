@@ -220,7 +220,9 @@ func TestAdministration(t *testing.T) {
 	t.Run("instance", func(t *testing.T) {
 		p.Goto(s.URL + "/admin/instance")
 		p.Wait(waitTimeout, `document.querySelector('#instance-terms').value === 'Be kind.'`)
-		save("#about-form", map[string]string{"terms": "Be kinder."})
+		p.Do(fill("#about-form", map[string]string{"terms": "Be kinder."}))
+		submit(p, "#about-form")
+		p.Wait(waitTimeout, formResult("#about-form", "Saved."))
 		p.Wait(waitTimeout, `document.querySelector('#instance-name').value`)
 		p.Do(fill("#instance-form", map[string]string{"name": "Pier TV"}))
 		submit(p, "#instance-form")
