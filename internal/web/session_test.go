@@ -225,7 +225,7 @@ func TestSetUp(t *testing.T) {
 	root.get("/shoal/settings").expect(object{"setUp": true, "name": "Pier TV", "replays.allowed": true})
 	root.get("/video-channels/pier_tv_2").expect(object{"displayName": "Pier TV", "ownerAccount.name": "root"})
 	root.get("/config/about").expect(object{"instance.shortDescription": ""})
-	awaitNavigation(t, p, s.URL+"/admin/instance#color", func() { p.Click("#branding-offer a") })
+	awaitNavigation(t, p, s.URL+"/admin/instance", func() { p.Click("#branding-offer a") })
 	p.Wait(waitTimeout, `document.querySelector('#color[open] .swatches button')`)
 	p.Goto(s.URL + "/")
 	p.Wait(waitTimeout, `document.querySelector('.hero h1').textContent === 'Pier TV' && document.querySelector('#none-do').pathname === '/studio'`)
