@@ -1,7 +1,6 @@
 // The first set-up: what the admin is asked once.
 import { getNode } from "../api/lives.ts";
 import { getNetworkSettings } from "../api/network.ts";
-import { scheduleBrandingOffer } from "../brand/offer.ts";
 import { find } from "../dom.ts";
 import { addReveal, field, onSubmit } from "../form.ts";
 import { applyNetwork } from "../network/apply.ts";
@@ -22,6 +21,7 @@ find("#setup-password").hidden = !me.mustChange;
 password.disabled = !me.mustChange;
 
 const instanceName = field(form, "instanceName");
+form.hidden = true; // until onSubmit handles it, Enter would reload the page
 const node = await getNode().catch(() => undefined);
 find("#setup-again").hidden = node?.setUp !== true;
 form.hidden = node?.setUp === true;
@@ -56,7 +56,7 @@ onSubmit(form, {
       replays: true,
       events: purpose?.()?.id === "event",
     });
-    scheduleBrandingOffer();
+    await import("../brand/offer.ts").then((m) => m.scheduleBrandingOffer(), console.warn);
     const { protocols = [], next = "/studio" } = purpose?.() ?? {};
     // The setup is complete by now, and the studio offers a protocol that is still off.
     await openProtocols(protocols).catch(console.error);

@@ -3,7 +3,6 @@ import { getSettings } from "../api/admin.ts";
 import { privacy } from "../api/lives.ts";
 import { role } from "../api/session.ts";
 import { getMyVideos, isReplayMorePublic, type Video } from "../api/videos.ts";
-import { offerBranding } from "../brand/offer.ts";
 import { fillChannels, LiveSettings, PrivacyChoice } from "../choices.ts";
 import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
@@ -26,7 +25,7 @@ const me = await startMyPage();
 if (me.crews) void import("../crew/invitations.ts").then((m) => m.showInvitations(me));
 void import("../studio/alerts.ts").then((m) => whileSeen(m.alertsInterval, () => m.refreshAlerts(me.role === role.admin)));
 for (const { uuid, name } of me.stations ?? []) void import("../station/music-warning.ts").then((m) => find("#alerts").before(m.musicWarning(uuid, name)));
-if (me.role === role.admin) offerBranding(find("#content"));
+if (me.role === role.admin) await import("../brand/offer.ts").then((m) => m.offerBranding(find("#content")), console.warn);
 const page = pageOf(location.search);
 
 let statuses: Statuses = {};
