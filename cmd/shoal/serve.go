@@ -36,6 +36,7 @@ func tuneRuntime(cfg *config.Config) {
 func newNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node, error) {
 	tuneRuntime(cfg)
 	o.Version, o.SourceURL, o.Doctor = version, sourceURL, doctor.Findings
+	o.MeasureCost = doctor.MeasureCost
 	cfg.Appliance.UpdateURL = cmp.Or(cfg.Appliance.UpdateURL, updateURL)
 	return app.New(ctx, cfg, o)
 }

@@ -277,7 +277,8 @@ func limitCPU(ctx context.Context, t *testing.T, pid int, share float64) {
 		return time.Duration(ts.Nano()).Seconds()
 	}
 	const period = 0.1 // s, for which unused time is kept, as in a cgroup
-	for credit, before, at := 0.0, used(), time.Now(); ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
+	interval := min(5*time.Millisecond, time.Duration(share*period/4*float64(time.Second)))
+	for credit, before, at := 0.0, used(), time.Now(); ctx.Err() == nil; time.Sleep(interval) {
 		after, now, signal := used(), time.Now(), unix.SIGCONT
 		if credit = min(credit+share*now.Sub(at).Seconds()-(after-before), share*period); credit < 0 {
 			signal = unix.SIGSTOP

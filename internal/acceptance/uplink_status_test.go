@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -137,7 +138,7 @@ func TestVenueStatus(t *testing.T) {
 	if t.Logf("a line of %d bit/s: %+v", tested.Rate, line); line.Rate < lowest || line.Rate > tested.Rate*5/4 || line.Recommended <= 0 || line.Recommended >= tested.Rate {
 		t.Error("the line test is wrong")
 	}
-	v.checkPage(v.hall, studio, "Set your encoder to at most", "tested", "#line-test button")
+	v.checkPage(v.hall, "/my/hall-check?stream="+strings.TrimPrefix(studio, "/studio/"), "Set your encoder to at most", "tested", "#start")
 
 	v.net.All(venueLine(0.01))
 	crash := v.startEncoder()

@@ -83,6 +83,7 @@ func (n *services) grantKinds() []*grants.Kind {
 		search.Grants,
 		pool.Grants,
 		publishing.Grants,
+		n.hallCheck.Grants(),
 		apitokens.Grants,
 		crew.Grants(n.cluster.Now),
 	}, accounts.Kinds...)

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gorilla/websocket"
 	"github.com/quic-go/quic-go"
 	"golang.org/x/net/webdav"
 
@@ -68,6 +69,7 @@ var exercises = map[string]func(*grantSite) probe{
 	"search index":       exerciseSearchIndex,
 	"relay":              exerciseRelay,
 	"publishing account": exercisePublishing,
+	"hall check":         exerciseHallCheck,
 	"API token":          exerciseAPIToken,
 	"invitation":         exerciseInvitation,
 	"crew":               exerciseCrew,
@@ -230,6 +232,20 @@ func exerciseControlLink(s *grantSite) probe {
 	stream := s.cameraStream(catalog.Private)
 	link := "/control/" + s.author.field("key", "PUT", "/lives/"+stream+"/control", `{}`)
 	return probe{use: func() error { return s.guest().call("POST", link+"/resume", "", nil) }}
+}
+
+func exerciseHallCheck(s *grantSite) probe {
+	s.author.must("POST", "/hall-check", "", nil)
+	key := s.author.field("key", "GET", "/hall-check", "")
+	return probe{use: func() error {
+		conn, _, err := websocket.DefaultDialer.Dial("ws://"+s.node.Addr("http").String()+"/phone-test/socket?key="+key, nil)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		_, _, err = conn.ReadMessage()
+		return err
+	}}
 }
 
 func exerciseCaptionLink(s *grantSite) probe {

@@ -24,6 +24,7 @@ import (
 
 	"shoal/cluster/backup"
 	"shoal/internal/admin/alerts"
+	"shoal/internal/admin/hallcheck"
 	"shoal/internal/admin/netconfig"
 	"shoal/internal/config"
 	"shoal/internal/network/listen"
@@ -53,6 +54,8 @@ type Options struct {
 	// Doctor, if set, checks the machine for the admin overview page. In production it is
 	// doctor.Findings.
 	Doctor func(ctx context.Context, cfg *config.Config, thorough bool) []alerts.Problem
+	// MeasureCost measures the CPU for a hall check. In production it is doctor.MeasureCost.
+	MeasureCost func(context.Context) (hallcheck.Cost, error)
 	// Now replaces the system's wall clock in tests.
 	Now func() time.Time
 	// IsClockCorrect replaces the system's report on that clock in tests.

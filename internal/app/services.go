@@ -14,6 +14,7 @@ import (
 	"shoal/firmware/board/metrics"
 	"shoal/firmware/firstboot"
 	"shoal/firmware/update/rollout"
+	"shoal/internal/admin/hallcheck"
 	"shoal/internal/admin/recovery"
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/grants/access"
@@ -34,6 +35,7 @@ type services struct {
 	federation *federation.Service
 	uploads    *uploads.Uploads
 	updates    *rollout.Service // nil on a standalone node that is not an appliance
+	hallCheck  *hallcheck.Service
 	grants     *grants.Registry
 	revoker    *admin.Revoker
 	backups    *recovery.Scheduler
@@ -69,6 +71,7 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 		n.updates = n.newUpdates()
 		n.agent.Handle(rollout.PeerService, n.updates.Handle)
 	}
+	n.hallCheck = n.attachHallCheck()
 	n.grants = n.newGrants()
 	if err := n.review.Attach(ctx, n.grants); err != nil {
 		return nil, err

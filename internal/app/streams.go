@@ -16,6 +16,7 @@ import (
 	"shoal/ingest/normalize"
 	"shoal/ingest/pipeline"
 	"shoal/ingest/station"
+	"shoal/internal/admin/hallcheck"
 	"shoal/internal/catalog/library"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/calendar"
@@ -51,6 +52,7 @@ type streams struct {
 	*storage
 	capacity        *capacity.Limiter
 	line            *linePolicy
+	hallBudget      *hallcheck.BudgetFile
 	audience        *audience.Audience // counts viewers
 	titles          *titles.Store      // current track titles
 	captions        *livecaptions.Service
@@ -161,9 +163,11 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 // built together because n.lives depends on all three, and each of them calls n.lives at run time.
 func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	n.line = n.newLinePolicy()
+	n.hallBudget = hallcheck.OpenBudget(n.cfg.Data, n.log)
 	n.capacity = capacity.New(capacity.Options{
 		Memory: n.cfg.Limits.MemoryBytes(), Uplink: capacity.UplinkBudget(n.cfg.Limits.Uplink, n.siteConfig),
 		Line: n.line.sample,
+		Hall: n.hallBudget.BitRate,
 		Shed: func(id media.LiveID) bool { return n.lives.Shed(id) },
 		Hub:  n.hub, Window: n.cfg.Live, Log: n.log, Metrics: n.metrics,
 	})

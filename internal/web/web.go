@@ -98,6 +98,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 		"/my/publishing":    "publishing",
 		"/my/subscriptions": "subscriptions",
 		"/my/event-report":  "eventreport",
+		"/my/hall-check":    "hallcheck",
 		"/my/library":       "library",
 		"/my/playlists":     "playlists",
 

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/internal/admin/hallcheck"
 	"shoal/internal/simulate/viewer"
 	"shoal/internal/sys/proc"
 	"shoal/internal/sys/retry"
@@ -46,9 +48,53 @@ type measurement struct {
 
 // Run prints each measurement, then the conclusion.
 func (c CapacityTest) Run(ctx context.Context, w io.Writer) error {
+	steps, err := c.run(ctx, w)
+	if err != nil {
+		return err
+	}
+	last := steps[len(steps)-1]
+	return printConclusion(w, largestSmooth(steps), last, budgetCores())
+}
+
+// MeasureCost runs a short CapacityTest of the running program. It leaves out TLS, as the poster's
+// link does.
+func MeasureCost(ctx context.Context) (hallcheck.Cost, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return hallcheck.Cost{}, err
+	}
+	steps, err := CapacityTest{Program: program, MaxViewers: 200, Step: 3 * time.Second}.run(ctx, io.Discard)
+	if err != nil {
+		return hallcheck.Cost{}, err
+	}
+	// Even the smallest audience may have stalled, so the traffic says how many viewers were served.
+	idle, loaded := steps[0], cmp.Or(largestSmooth(steps), steps[1])
+	served := loaded.mbitPerSecond * 1e6 / testBitRate
+	if served < 1 {
+		return hallcheck.Cost{}, errOverloaded
+	}
+	// Start-up can make the idle node seem busier than it is.
+	stream := min(idle.cores, loaded.cores/2)
+	return hallcheck.Cost{Stream: stream, Viewer: (loaded.cores - stream) / served}, nil
+}
+
+func budgetCores() float64 { return cpuBudget * float64(runtime.GOMAXPROCS(0)) }
+
+// largestSmooth returns the zero value if no audience played smoothly.
+func largestSmooth(steps []measurement) (best measurement) {
+	for _, m := range steps {
+		if m.smooth && m.viewers > 0 {
+			best = m
+		}
+	}
+	return best
+}
+
+// run returns the measurements, of which the first is without viewers, and prints the others.
+func (c CapacityTest) run(ctx context.Context, w io.Writer) ([]measurement, error) {
 	n, err := startScratchNode(ctx, c.Program, c.HTTPS)
 	if err != nil {
-		return fmt.Errorf("start a temporary node: %w", err)
+		return nil, fmt.Errorf("start a temporary node: %w", err)
 	}
 	defer n.stop()
 	ctx, cancel := context.WithCancel(ctx)
@@ -62,12 +108,12 @@ func (c CapacityTest) Run(ctx context.Context, w io.Writer) error {
 	}
 	fmt.Fprintf(w, "Serving a %d Mbit/s stream on loopback, over WebSocket %s.\n\n", testBitRate/1_000_000, encryption)
 	fmt.Fprintln(w, "Viewers  Mbit/s  CPU cores  Memory  Playback")
-	budgetCores := cpuBudget * float64(runtime.GOMAXPROCS(0))
 	var counters viewer.Counters
-	var best, last measurement
+	var last measurement
+	steps := []measurement{c.measure(ctx, n.pid, 0, &counters)}
 	// The simulated viewers use more CPU than the node does. Stop once the node uses a third of the
 	// budget, because the next doubling would no longer fit on the machine.
-	for viewerCount := min(initialViewers, c.MaxViewers); viewerCount <= c.MaxViewers && last.cores < budgetCores/3; viewerCount *= 2 {
+	for viewerCount := min(initialViewers, c.MaxViewers); viewerCount <= c.MaxViewers && last.cores < budgetCores()/3; viewerCount *= 2 {
 		joining := viewerCount - last.viewers
 		for range joining {
 			v := &viewer.Push{URL: n.streamURL, TLS: n.tls, Counts: &counters}
@@ -80,15 +126,15 @@ func (c CapacityTest) Run(ctx context.Context, w io.Writer) error {
 		}
 		_ = retry.Sleep(ctx, c.Step/4)
 		if last = c.measure(ctx, n.pid, viewerCount, &counters); ctx.Err() != nil {
-			return ctx.Err()
+			return nil, ctx.Err()
 		}
+		steps = append(steps, last)
 		last.print(w)
 		if !last.smooth {
 			break
 		}
-		best = last
 	}
-	return printConclusion(w, best, last, budgetCores)
+	return steps, nil
 }
 
 // measure samples the node's CPU and memory use and the viewers' playback for c.Step.

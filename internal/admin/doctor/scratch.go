@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/internal/admin/hallcheck"
 	"shoal/internal/media"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/simulate/viewer"
@@ -24,7 +25,7 @@ import (
 )
 
 // testBitRate is the bit rate of the test stream, in bit/s.
-const testBitRate = 2_000_000
+const testBitRate = hallcheck.ReferenceBitRate
 
 const scratchConfig = `
 http: 127.0.0.1:0

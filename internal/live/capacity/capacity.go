@@ -34,6 +34,8 @@ type Options struct {
 	// Line, if set, returns the state of the Internet line. It is called once a second, with the most
 	// that one viewer needs in bit/s.
 	Line func(ctx context.Context, viewerBitRate int64) LineSample
+	// Hall, if set, is like Uplink, but refuses only viewers on the local network. It must not block.
+	Hall func() int64
 	// InUse returns the bytes of memory in use. The default measures the process.
 	InUse func() int64
 	// Shed disconnects a stream's source, or returns false if the stream has no source on this
@@ -202,8 +204,19 @@ func (l *Limiter) exhaustedBudget(v Viewer) string {
 		}
 	case s.UplinkBudget > 0 && l.committedRate()+v.BitRate > s.UplinkBudget:
 		return "uplink"
+	case !v.Outside && !l.fitsHall(v):
+		return "hall"
 	}
 	return ""
+}
+
+// fitsHall reports whether the hall's budget has room for a viewer. The caller holds mu.
+func (l *Limiter) fitsHall(v Viewer) bool {
+	if l.o.Hall == nil {
+		return true
+	}
+	budget := l.o.Hall()
+	return budget == 0 || l.committedRate()+v.BitRate <= budget
 }
 
 // refuse counts a refused viewer or stream, and logs it at most once a minute.

@@ -75,6 +75,13 @@ func (l *LAN) Renumber(h *Host, subnet byte) {
 		fmt.Sprintf("address add fd98:0:0:%d::%d/64 dev eth0 nodad", subnet, h.number))
 }
 
+// LimitDownlink limits the bit rate toward a host, in bit/s, with a queue of 100 ms.
+func (l *LAN) LimitDownlink(h *Host, rate int64) {
+	l.tb.Helper()
+	command := fmt.Sprintf("qdisc replace dev %s root tbf rate %d burst 64k latency 100ms", portName(h), rate)
+	l.bridge.run(l.tb, "", "tc", strings.Fields(command)...)
+}
+
 // Unplug pulls the host's cable. The host loses its carrier, and nothing that it sends arrives.
 func (l *LAN) Unplug(h *Host) {
 	l.tb.Helper()

@@ -1,7 +1,8 @@
 // "Test this phone" (/phone-test): checks playback on a phone that is left untouched and then locked.
-// The result stays on the phone.
+// The result stays on the phone. With a hall check's key as the fragment, the phone first joins that check.
 import { copyButton } from "../clipboard.ts";
 import { el, find, refill } from "../dom.ts";
+import { volunteer } from "../hallcheck/volunteer.ts";
 import { type Key, span, t } from "../i18n.ts";
 import { type CheckName, Checks, type Result } from "../phonetest/checks.ts";
 import { showOnLockScreen } from "../pocket/lockscreen.ts";
@@ -52,6 +53,9 @@ async function run(): Promise<void> {
   find("#step").focus();
 }
 
+if (/^#[A-Z2-7]+$/.test(location.hash)) volunteer(location.hash.slice(1));
+// Scanning the code of a new check may change only the fragment.
+addEventListener("hashchange", () => location.hash !== "#main" && location.reload());
 find("#start").addEventListener("click", () => void run());
 find("#skip").addEventListener("click", () => checks.skip());
 find("#again").before(copyButton(() => report.textContent ?? "", "phonetest.copy"));

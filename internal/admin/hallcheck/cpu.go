@@ -1,0 +1,114 @@
+package hallcheck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"shoal/internal/live/capacity"
+	"shoal/internal/sys/ffmpeg"
+	"shoal/internal/sys/proc"
+	"shoal/internal/sys/retry"
+	"shoal/internal/sys/sandbox"
+)
+
+// Cost is the CPU that serving one stream takes, in cores.
+type Cost struct{ Stream, Viewer float64 }
+
+// CPU measures how many viewers a node's spare CPU can serve.
+type CPU struct {
+	// MeasureCost serves a stream of ReferenceBitRate to simulated viewers.
+	MeasureCost func(context.Context) (Cost, error)
+	Sandbox     *sandbox.Sandbox
+	Encoders    *ffmpeg.Encoders
+	Log         *slog.Logger
+}
+
+// Measure implements Options.MeasureCPU.
+func (c CPU) Measure(ctx context.Context, qualities []int64) (float64, error) {
+	if c.MeasureCost == nil {
+		return 0, errors.ErrUnsupported
+	}
+	used, err := c.usageWithTranscoding(ctx, qualities)
+	if err != nil {
+		return 0, fmt.Errorf("transcode a test pattern: %w", err)
+	}
+	available := allowedCores(ctx)
+	cost, err := c.MeasureCost(ctx)
+	if err != nil {
+		return 0, err
+	}
+	c.Log.Info("measured the CPU for a hall check", "cores", available, "transcoding", used.Cores(), "stream", cost.Stream, "viewer", cost.Viewer)
+	return max(0, available-used.Cores()-cost.Stream) / cost.Viewer, nil
+}
+
+// usageWithTranscoding measures the node's child processes, such as a camera's encoder. It adds the
+// lower qualities, because a rehearsal is not transcoded.
+func (c CPU) usageWithTranscoding(ctx context.Context, qualities []int64) (proc.Usage, error) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var transcoders errgroup.Group
+	for _, height := range qualities {
+		command := transcodeTestPattern(c.Encoders.Best(ctx), height)
+		transcoders.Go(func() error {
+			if err := ffmpeg.Run(ctx, c.Sandbox, command); ctx.Err() == nil {
+				return err
+			}
+			return nil
+		})
+	}
+	_ = retry.Sleep(ctx, time.Second) // the caller checks ctx
+	ownBefore := capacity.ProcessCPU()
+	sampler := proc.Start(os.Getpid())
+	_ = retry.Sleep(ctx, 2*time.Second)
+	usage := sampler.Stop()
+	usage.CPU = max(0, usage.CPU-(capacity.ProcessCPU()-ownBefore))
+	stop()
+	return usage, transcoders.Wait()
+}
+
+// transcodeTestPattern converts 720p in real time. Drawing the pattern stands in for decoding.
+func transcodeTestPattern(encoder ffmpeg.Encoder, height int64) ffmpeg.Command {
+	return ffmpeg.Command{
+		Args: slices.Concat(
+			encoder.Global,
+			strings.Fields("-re -f lavfi -i testsrc2=size=1280x720:rate=30"),
+			[]string{"-vf", fmt.Sprintf("scale=-2:%d:flags=bilinear,%s", height/2*2, encoder.Filter)},
+			encoder.Args(int(ReferenceBitRate*height/720)),
+			strings.Fields("-f null -"),
+		),
+		Limits: sandbox.Limits{Memory: 1 << 30, Time: time.Minute, Devices: encoder.Devices},
+		Output: func(r io.Reader) error {
+			_, err := io.Copy(io.Discard, r)
+			return err
+		},
+	}
+}
+
+// allowedCores returns what the process gets when it asks for all cores. Other programs or a
+// container may limit it.
+func allowedCores(ctx context.Context) float64 {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	sampler := proc.Start(os.Getpid())
+	var spinners sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		spinners.Go(func() {
+			for ctx.Err() == nil {
+				runtime.Gosched()
+			}
+		})
+	}
+	spinners.Wait()
+	return sampler.Stop().Cores()
+}

@@ -1,0 +1,90 @@
+package hallcheck
+
+import (
+	"cmp"
+	"slices"
+)
+
+// ReferenceBitRate is the bit rate at which the CPU is measured, in bit/s.
+const ReferenceBitRate = 2_000_000
+
+// The margins. docs/design/hall-check.md has their source.
+const (
+	// An access point's throughput falls from 200 to 65 Mbit/s between 5 and 100 clients.
+	fewPhones    = 5
+	lossPerPhone = (1 - 65.0/200) / (100 - fewPhones)
+	// maxPhonesPerAccessPoint is the most at which all clients played video well.
+	maxPhonesPerAccessPoint = 75
+	// maxNetworkShare leaves room for keyframes and for arriving guests.
+	maxNetworkShare = 0.8
+	// maxCPUShare leaves room for the network driver, which the measurement bypasses.
+	maxCPUShare = 0.5
+)
+
+// Limit is one thing that bounds the audience.
+type Limit struct {
+	Kind         string `json:"kind" enum:"wifi,spot,phones,cpu" doc:"With phones, the volunteers' phones did not fill the network."`
+	Spot         string `json:"spot" doc:"The name of the weak spot or the slow phone."`
+	Phones       int    `json:"phones"`
+	BeforeMargin int    `json:"beforeMargin"`
+}
+
+// Limits estimates the audience for a bit rate in bit/s. The lowest limit is first.
+func (r *Result) Limits(bitRate int64) []Limit {
+	limits := []Limit{r.networkLimit(bitRate), r.cpuLimit(bitRate)}
+	slices.SortStableFunc(limits, func(a, b Limit) int { return cmp.Compare(a.Phones, b.Phones) })
+	return limits
+}
+
+func (r *Result) cpuLimit(bitRate int64) Limit {
+	// Most of the cost is for each frame, so a lower bit rate saves little.
+	viewers := r.CPUViewers * min(1, ReferenceBitRate/float64(bitRate))
+	return Limit{Kind: "cpu", Phones: roundDown(viewers * maxCPUShare), BeforeMargin: int(viewers)}
+}
+
+// networkLimit assumes that the guests are spread through the hall as the volunteers were.
+func (r *Result) networkLimit(bitRate int64) Limit {
+	var viewers, airtime float64
+	for _, spot := range r.Spots {
+		viewers += float64(spot.Together) / float64(bitRate)
+		airtime += min(1, float64(spot.Together)/float64(spot.Alone))
+	}
+	// The phones' shares of airtime add up to the number of access points that they kept busy.
+	accessPoints := max(1, airtime)
+	limit := Limit{Phones: roundDown(accessPoints * inCrowd(viewers/accessPoints)), BeforeMargin: int(viewers)}
+	limit.Kind, limit.Spot = r.networkCause()
+	return limit
+}
+
+// roundDown keeps two significant digits.
+func roundDown(phones float64) int {
+	step := 1
+	for int(phones)/step >= 100 {
+		step *= 10
+	}
+	return int(phones) / step * step
+}
+
+// inCrowd returns how many phones an access point carries, given how many streams it can send to a
+// few phones. It solves phones = streams * (1 - lossPerPhone*(phones-fewPhones)).
+func inCrowd(streams float64) float64 {
+	phones := streams * (1 + lossPerPhone*fewPhones) / (1 + lossPerPhone*streams)
+	return min(phones, streams*maxNetworkShare, maxPhonesPerAccessPoint)
+}
+
+// networkCause says what held the phones back when they downloaded together.
+func (r *Result) networkCause() (kind, spot string) {
+	bySpeed := func(a, b Spot) int { return cmp.Compare(a.Alone, b.Alone) }
+	slowest := slices.MinFunc(r.Spots, bySpeed)
+	fastest := slices.MaxFunc(r.Spots, bySpeed)
+	keptItsSpeed := slowest.Together >= slowest.Alone*8/10
+	switch {
+	case slowest.Busy && keptItsSpeed:
+		return "phones", slowest.Name
+	case slowest.Alone < fastest.Alone/2 && !slowest.Busy:
+		return "spot", slowest.Name
+	case keptItsSpeed:
+		return "phones", ""
+	}
+	return "wifi", ""
+}

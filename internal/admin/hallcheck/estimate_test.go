@@ -1,0 +1,34 @@
+package hallcheck
+
+import "testing"
+
+func TestLimits(t *testing.T) {
+	// spots takes the rates in Mbit/s, and names the spots a, b and so on.
+	spots := func(together int64, alone ...int64) (all []Spot) {
+		for i, rate := range alone {
+			all = append(all, Spot{Name: string(rune('a' + i)), Alone: rate * 1e6, Together: together * 1e6})
+		}
+		return all
+	}
+	slowPhone := spots(9, 10, 90, 90)
+	slowPhone[0].Busy = true
+	for _, tt := range []struct {
+		name  string
+		spots []Spot
+		want  Limit
+	}{
+		{"slow access point", spots(7, 21, 21, 21), Limit{Kind: "wifi", Phones: 16, BeforeMargin: 21}},
+		{"a crowd costs airtime", spots(20, 80, 80, 80, 80), Limit{Kind: "wifi", Phones: 52, BeforeMargin: 80}},
+		{"fast access point", spots(100, 300, 300, 300), Limit{Kind: "wifi", Phones: 75, BeforeMargin: 300}},
+		{"two access points", spots(40, 80, 80, 80, 80), Limit{Kind: "wifi", Phones: 100, BeforeMargin: 160}},
+		{"weak spot", spots(8, 80, 80, 8), Limit{Kind: "spot", Spot: "c", Phones: 19, BeforeMargin: 24}},
+		{"slow phone", slowPhone, Limit{Kind: "phones", Spot: "a", Phones: 21, BeforeMargin: 27}},
+		{"no contention", spots(29, 30, 30), Limit{Kind: "phones", Phones: 46, BeforeMargin: 58}},
+		{"CPU", spots(300, 300, 300, 300), Limit{Kind: "cpu", Phones: 150, BeforeMargin: 300}},
+	} {
+		result := Result{Spots: tt.spots, CPUViewers: 300}
+		if got := result.Limits(1e6)[0]; got != tt.want {
+			t.Errorf("%s: got %+v, want %+v", tt.name, got, tt.want)
+		}
+	}
+}

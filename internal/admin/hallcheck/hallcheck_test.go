@@ -1,0 +1,201 @@
+package hallcheck
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"shoal/internal/sys/ffmpeg"
+	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/testenv"
+)
+
+const author = 1
+
+var discard = slog.New(slog.DiscardHandler)
+
+// hall is a Service with an open check.
+type hall struct {
+	*Service
+	t     *testing.T
+	url   string
+	onAir atomic.Bool
+}
+
+// newHall returns a hall whose measurements last until something stops them.
+func newHall(t *testing.T) *hall {
+	h := &hall{t: t}
+	h.Service = New(Options{OnAir: h.onAir.Load, Log: discard})
+	h.timing.alone = time.Hour
+	server := httptest.NewServer(h)
+	t.Cleanup(server.Close)
+	var running sync.WaitGroup
+	running.Go(func() { _ = h.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+	h.open(author)
+	h.url = "ws" + strings.TrimPrefix(server.URL, "http") + "?spot=Back&key=" + h.status(author, 1e6).Key
+	return h
+}
+
+// dial connects a phone, and returns the error with which its first message fails.
+func (h *hall) dial(url string) (*websocket.Conn, error) {
+	conn, _, err := websocket.DefaultDialer.Dial(url, nil)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	h.t.Cleanup(func() { _ = conn.Close() })
+	_, _, err = conn.ReadMessage()
+	return conn, err
+}
+
+func (h *hall) expectRefusal(url string, code int) {
+	h.t.Helper()
+	if _, err := h.dial(url); !websocket.IsCloseError(err, code) {
+		h.t.Errorf("got %v, want the close code %d", err, code)
+	}
+}
+
+func (h *hall) startWithPhone() *websocket.Conn {
+	conn, err := h.dial(h.url)
+	if err := errors.Join(err, h.start(nil)); err != nil {
+		h.t.Fatal(err)
+	}
+	return conn
+}
+
+func (h *hall) awaitFailure(want Failure) {
+	h.t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	for h.status(author, 1e6).Phase != Waiting && time.Now().Before(deadline) {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if got := h.status(author, 1e6).Failure; got == nil || *got != want {
+		h.t.Errorf("got the failure %#v, want %#v", got, want)
+	}
+}
+
+func TestRefusals(t *testing.T) {
+	h := newHall(t)
+	if err := h.start(nil); err != errNotReady {
+		t.Errorf("start without phones: %v", err)
+	}
+	h.expectRefusal(h.url+"x", closeEnded)
+	for range maxPhones {
+		if _, err := h.dial(h.url); err != nil {
+			t.Fatal(err)
+		}
+	}
+	h.expectRefusal(h.url, closeFull)
+	h.open(author)
+	h.expectRefusal(h.url, closeEnded)
+}
+
+func TestBroadcastStopsMeasurement(t *testing.T) {
+	h := newHall(t)
+	h.startWithPhone()
+	h.expectRefusal(h.url, closeMeasuring)
+	h.onAir.Store(true)
+	h.awaitFailure(Failure{Reason: "on_air"})
+	if err := h.start(nil); err != errOnAir {
+		t.Errorf("start during a broadcast: %v", err)
+	}
+}
+
+func TestPhoneCannotClaimMoreThanItGot(t *testing.T) {
+	h := newHall(t)
+	if err := h.startWithPhone().WriteJSON(phoneReport{Received: 1 << 30}); err != nil {
+		t.Fatal(err)
+	}
+	h.awaitFailure(Failure{Reason: "phone_lost", Spot: "Back"})
+}
+
+func TestEndedLinkDisconnects(t *testing.T) {
+	h := newHall(t)
+	conn := h.startWithPhone()
+	h.close()
+	var err error
+	for err == nil {
+		_, _, err = conn.ReadMessage()
+	}
+	if !websocket.IsCloseError(err, closeEnded) {
+		t.Error(err)
+	}
+}
+
+func TestOnlyAuthorRenewsLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := New(Options{OnAir: func() bool { return false }})
+		s.open(author)
+		for _, user := range []int64{author, author + 1} {
+			time.Sleep(leaseTime - time.Second)
+			if s.status(user, 1e6).Key == "" {
+				t.Fatal("the link ended early")
+			}
+		}
+		time.Sleep(2 * time.Second)
+		if status := s.status(author, 1e6); status.Key != "" || status.Phase != Closed {
+			t.Errorf("after the lease: %+v", status)
+		}
+	})
+}
+
+// TestDownloadRate gives phones links of fixed speeds, in bit/s.
+func TestDownloadRate(t *testing.T) {
+	for want, speeds := range map[int64][]int64{50e6: {50e6}, 8e6: {80e6, 8e6}, maxPhoneRate: {10e9}} {
+		synctest.Test(t, func(t *testing.T) {
+			var links sync.WaitGroup
+			defer links.Wait()
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			var phones []*phone
+			for _, speed := range speeds {
+				p := new(phone)
+				phones = append(phones, p)
+				links.Go(func() {
+					for ctx.Err() == nil {
+						allowed := p.allowed.Load()
+						time.Sleep(time.Second / 20)
+						p.received.Store(min(allowed, p.received.Load()+speed/8/20))
+					}
+				})
+			}
+			got, err := New(Options{}).download(ctx, defaultTiming.alone, phones...)
+			if err != nil || got < want*95/100 || got > want*105/100 {
+				t.Errorf("%v: got %d, %v; want %d", speeds, got, err, want)
+			}
+		})
+	}
+}
+
+func TestBudgetOutlastsRestart(t *testing.T) {
+	dir := t.TempDir()
+	for _, tt := range []struct {
+		budget *Budget
+		want   int64
+	}{{&Budget{Phones: 40, BitRate: 1e6}, 40e6}, {nil, 0}} {
+		if err := OpenBudget(dir, discard).set(tt.budget); err != nil {
+			t.Fatal(err)
+		}
+		if got := OpenBudget(dir, discard).BitRate(); got != tt.want {
+			t.Errorf("got %d bit/s, want %d", got, tt.want)
+		}
+	}
+}
+
+func TestTranscodingCounts(t *testing.T) {
+	testenv.Program(t, "ffmpeg", "-c:v", "libx264")
+	box := sandbox.New(discard)
+	usage, err := CPU{Sandbox: box, Encoders: ffmpeg.NewEncoders(box, discard)}.usageWithTranscoding(t.Context(), []int64{361})
+	if err != nil || usage.CPU < 50*time.Millisecond {
+		t.Errorf("used %v of CPU: %v", usage.CPU, err)
+	}
+}

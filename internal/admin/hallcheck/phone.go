@@ -1,0 +1,171 @@
+package hallcheck
+
+import (
+	"context"
+	"crypto/subtle"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gorilla/websocket"
+)
+
+// SocketPath is where phones connect, with the query parameters key and spot.
+const SocketPath = "/phone-test/socket"
+
+const (
+	// maxPhones keeps a check under two minutes.
+	maxPhones = 12
+	// silenceTimeout disconnects a phone whose screen was locked. A phone reports every second.
+	silenceTimeout = 10 * time.Second
+	blockSize      = 16 << 10
+)
+
+// The reasons for closing a socket. A browser cannot read the status of a refused handshake.
+const (
+	closeEnded = 4000 + iota // the link no longer works
+	closeFull
+	closeMeasuring // the phone may try again
+)
+
+var (
+	upgrader = websocket.Upgrader{
+		WriteBufferSize: blockSize,
+		// Access needs the key, not a cookie.
+		CheckOrigin: func(*http.Request) bool { return true },
+	}
+	block [blockSize]byte
+)
+
+// phone is a volunteer's connection.
+type phone struct {
+	conn *websocket.Conn
+	wake chan struct{} // signals a change of allowed or of the status
+	spot Spot
+
+	allowed, sent, received atomic.Int64 // bytes of filler since the phone connected
+	busyMilliseconds        atomic.Int64
+	gone                    atomic.Bool
+}
+
+// phoneStatus is the text message to a phone. Binary messages are filler.
+type phoneStatus struct {
+	Phase Phase `json:"phase"`
+	Spot
+}
+
+// phoneReport is the message from a phone. Both values are totals.
+type phoneReport struct {
+	Received int64 `json:"received"` // bytes
+	Busy     int64 `json:"busy"`     // ms in which the page could not run its timers
+}
+
+func (p *phone) lost() error { return &Failure{Reason: "phone_lost", Spot: p.spot.Name} }
+
+// ServeHTTP serves a phone's WebSocket until the phone leaves or the link ends.
+func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	conn, err := upgrader.Upgrade(w, r, nil)
+	if err != nil {
+		return // Upgrade has replied
+	}
+	defer conn.Close()
+	p := &phone{conn: conn, wake: make(chan struct{}, 1)}
+	p.spot.Name = fmt.Sprintf("%.40s", strings.TrimSpace(r.URL.Query().Get("spot")))
+	p.spot.Browser = fmt.Sprintf("%.200s", r.UserAgent())
+	c, refusal := s.join(r.URL.Query().Get("key"), p)
+	if c == nil {
+		p.close(refusal)
+		return
+	}
+	defer s.leave(c, p)
+
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	ctx, cancel := context.WithCancel(c.link)
+	defer cancel()
+	writer.Go(func() {
+		defer conn.Close()
+		s.write(ctx, c, p)
+		if c.link.Err() != nil {
+			p.close(closeEnded)
+		}
+	})
+	p.read()
+	p.gone.Store(true)
+}
+
+// join adds a phone to the open check, or returns the code with which to close its socket.
+func (s *Service) join(key string, p *phone) (_ *check, refusal int) {
+	c := s.openCheck()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case c == nil || subtle.ConstantTimeCompare([]byte(key), []byte(c.key)) != 1:
+		return nil, closeEnded
+	case c.phase != Waiting:
+		return nil, closeMeasuring
+	case len(c.phones) == maxPhones:
+		return nil, closeFull
+	}
+	c.phones = append(c.phones, p)
+	return c, 0
+}
+
+func (s *Service) leave(c *check, p *phone) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.phones = slices.DeleteFunc(c.phones, func(other *phone) bool { return other == p })
+}
+
+func (p *phone) close(code int) {
+	message := websocket.FormatCloseMessage(code, "")
+	_ = p.conn.WriteControl(websocket.CloseMessage, message, time.Now().Add(silenceTimeout)) // the phone may be gone
+}
+
+// read records the phone's reports until its connection fails.
+func (p *phone) read() {
+	p.conn.SetReadLimit(256)
+	for {
+		var report phoneReport
+		_ = p.conn.SetReadDeadline(time.Now().Add(silenceTimeout)) // a failure shows in the read
+		if p.conn.ReadJSON(&report) != nil {
+			return
+		}
+		if report.Received < p.received.Load() || report.Received > p.sent.Load() {
+			return
+		}
+		p.received.Store(report.Received)
+		p.busyMilliseconds.Store(report.Busy)
+	}
+}
+
+// write sends the status when it changes, and the filler that is allowed, until ctx ends or the
+// connection fails.
+func (s *Service) write(ctx context.Context, c *check, p *phone) {
+	var shown phoneStatus
+	for err := error(nil); err == nil; {
+		s.mu.Lock()
+		status := phoneStatus{Phase: c.phase, Spot: p.spot}
+		s.mu.Unlock()
+		_ = p.conn.SetWriteDeadline(time.Now().Add(silenceTimeout)) // a failure shows in the write
+		switch {
+		case status != shown:
+			shown = status
+			err = p.conn.WriteJSON(status)
+		case ctx.Err() != nil:
+			return
+		case p.sent.Load() < p.allowed.Load():
+			p.sent.Add(blockSize)
+			err = p.conn.WriteMessage(websocket.BinaryMessage, block[:])
+		default:
+			select {
+			case <-p.wake:
+			case <-ctx.Done():
+			}
+		}
+	}
+}

@@ -1,0 +1,33 @@
+import type { Board } from "../api/board.ts";
+import type { Check } from "./api.ts";
+import type { Equipment } from "./equipment.ts";
+
+const megabits = (bitRate: number): string => `${(bitRate / 1e6).toFixed(1)} Mbit/s`;
+
+/** Returns a report for a public issue. It leaves out all names, addresses and messages. */
+export function writeReport(check: Check, bitRate: number, board: Board, equipment: Equipment): string {
+  const { problems, studio, line } = equipment;
+  const list = (items: string[] | undefined) => (items ? items.join(", ") || "none" : "not checked");
+  return [
+    "Shoal hall check",
+    `version: ${board.version}`,
+    `model: ${board.model || "unknown"}`,
+    `system: ${board.system}, kernel ${board.kernel}`,
+    `temperature: ${board.temperature ?? "unknown"}`,
+    `under-voltage: ${board.undervoltage ?? "unknown"}`,
+    `throttled: ${board.throttled ?? "unknown"}`,
+    // The rest of a check's name can be a hostname.
+    `problems: ${list(problems?.map((problem) => problem.check?.split(" ")[0] ?? problem.kind))}`,
+    `source: ${studio?.bitRate ? `${studio.protocol}, ${megabits(studio.bitRate)}` : "none"}`,
+    `findings: ${list(studio && (studio.findings ?? []).map((finding) => finding.code))}`,
+    `line: ${line?.rate ? megabits(line.rate) : "not measured"}`,
+    ...check.spots.map(
+      ({ alone, together, busy, browser }, i) =>
+        `phone ${i + 1}: ${megabits(alone)} alone, ${megabits(together)} together${busy ? ", busy" : ""}; ${browser}`,
+    ),
+    ...check.limits.map(
+      ({ kind, phones, beforeMargin }) =>
+        `limit ${kind}: ${phones} phones at ${megabits(bitRate)}, ${beforeMargin} before the margin`,
+    ),
+  ].join("\n");
+}

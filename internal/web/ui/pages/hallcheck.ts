@@ -1,0 +1,127 @@
+// "Check this hall" (/my/hall-check?stream=ID). Only an administrator can load the server and the
+// Wi-Fi. Others check the source and the line, and get the code of the phone test.
+import { type Board, getBoard } from "../api/board.ts";
+import { call, path } from "../api/call.ts";
+import { button, outcome } from "../buttons.ts";
+import { copyButton } from "../clipboard.ts";
+import { el, find, refill } from "../dom.ts";
+import { showFailure } from "../failure.ts";
+import { type Budget, budgetUrl, type Check, checkUrl, getBudget, getCheck } from "../hallcheck/api.ts";
+import { Equipment } from "../hallcheck/equipment.ts";
+import { showEstimate } from "../hallcheck/estimate.ts";
+import { writeReport } from "../hallcheck/report.ts";
+import { spotResult } from "../hallcheck/spot.ts";
+import { bitRate, type Key, number, say } from "../i18n.ts";
+import { qrCode } from "../qr.ts";
+import { addressFor } from "../share.ts";
+import { text } from "../studio/text.ts";
+import "../words/errors.ts";
+import "../words/hallcheck.ts";
+import { isAdmin, startMyPage, whileSeen } from "./common.ts";
+
+const bitRates = [128e3, 300e3, 500e3, 1e6, 1.5e6, 2e6, 3e6, 4e6, 6e6];
+const defaultBitRate = 1e6;
+
+const admin = isAdmin(await startMyPage());
+const stream = new URLSearchParams(location.search).get("stream") ?? "";
+const guestUrl = await addressFor(stream);
+const equipment = new Equipment(stream, admin);
+const rateChoice = find<HTMLSelectElement>("#bit-rate");
+let estimate: Budget | undefined;
+let board: Board | undefined;
+let wasMeasuring = false;
+
+/** Adds a button that refreshes the page after its action. */
+function addAction(place: string, id: string, key: Key, kind: string, act: () => Promise<unknown>): HTMLElement {
+  const failure = outcome();
+  const node = button(key, kind, failure, async () => {
+    await act();
+    await refresh();
+    if (!node.offsetParent) find("#wifi-heading").focus();
+  });
+  node.id = id;
+  find(place).append(node, failure);
+  return node;
+}
+
+const start = addAction("#actions", "start", "hallcheck.start", "strong", async () => {
+  if (admin) await call("POST", checkUrl);
+  await equipment.check();
+});
+const measure = addAction("#actions", "measure", "hallcheck.measure", "strong", async () => {
+  await call("POST", `${checkUrl}/measure`, { json: { qualities: await equipment.qualities() } });
+});
+const cancel = addAction("#actions", "cancel", "form.cancel", "", () => call("DELETE", checkUrl));
+const apply = addAction("#apply", "apply-budget", "hallcheck.apply", "strong", () =>
+  call("PUT", budgetUrl, { json: estimate }),
+);
+if (admin) addAction("#budget", "remove-budget", "hallcheck.remove", "slim", () => call("DELETE", budgetUrl));
+
+/** Shows the QR code of the phones' page, or nothing if the fragment is undefined. */
+function showCode(fragment: string | undefined): void {
+  refill(find("#code"), [fragment], () => {
+    if (fragment === undefined) return [];
+    if (!guestUrl) return [text("p", "qr.local", { class: "hint" })];
+    const url = new URL(`/phone-test${fragment}`, guestUrl).href;
+    return [qrCode(url), el("code", { class: "hint" }, url)];
+  });
+}
+
+function showProgress({ phase, key, onAir, spots, progress, failure }: Check): void {
+  const measuring = key !== "" && phase !== "waiting";
+  find("#on-air").hidden = !onAir;
+  say(find("#instruction"), `hallcheck.phase.${phase}`);
+  find("#stopped").hidden = !failure;
+  if (failure) say(find("#stopped"), `hallcheck.stopped.${failure.reason}`, { name: failure.spot });
+  Object.assign(find("#progress"), { hidden: !measuring, value: progress });
+  showCode(phase === "waiting" ? `#${key}` : undefined);
+  refill(find("#spots"), spots, () =>
+    spots.map((spot) => el("li", {}, el("strong", { dir: "auto" }, spot.name), spotResult(spot))),
+  );
+  start.hidden = key !== "" || onAir;
+  start.classList.toggle("strong", phase !== "done");
+  measure.hidden = phase !== "waiting" || spots.length === 0 || onAir || equipment.busy;
+  cancel.hidden = key === "";
+  if (wasMeasuring && phase === "done") find("#answer").focus();
+  wasMeasuring = measuring;
+}
+
+async function refreshCheck(): Promise<void> {
+  const rate = Number(rateChoice.value);
+  const check = await getCheck(rate);
+  if (rate !== Number(rateChoice.value)) return;
+  const phones = check.limits[0]?.phones ?? 0;
+  estimate = { phones, bitRate: rate };
+  apply.hidden = phones === 0;
+  showEstimate(check.limits, rate);
+  showProgress(check);
+  // The board is read after the measurement, because heat and a weak power supply show under load.
+  board = check.phase === "done" ? (board ?? (await getBoard(""))) : undefined;
+  const report = board ? writeReport(check, rate, board, equipment) : "";
+  refill(find("#report"), report, () => [new Text(report)]);
+}
+
+async function refresh(): Promise<void> {
+  try {
+    const [budget] = await Promise.all([getBudget(), equipment.refresh()]);
+    find("#budget").hidden = !budget;
+    if (budget)
+      say(find("#budget-text"), "hallcheck.budget", { n: number(budget.phones), rate: bitRate(budget.bitRate) });
+    if (admin) await refreshCheck();
+    else start.hidden = !equipment.line?.connected;
+    showFailure(find("#failure"), undefined);
+  } catch (error) {
+    showFailure(find("#failure"), error);
+  }
+}
+
+for (const action of [start, measure, cancel]) action.hidden = true;
+if (stream) find<HTMLAnchorElement>("#to-stream").href = path`/studio/${stream}`;
+if (!admin) {
+  say(find("#instruction"), "hallcheck.notAdmin");
+  showCode("");
+}
+rateChoice.append(...bitRates.map((rate) => new Option(bitRate(rate), String(rate), false, rate === defaultBitRate)));
+rateChoice.addEventListener("change", () => void refresh());
+find("#report").after(copyButton(() => find("#report").textContent ?? "", "hallcheck.report.copy"));
+whileSeen(1000, refresh);
