@@ -7,7 +7,6 @@ import { copyField } from "../clipboard.ts";
 import { el, find, refill } from "../dom.ts";
 import { onSubmit } from "../form.ts";
 import { language, time } from "../i18n.ts";
-import { addressFor } from "../share.ts";
 
 type Link = Reply<"listCrewLinks">["links"][number];
 
@@ -38,7 +37,7 @@ export class CrewLinks {
 
   private async create(): Promise<void> {
     const channel = this.channel();
-    const { qrCode } = await import("../qr.ts");
+    const [{ qrCode }, { addressFor }] = await Promise.all([import("../qr.ts"), import("../share.ts")]);
     const { token } = await call<Reply<"createCrewLink">>("POST", crewLinksUrl(channel));
     const { origin } = new URL((await addressFor("")) ?? location.href);
     const url = `${origin}/invitation#${channel}/${token}`;

@@ -6,7 +6,6 @@ import { siteName } from "../api/names.ts";
 import { getMe, type Me, type SetUp, setUp } from "../api/session.ts";
 import { changeMe, deleteChannel } from "../api/videos.ts";
 import { slug } from "../slug.ts";
-import { createStation, streamDefaults } from "../studio/create.ts";
 
 /** Reports whether deleting one of the user's channels would lose nothing. */
 async function isUnused(me: Me, channel: Me["channels"][number]): Promise<boolean> {
@@ -52,6 +51,7 @@ export async function setUpSite(me: Me, site: Omit<SetUp, "channel">): Promise<v
 export async function createFirstStation(name: string): Promise<string | undefined> {
   const channel = (await getMe())?.channels[0];
   if (!channel) return undefined;
+  const { createStation, streamDefaults } = await import("../studio/create.ts");
   const page = await createStation({
     ...streamDefaults,
     name,
