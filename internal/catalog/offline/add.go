@@ -22,9 +22,9 @@ type addition struct {
 	found  effect.Finding
 	room   int64 // in the journal
 
-	value      any       // the command's result
-	texts      textSizes // after the command
-	restricted bool      // a user has narrowed an audience
+	value      any        // the command's result
+	texts      videoTexts // after the command
+	restricted bool       // a user has narrowed an audience
 }
 
 // add queues a command if it succeeds on this node, and returns its result once it is on the disk.
@@ -124,7 +124,7 @@ func (a *addition) readAfter(ctx context.Context, db state.Querier) (err error) 
 	if err != nil {
 		return err
 	}
-	a.texts, err = readTextSizes(db, a.Video)
+	a.texts, err = readTexts(db, a.Video)
 	if err != nil {
 		return err
 	}

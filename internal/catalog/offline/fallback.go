@@ -12,7 +12,7 @@ import (
 	"shoal/internal/sys/effect/precondition"
 )
 
-// While a node runs Shoal 0.5.0, a queue holds only the commands of that release, and a merge drops
+// While a node runs an older release, a queue holds only the commands of that release, and a merge drops
 // what some of them withdraw. Such an entry therefore also carries the newer command that it stands for.
 // If the merge refuses the entry, the board applies that command's restriction itself: at once in its
 // preview, and in the cluster before it sends any media.
@@ -20,11 +20,27 @@ import (
 // A Newer command is an effect.Restrictor that Shoal 0.5.0 lacks.
 type Newer interface {
 	state.Command
-	// Older returns a command that Shoal 0.5.0 has, and that does the same unless it is refused.
-	Older() state.Command
-	// Restriction returns such a command for what Restrict would do to the given state, or nil if
+	successor
+	// Restriction returns an older command for what Restrict would do to the given state, or nil if
 	// nothing is left to withdraw. The result is refused if that state has changed.
 	Restriction(state.Querier) (state.Command, error)
+}
+
+// A successor is a command that has replaced one of an earlier release.
+type successor interface {
+	// Older returns that release's command, which does the same unless there is a conflict.
+	Older() state.Command
+}
+
+// activeForm returns the newest form of a command that every node knows, or else its oldest.
+func (q *Queue) activeForm(c state.Command) state.Command {
+	for {
+		s, hasOlder := c.(successor)
+		if !hasOlder || q.isActive(c) {
+			return c
+		}
+		c = s.Older()
+	}
 }
 
 // newerField holds the encoded Newer command, beside the fields of the older one's encoding. Shoal
@@ -148,7 +164,7 @@ func (q *Queue) restrict(ctx context.Context, c Newer) error {
 		if err != nil || restriction == nil {
 			return err
 		}
-		_, err = q.Node.Propose(ctx, restriction)
+		_, err = q.Node.Propose(ctx, q.activeForm(restriction))
 		if !state.IsRefusal(err) || reflect.DeepEqual(restriction, refused) {
 			return err
 		}

@@ -12,7 +12,7 @@ import (
 // snapshot is the state of an entry's video before its command.
 type snapshot struct {
 	owner     int64
-	texts     textSizes
+	texts     videoTexts
 	audiences []catalog.Audience
 }
 
@@ -26,7 +26,7 @@ func (e *entry) takeSnapshot(q state.Querier, r rule) (s snapshot, err error) {
 	if err != nil || s.owner == 0 || e.Basis == nil {
 		return s, err
 	}
-	s.texts, err = readTextSizes(q, e.Video)
+	s.texts, err = readTexts(q, e.Video)
 	if err != nil {
 		return s, err
 	}

@@ -153,7 +153,7 @@ func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 	newer, hasOlder := c.(Newer)
 	usesOlder := hasOlder && !q.isActive(c)
 	if usesOlder {
-		c = newer.Older()
+		c = q.activeForm(c)
 	}
 	if !q.isActive(c) {
 		return nil, state.ErrNotYet // the caller may have an older command that can wait

@@ -40,14 +40,18 @@ func (v *venue) modify(name string, value any) {
 
 // newMixedEvent is like newEvent, with a server that runs Shoal 0.5.0.
 func newMixedEvent(t *testing.T, permanent bool) *venue {
+	return newEventAt(t, state.CommandSet050, permanent)
+}
+
+func newEventAt(t *testing.T, commandSet int, permanent bool) *venue {
 	reg := state.NewRegistry()
 	registerEvent(reg)
 	versions := reg.Versions()
-	versions.Commands = state.CommandSet050
+	versions.Commands = commandSet
 	delete(versions.Schemas, stagedTable)
 	v := newEventOn(t, fsmtest.NewAt(t, registerEvent, versions), permanent)
 	v.onPropose = func(c state.Command) error {
-		if reg.Since(c.Kind()) > state.CommandSet050 {
+		if reg.Since(c.Kind()) > commandSet {
 			t.Errorf("the server cannot apply %s", c.Kind())
 		}
 		return nil
@@ -67,6 +71,7 @@ func (v *venue) flip(to switches) {
 func TestWithdrawalOutlivesItsEdit(t *testing.T) {
 	t.Run("upgraded", func(t *testing.T) { newEvent(t, true).checkWithdrawalOutlivesEdit() })
 	t.Run("mixed", func(t *testing.T) { newMixedEvent(t, true).checkWithdrawalOutlivesEdit() })
+	t.Run("0.4.0", func(t *testing.T) { newEventAt(t, state.CommandSet040, true).checkWithdrawalOutlivesEdit() })
 }
 
 func (v *venue) checkWithdrawalOutlivesEdit() {
@@ -123,17 +128,29 @@ func TestWithdrawalReachesOlderServer(t *testing.T) {
 	wantRestream("on the server", v.remote(), switches{"a": false, "c": true})
 }
 
-// Today, every entry with a newer command has a basis, so the test must remove it.
-func TestOldestBatchPreviewsLostWithdrawal(t *testing.T) {
-	v := newMixedEvent(t, true)
-	v.set(v.remote(), "restream", switches{"a": true})
-	v.flip(switches{"a": false})
-	v.set(v.remote(), "restream", switches{"a": true, "b": true})
-	v.queue.store.publish(func(c *changes) {
-		c.Batch.Queue = "oldest"
-		c.Batch.Commands = []entry{{queued: c.Batch.Commands[0].queued}}
-	})
-	v.wantSettings("caught up", v.local(), `restream={"a":false,"b":true}`)
+func TestShortenedDescriptionOutlivesItsEdit(t *testing.T) {
+	for _, commandSet := range []int{state.CommandSet040, state.CommandSet050} {
+		for _, tt := range []struct {
+			edit, want string
+			conflict   bool
+		}{
+			{edit: "Meet at noon.", conflict: true, want: "Meet at noon."},
+			{edit: "Meet online at noon.", conflict: true, want: "Meet  at noon."},
+			{edit: "Meet online at noon.", want: "Meet online at noon."},
+		} {
+			v := newEventAt(t, commandSet, true)
+			v.edit(v.majority, v.stream.UUID, catalog.VideoChange{Description: new("Meet in our café at noon.")})
+			v.edit(v.Catalog, v.stream.UUID, catalog.VideoChange{Description: &tt.edit})
+			if tt.conflict {
+				v.must(v.setPrivacy(v.majority, catalog.Unlisted))
+			}
+			v.reconnect()
+			got, err := v.majority.Video(t.Context(), v.stream.UUID)
+			if err != nil || got.Description != tt.want {
+				t.Errorf("command set %d, %+v: got %q, %v", commandSet, tt, got.Description, err)
+			}
+		}
+	}
 }
 
 func TestDeletedRoomKeepsOfflineReplays(t *testing.T) {

@@ -73,7 +73,12 @@ func (c replace) Apply(tx *state.Tx) (any, error) {
 	if current != c.Old && current != c.Value {
 		return nil, ErrConflict
 	}
-	return set{Stream: c.Stream, Name: c.Name, Value: c.Value, Admin: c.Admin}.Apply(tx)
+	return c.Older().Apply(tx)
+}
+
+// Older returns the command of Shoal 0.4.0, which compares nothing.
+func (c replace) Older() state.Command {
+	return set{Stream: c.Stream, Name: c.Name, Value: c.Value, Admin: c.Admin}
 }
 
 // assign moves a setting's job from one node (From) to another (To). It does nothing if the job is

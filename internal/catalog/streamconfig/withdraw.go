@@ -173,11 +173,24 @@ func (s *Store) replace(ctx context.Context, old Entry, value any, admin bool) e
 	switch {
 	case err != nil:
 	case old.Name == BreakSetting && value != nil: // it starts whatever has happened to the last one
-		_, err = s.proposer.Propose(ctx, set{Stream: command.Stream, Name: command.Name, Value: command.Value, Admin: admin})
+		_, err = s.proposer.Propose(ctx, command.Older())
 	case len(withdrawals) > 0:
-		_, err = state.Newest(ctx, s.proposer, withdraw{replace: command, Withdrawals: withdrawals}, command)
+		err = s.withdraw(ctx, old, withdraw{replace: command, Withdrawals: withdrawals})
 	default:
 		_, err = s.proposer.Propose(ctx, command)
 	}
+	return err
+}
+
+// withdraw also compares on this node, because the offline queue may use the command's oldest form.
+func (s *Store) withdraw(ctx context.Context, old Entry, command withdraw) error {
+	current, err := s.current(ctx, old.Stream, old.Name)
+	if err != nil {
+		return err
+	}
+	if current.JSON != command.Old && current.JSON != command.Value {
+		return ErrConflict
+	}
+	_, err = state.Newest(ctx, s.proposer, command, command.replace)
 	return err
 }

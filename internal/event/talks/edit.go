@@ -121,5 +121,5 @@ func (c editProgram) Restriction(q state.Querier) (state.Command, error) {
 		return nil, nil
 	}
 	slices.SortStableFunc(p.Talks, func(a, b Talk) int { return a.Start.Compare(b.Start) })
-	return saveProgram{Stream: c.Stream, Revision: p.Revision, Talks: p.Talks}, nil
+	return saveProgram{Stream: c.Stream, Revision: p.Revision, Talks: p.Talks}.oldestForm(), nil
 }
