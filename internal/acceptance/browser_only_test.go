@@ -192,7 +192,7 @@ func TestBrowserOnly(t *testing.T) {
 	second.awaitText("#join-instances a", "Old Mill")
 	second.checkLayout("join")
 	p.Goto(browser.Eval[string](second.Page, `document.querySelector("#join-instances a").href`))
-	p.awaitText("#confirm-heading", "Add this node?")
+	p.awaitText("#confirm-heading", "Add this server?")
 	p.checkLayout("join-approve")
 	p.press("#confirm-yes")
 	second.awaitText("#join-done", "")

@@ -129,7 +129,7 @@ func TestFederationPage(t *testing.T) {
 		p.Wait(waitTimeout, `document.querySelector('#follow-hosts').value === `+quote(strings.Join(broken, "\n"))+` && document.querySelectorAll('#following .row').length === 4`)
 		p.Do(fill("#follow-form", map[string]string{"hosts": hosts[2] + " venue@" + hosts[3]}))
 		submit(p, "#follow-form")
-		p.Wait(waitTimeout, formResult("#follow-form", "Follow requests sent. Most instances respond within a minute.")+` && document.querySelector('#follow-hosts').value === '' && document.querySelector('`+row("venue@"+hosts[3])+`')`)
+		p.Wait(waitTimeout, formResult("#follow-form", "Follow requests sent. Most sites respond within a minute.")+` && document.querySelector('#follow-hosts').value === '' && document.querySelector('`+row("venue@"+hosts[3])+`')`)
 	})
 	t.Run("mirrors", func(t *testing.T) {
 		p.Wait(waitTimeout, `document.querySelector('#mirrors-accept').value === 'nobody' && !document.querySelector('#mirrors-hosts').checkVisibility()`)

@@ -38,7 +38,7 @@ func TestAddAndRevokeNode(t *testing.T) {
 	p.Goto(s.URL + "/admin/nodes#add=" + code)
 	p.Wait(waitTimeout, contains("dialog.confirm", code))
 	p.Click("#confirm-yes")
-	p.Wait(waitTimeout, contains("#pair-form .outcome.bad", "enter the node’s address")) // loopback has no mDNS
+	p.Wait(waitTimeout, contains("#pair-form .outcome.bad", "enter the server’s address")) // loopback has no mDNS
 	p.Do(fill("#pair-form", map[string]string{"address": server.Cluster}))
 	submit(p, "#pair-form")
 	setup.Wait(waitTimeout, `document.querySelector('#join-done')`)

@@ -89,7 +89,7 @@ func TestSubscriptionsPage(t *testing.T) {
 	}
 	add("", "This field is required.")
 	add("nobody", "Channel not found. Check the handle or URL.")
-	add("cheap@spam.example", "That instance is blocked here.")
+	add("cheap@spam.example", "That site is blocked here.")
 	add(" "+venue+" ", "Subscribed.")
 	p.Wait(waitTimeout, videoCountIs("4"))
 	silent := "venue@" + s.newRemoteInstance().Host() // it never accepts

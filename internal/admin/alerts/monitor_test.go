@@ -160,7 +160,7 @@ func TestClusterSendsOneEmail(t *testing.T) {
 func TestNodeWithoutQuorumSends(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.locked(func() { c.isolated = "c" })
-		c.expect(2*time.Minute, "a: Node c is unreachable", "c: c cannot reach enough nodes to save changes (+2)")
+		c.expect(2*time.Minute, "a: Node c is unreachable", "c: c cannot reach enough servers to save changes (+2)")
 	})
 }
 

@@ -34,7 +34,7 @@ func TestEdge(t *testing.T) {
 	url := "https://" + https
 	s.shown = [][2]string{{"http://" + origin, "https://tube.example.org"}, {origin, "tube.example.org"}, {https, "live.example.org"}}
 	p := s.logIn(s.url)
-	p.click("Other", "Offload another server")
+	p.click("Other", "Offload another site")
 	p.fill("Name", "Example Edge")
 	p.click("Finish setup")
 	p.await("Add an origin")
@@ -50,7 +50,7 @@ func TestEdge(t *testing.T) {
 	p.await("Listening")
 
 	p.click("Streaming", "Edge")
-	p.fill("Server URL", "http://"+origin)
+	p.fill("Site URL", "http://"+origin)
 	p.click("Add origin")
 	p.await("No traffic yet")
 	p.fill("Limit for all origins", "500")
