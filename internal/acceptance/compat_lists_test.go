@@ -40,7 +40,7 @@ const (
 		/admin/plugins
 		/hall/{public} /interpret /present /phone-test
 		/admin/access /admin/delivery /admin/signup /admin/webhooks /admin/overview /admin/alerts
-		/help /help/venue
+		/help /help/venue /my/hall-check
 		/streams /archive /poster /poster/{public}
 		/feeds/subscriptions.xml /feeds/subscriptions.atom /feeds/subscriptions.json
 		/services/oembed?url=https://shoal.test/w/{upload}`
