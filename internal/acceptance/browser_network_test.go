@@ -149,6 +149,7 @@ func TestBrowserPortsTaken(t *testing.T) {
 	p.enter("#live-name", "Spring concert\r")
 	p.press("#source-browser")
 	p.press("#browser-speech")
+	p.press("#browser-prepare")
 	p.awaitText("#browser-setup .outcome.bad", "failed to start")
 	p.checkLayout("ports-taken-studio")
 	p.Goto(n.origin + "/admin/overview")

@@ -226,9 +226,10 @@ func goLiveAtVenue(p adminTab) string {
 	p.press("#source-browser")
 	p.awaitText("#browser-setup", "Guests do not see this warning")
 	p.checkLayout("prepare")
-	p.press("#browser-music")
+	p.press("#browser-speech")
+	p.press("#browser-prepare")
 	p.awaitText("#browser-devices", "")
-	p.awaitText("#browser-music[aria-pressed=true]", "") // the answer has survived the move to HTTPS
+	p.awaitText("#browser-speech:checked", "") // the answer has survived the move to HTTPS
 	p.press("#browser-start")
 	p.awaitText("#browser-status", "You are live")
 	p.press("[aria-controls=pane-share]")

@@ -82,7 +82,8 @@ func TestConcertInAHurry(t *testing.T) {
 	u.click("#setup-form [type=submit]")
 	u.enter("#live-name", "Spring concert")
 	u.click("#create-form [type=submit]")
-	u.click("#browser-music")
+	u.awaitText("#browser-music:checked", "")
+	u.click("#browser-prepare")
 	u.awaitText("#state", "Rehearsal")
 	u.Wait(waitTimeout, `["echoCancellation", "noiseSuppression", "autoGainControl"].every((f) => microphone.getSettings()[f] === false)`)
 	u.click("#step-link button")
@@ -99,6 +100,12 @@ func TestConcertInAHurry(t *testing.T) {
 	u.awaitText("#state", "Live")
 	u.read("live")
 	u.press("#browser-stop")
+
+	// The studio has moved to HTTPS, whose local certificate a script would reject.
+	u.press("#tab-settings")
+	u.press("#panel-control > summary")
+	u.press("#panel-control [type=submit]")
+	u.awaitText("#panel-control code", origin+"/api/v1/shoal/control/")
 
 	// Every question on the way is a decision, except two whose answer the pages already show.
 	t.Logf("%d clicks; questions: %q", u.clicks, slices.Sorted(maps.Keys(u.questions)))

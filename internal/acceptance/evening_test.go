@@ -95,7 +95,7 @@ func (e *evening) announce() {
 	p.Press("root\t" + node.RootPassword + "\r")
 	p.Wait(waitTimeout, hasText("#create-more", ""))
 	p.Click(`#live-privacy [value="1"]`)
-	p.Click("#create-more summary")
+	p.Click("#when-date")
 	p.Wait(waitTimeout, hasText("#live-start-hint", "Time zone"))
 	p.Click("#live-name")
 	p.Press(eveningTitle)

@@ -71,6 +71,7 @@ func TestInternetJourney(t *testing.T) {
 	p.press("#source-browser")
 	p.awaitText("#browser-setup", "log in again")
 	p.press("#browser-speech")
+	p.press("#browser-prepare")
 	p.Wait(restartPatience, `location.origin === "`+homeHallOrigin+`" && location.pathname === "/login"`)
 	next := browser.Eval[string](p.Page, `new URLSearchParams(location.search).get("next")`)
 	p.logIn() // leads to the setup page, which this board has skipped

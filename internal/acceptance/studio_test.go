@@ -112,6 +112,10 @@ func TestStudioLayout(t *testing.T) {
 			for _, id := range []string{"source-browser", "source-pull", "source-capture", "tab-health", "tab-share", "tab-languages", "tab-delivery", "tab-settings"} {
 				p.Click("#" + id)
 				check(id)
+				for _, panel := range browser.Eval[[]string](p, `[...document.querySelectorAll('.setting')].filter(d => d.checkVisibility()).map(d => d.id)`) {
+					p.Reveal("#" + panel + " .setting-body")
+					check(panel)
+				}
 			}
 		})
 	}

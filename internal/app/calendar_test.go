@@ -252,6 +252,18 @@ func TestCalendarClock(t *testing.T) {
 		s.skipTo(in2027(1, 9, 16, 0))
 		s.expect(false, "an hour later")
 		s.expectReplays(2)
+
+		s.noTimeServer.Store(true)
+		s.skipTo(in2027(1, 10, 10, 30))
+		const confirm = "/api/v1/shoal/problems/confirm-clock"
+		s.call("GET", s.api+"/calendar", "", nil) // renews the login
+		if w := s.request("POST", confirm, "application/json", `{"time": "2027-01-10T10:35:00Z"}`); w.Code != 409 {
+			s.Errorf("confirming another time returned %d, want 409", w.Code)
+		}
+		s.expect(false, "after another time was confirmed")
+		s.call("POST", confirm, `{"time": "2027-01-10T10:30:30Z"}`, nil)
+		s.expect(true, "after the time was confirmed")
+		s.expectProblem("clock_unconfirmed", false)
 	})
 }
 

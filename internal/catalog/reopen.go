@@ -75,6 +75,31 @@ func (c *Catalog) CanReopen(ctx context.Context, uuid string, now time.Time) (bo
 	})
 }
 
+// Reopenable lists the videos that Reopen would accept at the cluster's time now, newest first.
+func (c *Catalog) Reopenable(ctx context.Context, now time.Time) ([]Video, error) {
+	return state.Get(ctx, state.TableReader(c.reader, "ended_stream"), func(q state.Querier) ([]Video, error) {
+		uuids, err := list(ctx, q, "ended streams", state.ScanColumn[string], `SELECT uuid FROM video
+			WHERE id IN (SELECT video_id FROM ended_stream UNION SELECT video_id FROM live WHERE NOT permanent)
+			AND EXISTS (SELECT 1 FROM session WHERE video_id = video.id AND end_at >= ?)
+			ORDER BY id DESC`, now.Add(-reopenWindow).UnixMilli())
+		if err != nil {
+			return nil, err
+		}
+		var videos []Video
+		for _, uuid := range uuids {
+			ended, err := readEndedStream(ctx, q, uuid, now)
+			if errors.Is(err, ErrCannotReopen) {
+				continue
+			}
+			if err != nil {
+				return nil, err
+			}
+			videos = append(videos, ended.video)
+		}
+		return videos, nil
+	})
+}
+
 // Reopen makes an ended one-time stream wait for an encoder again, with the same link, key and
 // settings. Its replay, if there is one, becomes a separate video, whose UUID is returned.
 func (c *Catalog) Reopen(ctx context.Context, uuid string) (replay string, err error) {

@@ -136,7 +136,7 @@ func TestStudio(t *testing.T) {
 		p.Wait(waitTimeout, `document.querySelector('.chart-line').getAttribute('d').startsWith('M') && /^Bitrate over the last two minutes: currently \d+ kbit\/s, minimum/.test(document.querySelector('.chart').getAttribute('aria-label'))`)
 		p.Wait(waitTimeout, statusLine("The stream is healthy")+` && document.querySelector('#health').checkVisibility()`)
 		p.Wait(waitTimeout, `/\d/.test(document.querySelector('#disk-left').textContent) && document.documentElement.scrollHeight <= innerHeight`)
-		if !browser.Eval[bool](p, `document.querySelector('#live-short').closest('fieldset').disabled && !document.querySelector('#live-refuse').closest('fieldset').disabled`) {
+		if !browser.Eval[bool](p, `document.querySelector('#live-permanent').disabled && document.querySelector('#live-save').disabled && !document.querySelector('#live-refuse').disabled`) {
 			t.Error("a setting that is locked while live is editable")
 		}
 	})
@@ -235,6 +235,12 @@ func TestStudioOfReplay(t *testing.T) {
 		document.querySelector('#summary').checkVisibility() && !document.querySelector('#encoder').checkVisibility()`
 	p.Wait(waitTimeout, summarized)
 	saveScreenshot(t, p, "desk-replay")
-	p.Reload()
-	p.Wait(waitTimeout, summarized)
+	for _, page := range []string{"/studio", "/my/videos", "/my/notifications", "/w/" + live.uuid} {
+		p.Goto(s.URL + page)
+		p.Wait(waitTimeout, visible(".continue-stream"))
+		auditPage(t, p, "continue"+strings.ReplaceAll(page, "/", "-"))
+	}
+	p.Click(".continue-stream")
+	p.Wait(waitTimeout, summarized+` && `+visible("#reopen"))
+	s.newUser(roleUser).get("/shoal/ended-streams").expect(object{"streams": []any{}})
 }

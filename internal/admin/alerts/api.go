@@ -39,6 +39,10 @@ func (m *Monitor) Operations() []api.Operation {
 			ID: "forgetDisk", Method: "POST", Path: "/problems/forget-disk", Access: api.Admin,
 			Summary: "Make a node stop waiting for its missing recordings disk, and keep recordings in its data directory.",
 		}, m.forgetDiskOfNode),
+		api.Handle(api.Operation{
+			ID: "confirmClock", Method: "POST", Path: "/problems/confirm-clock", Access: api.Admin,
+			Summary: "Let scheduled streams start on each reachable node whose clock is within a minute of the given time, until it restarts.",
+		}, m.confirmClocks),
 	)
 }
 

@@ -57,8 +57,10 @@ type Options struct {
 	DismissedFile string
 	// ForgetDisk makes this node stop waiting for its missing recordings disk.
 	ForgetDisk func() error
-	Video      func(uuid string) (*catalog.Video, bool)
-	Log        *slog.Logger
+	// ConfirmClock confirms this node's clock if it shows the given time, and reports whether it is confirmed.
+	ConfirmClock func(time.Time) bool
+	Video        func(uuid string) (*catalog.Video, bool)
+	Log          *slog.Logger
 }
 
 // Monitor tracks problems and sends alerts.
@@ -173,6 +175,8 @@ type query struct {
 	Dismiss string `json:"dismiss,omitempty"`
 	// ForgetDisk is the ID of a node that is to stop waiting for its missing disk.
 	ForgetDisk string `json:"forgetDisk,omitempty"`
+	// ConfirmClock is the current time, as checked by an administrator.
+	ConfirmClock time.Time `json:"confirmClock,omitzero"`
 }
 
 // report is one node's reply to a query: its problems and the alerts that it knows were sent.
@@ -184,6 +188,7 @@ type report struct {
 	Dismissed     []string         `json:"dismissed,omitempty"` // keys of events
 	KindSet       int              `json:"kindSet,omitempty"`
 	DiskForgotten bool             `json:"diskForgotten,omitempty"` // query.ForgetDisk has succeeded
+	ClockDiffers  bool             `json:"clockDiffers,omitempty"`  // query.ConfirmClock has failed
 }
 
 // cannotSend reports whether the node's last email reached nobody.
@@ -216,6 +221,9 @@ func (m *Monitor) report(q query) report {
 		r.KindSet = kindSet
 	}
 	r.DiskForgotten = q.ForgetDisk != "" && q.ForgetDisk == m.opts.Self && m.forgetDisk()
+	if !q.ConfirmClock.IsZero() {
+		r.ClockDiffers = !m.confirmClock(q.ConfirmClock)
+	}
 	add := func(tracked trackedProblem) {
 		tracked.Seconds = int64(time.Since(tracked.firstSeen) / time.Second)
 		r.Problems = append(r.Problems, tracked.Problem)
@@ -267,6 +275,7 @@ func (m *Monitor) collect(ctx context.Context, q query) report {
 	for _, r := range reports {
 		all.Problems, all.Checking = append(all.Problems, r.Problems...), all.Checking || r.Checking
 		all.Dismissed, all.DiskForgotten = append(all.Dismissed, r.Dismissed...), all.DiskForgotten || r.DiskForgotten
+		all.ClockDiffers = all.ClockDiffers || r.ClockDiffers
 	}
 	all.Problems = merge(slices.DeleteFunc(all.Problems, func(p Problem) bool { return slices.Contains(all.Dismissed, p.key()) }))
 	return all

@@ -24,6 +24,17 @@ type Clock struct {
 // Confirm records that the clock is correct, for example because an administrator has set it.
 func (c *Clock) Confirm() { c.confirmed.Store(new(clock.Read(c.Now))) }
 
+// ConfirmAt confirms the clock if it agrees with a time that an administrator has checked. It reports
+// whether the clock is confirmed.
+func (c *Clock) ConfirmAt(checked time.Time) bool {
+	c.check()
+	if c.Now().Sub(checked).Abs() <= clock.Tolerance {
+		c.Confirm()
+	}
+	_, confirmed := c.read()
+	return confirmed
+}
+
 // check confirms the clock if it can. It may read a device, so the media path does not call it.
 func (c *Clock) check() {
 	if _, confirmed := c.read(); !confirmed && c.IsCorrect() {

@@ -35,6 +35,10 @@ func (r Routes) Operations() []api.Operation {
 			Summary: "Get whether you can continue an ended one-time stream.",
 		}, r.canReopen),
 		api.Handle(api.Operation{
+			ID: "listEndedStreams", Method: "GET", Path: "/ended-streams", Access: api.User,
+			Summary: "List your ended one-time streams that can still continue at the same link.",
+		}, r.listEnded),
+		api.Handle(api.Operation{
 			ID: "reopenLive", Method: "POST", Path: "/studio/{id}/reopen", Subject: api.VideoSubject, Access: api.Owner,
 			Summary: "Continue an ended one-time stream with the same link and key. Its replay becomes a separate video.",
 		}, r.reopen),
@@ -97,6 +101,30 @@ type reopenOffer struct {
 func (r Routes) canReopen(c *api.Call, _, _ *api.None) (reopenOffer, error) {
 	ok, err := r.Catalog.CanReopen(c.Context(), c.Video.UUID, r.Now())
 	return reopenOffer{ok && c.CanHoldKey(&c.Video)}, err
+}
+
+type endedStream struct {
+	UUID string `json:"uuid"`
+	Name string `json:"name"`
+}
+
+type endedStreams struct {
+	Streams []endedStream `json:"streams"`
+}
+
+func (r Routes) listEnded(c *api.Call, _, _ *api.None) (endedStreams, error) {
+	videos, err := r.Catalog.Reopenable(c.Context(), r.Now())
+	// An administrator could continue everyone's streams, but is offered only their own and their crews'.
+	member := c.Caller()
+	member.Role = catalog.RegularUser
+	reply := endedStreams{Streams: []endedStream{}}
+	for i := range videos {
+		v := &videos[i]
+		if c.CanHoldKey(v) && auth.CanManageStreamKey(member, v) {
+			reply.Streams = append(reply.Streams, endedStream{UUID: v.UUID, Name: v.Name})
+		}
+	}
+	return reply, err
 }
 
 type reopenedStream struct {

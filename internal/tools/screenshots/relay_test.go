@@ -12,7 +12,7 @@ func TestRelay(t *testing.T) {
 	instance := startSite(t, "--webrtc", foreign.FreeAddress(t))
 	admin := instance.setUp("Events", "Town Hall")
 	admin.fill("Title", "Spring concert")
-	admin.click("Public", "Start time and more options", "Rehearse before going live", "Create", "Encoder")
+	admin.click("Public", "More", "Rehearse before going live", "Create", "Encoder")
 	instance.ffmpeg("-re", "-stream_loop", "-1", "-i", demoClip, "-c", "copy", "-f", "flv", instance.node.Server()+"/"+admin.streamKey())
 
 	admin.Goto(instance.url + "/studio")

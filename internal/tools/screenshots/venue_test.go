@@ -20,8 +20,8 @@ func TestVenue(t *testing.T) {
 
 	p.click("Studio")
 	p.fill("Title", "Spring concert")
-	p.click("Public", "Start time and more options")
-	p.fill("Start time", time.Now().Add(2*time.Hour).Format("2006-01-02T15:00"))
+	p.click("Public", "When", "On a date")
+	p.fill("Start", time.Now().Add(2*time.Hour).Format("2006-01-02T15:00"))
 	p.click("Create")
 	p.await("/s/spring-concert")
 	studio := browser.Eval[string](p.Page, "location.href")

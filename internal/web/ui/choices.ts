@@ -110,12 +110,12 @@ export function fillChannels(select: HTMLSelectElement, channels: MyChannel[], c
 export class LiveSettings {
   constructor(
     private readonly form: HTMLFormElement,
-    set?: LiveSetting,
+    set?: Omit<LiveSetting, "permanentLive">,
   ) {
     const save = field(form, "save");
     const replay = field<HTMLSelectElement>(form, "replayPrivacy");
     if (set) {
-      find<HTMLInputElement>(`[name=kind][value=${set.permanentLive ? "permanent" : "short"}]`, form).checked = true;
+      field(form, "absence").value = String(Math.ceil((set.absenceTimeout ?? 0) / 60));
       find<HTMLInputElement>(`[name=takeover][value="${set.takeover}"]`, form).checked = true;
       field<HTMLSelectElement>(form, "latencyMode").value = String(set.latencyMode ?? 1);
       save.checked = set.saveReplay;
@@ -132,10 +132,10 @@ export class LiveSettings {
     save.dispatchEvent(new Event("change"));
   }
 
-  get value(): LiveSetting {
+  get value(): Omit<LiveSetting, "permanentLive"> {
     const data = new FormData(this.form);
     return {
-      permanentLive: data.get("kind") === "permanent",
+      absenceTimeout: Number(data.get("absence")) * 60,
       saveReplay: data.has("save"),
       takeover: Number(data.get("takeover")),
       latencyMode: Number(data.get("latencyMode")) as LiveSetting["latencyMode"],

@@ -51,7 +51,8 @@ export function wordsOf(finding: Pick<Finding, "code" | "values" | "format">): W
 const icons: Record<Severity, IconName> = { info: "info", warning: "warning", error: "error" };
 const severities: Record<Severity, Key> = { info: "severity.info", warning: "severity.warning", error: "severity.error" };
 
-export function findingItem(finding: Finding): HTMLElement {
+/** @param fromBrowser the source is a browser, which has no encoder settings to change */
+export function findingItem(finding: Finding, fromBrowser = false): HTMLElement {
   const words = wordsOf(finding);
   const severity = el("span", { class: "unseen" });
   say(severity, severities[finding.severity]);
@@ -59,7 +60,8 @@ export function findingItem(finding: Finding): HTMLElement {
   const cure = el("p");
   if (words) {
     say(title, words.title, words.args);
-    say(cure, words.cure, words.args);
+    const forBrowser = `finding.${finding.code}.browser`;
+    say(cure, fromBrowser && known(forBrowser) ? forBrowser : words.cure, words.args);
   } else {
     say(title, "finding.unknown", { detail: finding.text });
   }

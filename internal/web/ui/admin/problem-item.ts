@@ -82,16 +82,28 @@ async function forgetDisk({ subject: node, name }: Problem): Promise<boolean> {
   return true;
 }
 
+async function showSolved(changed: () => Promise<void>): Promise<void> {
+  const heading = document.querySelector("h1"); // takes the focus from the button, which disappears
+  heading?.setAttribute("tabindex", "-1");
+  heading?.focus({ preventScroll: true });
+  await changed();
+}
+
+function clockConfirmation(stream: string, changed: () => Promise<void>): HTMLElement {
+  const place = el("div", { class: "confirm-clock" });
+  void import("../calendar/confirm-clock.ts").then((m) =>
+    m.offerClockConfirmation(place, stream, () => showSolved(changed)),
+  );
+  return place;
+}
+
 /** Returns the button that removes a problem from the list, if it has one. */
 function actionOf(p: Problem, changed: () => Promise<void>): HTMLElement | false {
   if (!p.event && p.kind !== "disk_missing") return false;
   const outcome = el("p", { class: "outcome", role: "status" });
   const action = button(p.event ? "problem.dismiss" : "problem.forget", "slim", outcome, async () => {
     if (!(await (p.event ? dismiss(p) : forgetDisk(p)))) return;
-    const heading = document.querySelector("h1"); // takes the focus from the button, which disappears
-    heading?.setAttribute("tabindex", "-1");
-    heading?.focus({ preventScroll: true });
-    await changed();
+    await showSolved(changed);
   });
   return el("div", { class: "problem-action" }, action, outcome);
 }
@@ -122,6 +134,7 @@ export function problemItem(p: Problem, changed?: () => Promise<void>, heading: 
         name,
       ),
       known(advice) && words("p", advice),
+      !!changed && p.kind === "clock_unconfirmed" && clockConfirmation(p.subject, changed),
       helpLink(p.check ? `check.${topic}` : `problem.${topic}`),
       p.detail && technicalDetails(p.detail),
       el("p", { class: "hint age" }),

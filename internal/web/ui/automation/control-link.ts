@@ -1,8 +1,10 @@
 // The studio's panel for the link with which buttons and scripts run the stream.
+import { getNode } from "../api/lives.ts";
 import type { SettingOf } from "../api/types.ts";
 import { el, refill } from "../dom.ts";
 import type { Key } from "../i18n.ts";
 import { type LinkOrigin, linkOrigins } from "../network/links.ts";
+import { more } from "../parts/panel.ts";
 import { type MakePanel, row, settingPanel, text } from "../studio/panel.ts";
 import { secretField } from "../studio/secret.ts";
 import "../words/automation.ts";
@@ -16,26 +18,34 @@ const actions: [Key, string][] = [
   ["live.end", "/end"],
 ];
 
+/** Scripts reject the server's own certificate, so they get plain HTTP wherever guests do. */
+async function scriptOrigin(): Promise<string> {
+  if (location.protocol !== "https:") return location.origin;
+  const node = await getNode().catch(() => undefined);
+  return node?.shareOrigin?.startsWith("http:") ? node.shareOrigin : location.origin;
+}
+
 function describeLink(key: string, origins: LinkOrigin[]): HTMLElement[] {
   const entries = actions.flatMap(([name, path]) => [text("dt", name), el("dd", {}, el("code", {}, path))]);
+  const leavesHttps = location.protocol === "https:" && origins.some(({ origin }) => origin.startsWith("http:"));
   return [
     ...origins.map(({ origin, place }) =>
       secretField(place ? `control.link.${place}` : "control.link", `${origin}/api/v1/shoal/control/${key}`, key),
     ),
+    ...(leavesHttps ? [text("p", "control.plain", { class: "hint" })] : []),
     text("p", "control.actions"),
     el("dl", { class: "control-actions" }, ...entries),
-    text("p", "control.companion", { class: "hint" }),
   ];
 }
 
 const make: MakePanel = (context) => {
   const renew = el("input", { name: "renew", type: "checkbox" });
-  const renewRow = row("control.renew", renew);
+  const renewRow = more(text("p", "control.companion", { class: "hint" }), row("control.renew", renew));
   const link = el("div", { class: "form" });
   let origins: Promise<LinkOrigin[]> | undefined;
   const showLink = async (key: string) => {
     // Unlike the public URL, the studio's own address keeps working at a venue without the Internet.
-    origins ??= linkOrigins(location.origin);
+    origins ??= scriptOrigin().then(linkOrigins);
     const known = await origins;
     refill(link, key, () => describeLink(key, known));
   };

@@ -59,10 +59,10 @@ function exceptionFields(initial: string[]) {
 }
 
 /** Returns the fields, and a function that reads them or throws a Mistake. */
-export function ruleEditor(rule: Rule, mayRepeat = true) {
+export function ruleEditor(rule: Rule) {
   const options = repeats.map((value) => text("option", `calendar.repeat.${value}`, { value }));
-  const repeat = el("select", { name: "repeat", disabled: !mayRepeat }, ...options);
-  repeat.value = mayRepeat ? (rule.repeat ?? "weekly") : "once";
+  const repeat = el("select", { name: "repeat" }, ...options);
+  repeat.value = rule.repeat ?? "weekly";
   const weeks = checkboxes("weeks", "calendar.weeks", weeksOfMonth, rule.weeks ?? [1], weekName);
   const days = checkboxes("days", "panel.schedule.days", weekdays, rule.days, (day) => dayName(day, language()));
   const date = dateInput("date", rule.date);
@@ -111,6 +111,6 @@ export function ruleEditor(rule: Rule, mayRepeat = true) {
 
   showRelevantFields();
   repeat.addEventListener("change", showRelevantFields);
-  const repeatRow = row("calendar.repeat", repeat, mayRepeat ? undefined : "calendar.repeat.permanent");
-  return { fields: [repeatRow, days.element, weeks.element, dateRow, times, exceptions.element], read };
+  const repeatRow = row("calendar.repeat", repeat);
+  return { fields: [repeatRow, times, days.element, weeks.element, dateRow, exceptions.element], read };
 }

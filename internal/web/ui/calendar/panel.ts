@@ -1,30 +1,48 @@
-// The studio's panel for the times at which a stream goes live and ends by itself.
-import { call, path } from "../api/call.ts";
-import type { Studio } from "../api/studio.ts";
+// The studio's panel "When", and the countdown of a stream that starts by itself.
+import { call, failed, path } from "../api/call.ts";
+import { getStudio, type Studio } from "../api/studio.ts";
 import type { Reply } from "../api/types.ts";
-import { el, find, refill } from "../dom.ts";
-import { language } from "../i18n.ts";
-import { type Context, frame, type Panel, showState, text } from "../studio/panel.ts";
+import { changeLive } from "../api/videos.ts";
+import { el, find } from "../dom.ts";
+import { onSubmit } from "../form.ts";
+import { language, t, time } from "../i18n.ts";
+import { more, panel } from "../parts/panel.ts";
+import { type Context, type Panel, text } from "../studio/panel.ts";
+import { isOpen } from "../studio/status.ts";
 import { type Calendar, Countdown } from "./countdown.ts";
-import { describeRule, type Rule } from "./rule.ts";
-import { editTime } from "./time-dialog.ts";
+import { changedSettings, modeOf, type Plan, planOf } from "./plan.ts";
+import { describeRule } from "./rule.ts";
+import { WhenFields } from "./when.ts";
 
-const maxTimes = 20;
+function describePlan({ calendar, start, rehearsal }: Plan): string {
+  const [first, ...others] = calendar?.times ?? [];
+  if (first) return describeRule(first) + (others.length > 0 ? ` (+${others.length})` : "");
+  if (start) return time(new Date(start));
+  return t(rehearsal ? "when.manual" : "when.connected");
+}
 
-class CalendarPanel implements Panel {
-  private readonly list = el("div", { class: "rule-list" });
-  private readonly add = text("button", "calendar.add", { type: "button", class: "button", id: "add-time" });
-  private readonly frame = frame(
-    "calendar",
-    "calendar.title",
-    text("p", "calendar.hint", { class: "hint" }),
-    this.list,
-    el("div", { class: "form-actions" }, this.add),
+/** A moderator has no key and cannot read the calendar, but may change the start time. */
+async function getCalendar(url: string, { streamKey }: Studio): Promise<Calendar> {
+  if (streamKey) return call<Calendar>("GET", url);
+  return { value: null, now: "", clockConfirmed: false, current: null, next: null, skipped: [] };
+}
+
+class WhenPanel implements Panel {
+  readonly fields = new WhenFields();
+  private readonly form = el(
+    "form",
+    { id: "when-form", class: "form" },
+    this.fields.element,
+    more(...this.fields.expertFields),
+    el("div", { class: "form-actions" }, text("button", "form.save", { type: "submit", class: "button strong" })),
   );
+  private readonly frame = panel("panel-when", "when.title", this.form);
   readonly element = this.frame.element;
   private readonly countdown = new Countdown(async (action, json) => {
     this.draw(await call<Calendar>("POST", `${this.url}/${action}`, { json }));
   });
+  private filledWith = "";
+  private edited = false;
 
   constructor(
     private readonly url: string,
@@ -32,12 +50,11 @@ class CalendarPanel implements Panel {
     private calendar: Calendar,
   ) {
     find("#event").after(this.countdown.element);
-    this.add.addEventListener("click", () => this.edit(this.times.length));
+    this.form.addEventListener("input", () => {
+      this.edited = true;
+    });
+    onSubmit(this.form, { done: "form.saved", send: () => this.save(this.fields.read()) });
     this.draw(calendar);
-  }
-
-  private get times(): Rule[] {
-    return this.calendar.value?.times ?? [];
   }
 
   show(studio: Studio): void {
@@ -52,48 +69,62 @@ class CalendarPanel implements Panel {
   private async poll(): Promise<void> {
     const before = this.calendar;
     // The page's own poll reports an unreachable server.
-    const calendar = await call<Calendar>("GET", this.url).catch(() => undefined);
+    const calendar = await getCalendar(this.url, this.studio).catch(() => undefined);
     if (calendar && this.calendar === before) this.draw(calendar);
   }
 
   private draw(calendar: Calendar): void {
+    const { studio, fields } = this;
+    const plan = planOf(studio, calendar.value);
     this.calendar = calendar;
     this.countdown.show(calendar);
-    showState(this.frame.badge, calendar.value ? "on" : undefined);
-    this.add.hidden = this.times.length >= (this.studio.permanent ? maxTimes : 1);
-    refill(this.list, [this.times, language()], () => this.times.map((rule, index) => this.entry(rule, index)));
+    this.frame.state.textContent = describePlan(plan);
     find("#content").classList.toggle("scheduled", !!calendar.value);
+    fields.permanent.disabled = studio.declared || isOpen(studio);
+    fields.rehearsal.disabled = studio.declared;
+
+    const state = JSON.stringify([plan, language()]);
+    if (this.edited || state === this.filledWith) return;
+    this.filledWith = state;
+    fields.fill(plan, calendar.siteTimeZone);
   }
 
-  private entry(rule: Rule, index: number): HTMLElement {
-    const button = el("button", { type: "button", class: "button" }, describeRule(rule));
-    button.addEventListener("click", () => this.edit(index));
-    return button;
+  private async save(plan: Plan): Promise<void> {
+    const { live, schedules = [] } = this.studio;
+    const before = this.fields.filled;
+    const change = changedSettings(before, plan, schedules);
+    if (plan.calendar) await this.saveCalendar(plan).catch((error) => this.fields.reject(error));
+    else if (before.calendar) await call("DELETE", this.url);
+    if (Object.keys(change).length > 0) await changeLive(live.uuid, change);
+
+    const [studio, calendar] = await Promise.all([getStudio(live.uuid), getCalendar(this.url, this.studio)]);
+    this.studio = studio;
+    this.edited = false;
+    this.draw(calendar);
   }
 
-  private edit(index: number): void {
-    const before = this.times;
-    editTime({
-      rule: before[index],
-      timeZone:
-        this.calendar.value?.timeZone ?? this.calendar.siteTimeZone ?? Intl.DateTimeFormat().resolvedOptions().timeZone,
-      permanent: this.studio.permanent,
-      save: async (rule, timeZone) => {
-        const times = [...before.slice(0, index), ...(rule ? [rule] : []), ...before.slice(index + 1)];
-        if (times.length > 0) return this.draw(await call<Calendar>("PUT", this.url, { json: { timeZone, times } }));
-        await call("DELETE", this.url);
-        this.draw(await call<Calendar>("GET", this.url));
-      },
-      closed: () => (this.list.querySelectorAll("button")[index] ?? this.add).focus(),
-    });
+  /** Only a permanent stream can repeat, so the type changes first, and back if the times are rejected. */
+  private async saveCalendar(plan: Plan): Promise<void> {
+    const { live } = this.studio;
+    const changesType = modeOf(plan) === "repeat" && !this.fields.filled.permanent;
+    if (changesType) await changeLive(live.uuid, { permanentLive: true });
+    try {
+      await call("PUT", this.url, { json: plan.calendar });
+    } catch (error) {
+      const isRejected = failed(error, 400) || failed(error, 409);
+      if (changesType && isRejected) await changeLive(live.uuid, { permanentLive: false });
+      throw error;
+    }
   }
 }
 
 export default async function make({ uuid, studio }: Context): Promise<Panel | undefined> {
   const api = path`/api/v1/shoal/lives/${uuid}`;
-  const [{ station }, calendar] = await Promise.all([
-    call<Reply<"getOnAir">>("GET", `${api}/on-air`),
-    call<Calendar>("GET", `${api}/calendar`),
+  const [onAir, calendar] = await Promise.all([
+    studio.streamKey ? call<Reply<"getOnAir">>("GET", `${api}/on-air`) : undefined,
+    getCalendar(`${api}/calendar`, studio),
   ]);
-  return station && !calendar.value ? undefined : new CalendarPanel(`${api}/calendar`, studio, calendar);
+  const when = new WhenPanel(`${api}/calendar`, studio, calendar);
+  if (!onAir || (onAir.station && !calendar.value)) when.fields.hideCalendar();
+  return when;
 }

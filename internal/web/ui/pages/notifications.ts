@@ -127,6 +127,9 @@ function row(n: Notification): HTMLElement {
   label(read, "notifications.read");
   read.setAttribute("aria-describedby", text.id);
   if (!n.read && told.href) text.addEventListener("click", () => void seen().catch(() => undefined)); // it stays new, then
+  const actions = el("div", { class: "actions" }, !n.read && read, said);
+  const { video } = n;
+  if (video) void import("../studio/ended.ts").then((m) => m.offerToContinue(actions, video.uuid));
   return el(
     "li",
     { class: "row brief", "data-notification": String(n.id) },
@@ -136,7 +139,7 @@ function row(n: Notification): HTMLElement {
       text,
       el("p", { class: "facts" }, !n.read && badge, el("time", { datetime: n.createdAt }, time(new Date(n.createdAt)))),
     ),
-    el("div", { class: "actions" }, !n.read && read, said),
+    actions,
   );
 }
 

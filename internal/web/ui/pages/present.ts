@@ -50,5 +50,5 @@ const page = new MicrophonePage<Status>({
   afterStop: (status) => (status.state === "live" ? { ...status, state: "free" } : status),
 });
 find("#sound").replaceWith(choice.element);
-choice.choose(remembered(soundKey) === "music" ? "music" : "speech");
+choice.value = remembered(soundKey) === "music" ? "music" : "speech";
 page.run();

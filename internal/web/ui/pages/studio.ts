@@ -14,14 +14,16 @@ import { pageOf, showPager } from "../pager.ts";
 import { ReplayPrivacyField } from "../replayprivacy.ts";
 import { row } from "../row.ts";
 import { brief, getStatuses, type Statuses } from "../studio/brief.ts";
-import { EventFields } from "../studio/eventfields.ts";
+import "../words/event.ts";
 import "../words/studio.ts";
 import { startMyPage, whileSeen } from "./common.ts";
 
 const size = 20;
 const every = 5000; // ms
 
+const whenModule = import("../calendar/new-stream.ts");
 const me = await startMyPage();
+void import("../studio/ended.ts").then((m) => m.listEndedStreams(find("#ended-streams")));
 if (me.crews) void import("../crew/invitations.ts").then((m) => m.showInvitations(me));
 void import("../studio/alerts.ts").then((m) => whileSeen(m.alertsInterval, () => m.refreshAlerts(me.role === role.admin)));
 for (const { uuid, name } of me.stations ?? []) void import("../station/music-warning.ts").then((m) => find("#alerts").before(m.musicWarning(uuid, name)));
@@ -81,14 +83,14 @@ void import("../rooms/limit.ts").then((m) => m.warnOfLimit(field<HTMLSelectEleme
 const who = new PrivacyChoice(form, privacy.unlisted, false);
 const settings = new LiveSettings(form);
 const replayPrivacy = new ReplayPrivacyField(form);
-const event = new EventFields(form);
+const when = new (await whenModule).NewStreamWhen();
 const isRadio = () => find<HTMLInputElement>("#live-radio input").checked;
 find("#live-video input").after(icon("camera"));
 find("#live-radio input").after(icon("microphone"));
 // A station runs unattended, so nobody would press Go live.
 find("#live-format").addEventListener("change", () => {
-  find<HTMLInputElement>(isRadio() ? "#live-permanent" : "#live-short").checked = true;
-  field(form, "rehearsal").checked = !isRadio();
+  when.reset({ permanent: isRadio(), rehearsal: !isRadio() });
+  find("#create-when").hidden = isRadio();
 });
 if (new URLSearchParams(location.search).has("radio")) {
   find("#live-radio input").click();
@@ -122,6 +124,7 @@ if (me.role === role.admin) {
 onSubmit(form, {
   send: async () => {
     const passwords = who.typed();
+    const { calendar, start, permanent, rehearsal } = when.fields.read();
     const stream = {
       name: field(form, "name").value.trim(),
       channelId: Number(field<HTMLSelectElement>(form, "channel").value),
@@ -129,15 +132,23 @@ onSubmit(form, {
       ...(passwords ? { videoPasswords: passwords } : {}),
       ...settings.value,
       ...replayPrivacy.change,
-      ...event.change,
+      permanentLive: permanent,
+      rehearsal,
+      schedules: start ? [{ startAt: start }] : [],
     };
     const [{ createStation, createStream }, { suggestSource }] = await Promise.all([import("../studio/create.ts"), import("../studio/sources.ts")]);
     if (isRadio()) return location.assign(await createStation(stream));
-    const uuid = await createStream(stream);
-    suggestSource(uuid);
+    const uuid = await createStream(stream, calendar).catch((error) => when.fields.reject(error));
+    if (!calendar) suggestSource(uuid); // a browser cannot send unattended
     location.assign(`/studio/${uuid}`);
   },
-  explain: (failure) => event.explain(failure),
+  explain: (failure) => {
+    if (failure.code !== "not_yet") return undefined;
+    // Without what the cluster does not support yet, a second attempt succeeds.
+    when.reset({ permanent: when.fields.permanent.checked, rehearsal: false });
+    field(form, "absence").value = "0";
+    return { key: "event.upgrade" };
+  },
 });
 document.addEventListener("shoal:language", () => void look());
 whileSeen(every, look);

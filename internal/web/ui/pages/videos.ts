@@ -57,6 +57,7 @@ async function look(): Promise<void> {
         node.prepend(bulk.checkbox(v));
         find(".facts", node).append(...filter.facts(v));
         if (stateOf(v) === "making") find(".badge", node).after(el("span", { class: "done" }));
+        void import("../studio/ended.ts").then((m) => m.offerToContinue(find(".actions", node), v.uuid));
         return node;
       }),
     );

@@ -1,5 +1,6 @@
 // The page of one live, and later of its replay: player, facts, and ways to pass it on.
 import type { Live, TalkSummary } from "../api/lives.ts";
+import { knownSession } from "../api/session.ts";
 import { countIn } from "../audience.ts";
 import { sayWhen } from "../card.ts";
 import { creditLine } from "../credit.ts";
@@ -77,7 +78,18 @@ function show(): void {
   if (live.rooms || !find("#rooms").hidden) showRooms(live);
   offerProgram();
   offerTalks();
+  offerToContinue(live);
   if ("mediaSession" in navigator && !isRadio(player)) navigator.mediaSession.metadata = new MediaMetadata({ title: live.name, artist: live.channel?.displayName ?? t("site.name") });
+}
+
+let endedAs = "";
+
+/** Leads the owner of an ended one-time stream back to its studio. */
+function offerToContinue({ uuid, state }: Live): void {
+  const ended = state === "ended" || state === "replay" ? state : "";
+  if (ended === endedAs || !knownSession()) return;
+  endedAs = ended;
+  void import("../studio/ended.ts").then((m) => m.offerToContinue(find("#main-actions"), uuid));
 }
 
 let programOffered = false;

@@ -67,7 +67,7 @@ export default function goLiveThere({ uuid }: Context): Panel {
   const list = el("ul", { class: "rows" });
   const hint = text("p", "publish.live.hint", { class: "hint" });
   const add = el("p", {}, text("a", "publish.add", { href: "/my/publishing" }));
-  const { element, badge } = frame("publishing", "publish.live.title", hint, list, add);
+  const { element, state: off, badge } = frame("publishing", "publish.live.title", hint, list, add);
   const show = keyed<Destination>(
     list,
     ({ id }) => id,
@@ -85,6 +85,8 @@ export default function goLiveThere({ uuid }: Context): Panel {
     if (states?.length !== 0) nextPoll = performance.now() + pollInterval;
     if (!destinations || !states) return;
     show(destinations.filter(({ kind }) => kind === "peertube"));
+    say(off, "job.none");
+    off.hidden = states.length > 0;
     add.hidden = list.childElementCount > 0;
     showState(badge, states.find((state) => state !== "running") ?? states[0]);
   }

@@ -1,6 +1,9 @@
 // One room on the monitor: its picture, audio level, status and audience.
+
 import { call, failed, path } from "../api/call.ts";
+import { release } from "../api/events.ts";
 import type { Video } from "../api/videos.ts";
+import { button, outcome } from "../buttons.ts";
 import { el } from "../dom.ts";
 import { count, hush, type Key, label, t } from "../i18n.ts";
 import type { Player } from "../player/player.ts";
@@ -9,6 +12,7 @@ import { LevelMeter } from "../studio/level.ts";
 import { previewPlayer } from "../studio/preview-player.ts";
 import { text } from "../studio/text.ts";
 import "../words/crew.ts";
+import "../words/event.ts";
 import "../words/player.ts";
 import "../words/room.ts";
 import { TalkBar } from "./talkbar.ts";
@@ -38,6 +42,12 @@ export class Tile {
   private readonly statusName = el("span", { class: "unseen" });
   private readonly level = el("div", { class: "level", hidden: true });
   private readonly listen = text("button", "monitor.listen", { type: "button", class: "button slim" });
+  private readonly result = outcome();
+  private readonly goLive = button("event.goLive", "slim on-air go-live", this.result, async () => {
+    await release(this.uuid, true);
+    this.name.focus(); // the button is about to be hidden
+  });
+  private readonly start = el("div", { class: "monitor-start", hidden: true }, this.result, this.goLive);
   private readonly talks: TalkBar;
   private player: Player | undefined;
   private meter: LevelMeter | undefined;
@@ -56,7 +66,7 @@ export class Tile {
       "li",
       { class: "monitor-room" },
       el("div", { class: "monitor-title" }, el("h2", {}, this.name), this.viewers),
-      el("div", { class: "monitor-screen" }, this.video, this.cover, status),
+      el("div", { class: "monitor-screen" }, this.video, this.cover, status, this.start),
       this.level,
       this.talks.root,
     );
@@ -83,6 +93,8 @@ export class Tile {
     const key = phases[status.phase];
     this.root.classList.toggle("on-air", key === "state.live");
     this.setStatus(status.level, [key && t(key), brief(status)].filter(Boolean).join(" · "));
+    this.start.hidden = status.phase !== "rehearsal";
+    this.goLive.setAttribute("aria-label", `${t("event.goLive")}: ${stream.name}`);
     if (status.phase !== this.phase) this.setPlaying(status.phase !== "offline");
     this.phase = status.phase;
   }
@@ -97,12 +109,14 @@ export class Tile {
       this.phase = "ended";
       this.setPlaying(false);
     }
+    this.start.hidden = true;
     hush(this.viewers);
     this.setStatus("warning", t("state.ended"));
   }
 
   showUnknown(): void {
     this.phase = "unknown";
+    this.start.hidden = true;
     hush(this.viewers);
     this.setStatus("error", t("monitor.unknown"));
   }

@@ -1,10 +1,13 @@
 // A stream's title and who may watch it, in the studio's Settings tab.
+
 import { type Live, privacy } from "../api/lives.ts";
 import type { Studio } from "../api/studio.ts";
 import { changeVideo } from "../api/videos.ts";
-import { PrivacyChoice } from "../choices.ts";
+import { PrivacyChoice, privacyWords } from "../choices.ts";
 import { find } from "../dom.ts";
 import { field, onSubmit } from "../form.ts";
+import { say } from "../i18n.ts";
+import { panelState } from "../parts/panel.ts";
 import { addDefaultLink } from "../sharing/default-link.ts";
 import { askAboutEarlierPart, isMorePublic } from "./earlier-part.ts";
 import { isOpen } from "./status.ts";
@@ -31,7 +34,8 @@ export class Basics {
   show(studio: Studio): void {
     const { live, declared } = studio;
     this.running = isOpen(studio);
-    this.form.hidden = declared;
+    find("#basics").hidden = declared;
+    say(panelState("#basics"), privacyWords[live.privacy ?? privacy.public]);
     if (live.name !== this.live?.name) this.name.value = live.name;
     if (live.privacy && live.privacy !== this.live?.privacy) {
       this.who.value = live.privacy;

@@ -1,9 +1,8 @@
 // The one step that prepares a server and this page for going live from the browser, which needs WebRTC and HTTPS.
 import { getNode } from "../api/lives.ts";
-import { outcome, words } from "../buttons.ts";
+import { button, outcome, words } from "../buttons.ts";
 import { el } from "../dom.ts";
-import { explain } from "../failure.ts";
-import { hush, say } from "../i18n.ts";
+import { say } from "../i18n.ts";
 import { allowBrowserSources } from "../network/browser-sources.ts";
 import { findTrustedOrigin, withProbeTimeout } from "../network/trusted.ts";
 import "../words/network.ts";
@@ -13,6 +12,7 @@ export interface Situation {
   admin: boolean;
   /** The server accepts WHIP. */
   webrtc: boolean;
+  rehearsing: boolean;
 }
 
 const secureOrigin = async () => (await getNode()).secureOrigin;
@@ -25,7 +25,7 @@ function reopen(origin: string): void {
 }
 
 /** Returns the step, or undefined if nothing is missing. */
-export function browserSetup({ admin, webrtc }: Situation): HTMLElement | undefined {
+export function browserSetup({ admin, webrtc, rehearsing }: Situation): HTMLElement | undefined {
   if (webrtc && isSecureContext) return undefined;
   const root = el("div", { id: "browser-setup", class: "form" });
   const result = outcome();
@@ -48,18 +48,10 @@ export function browserSetup({ admin, webrtc }: Situation): HTMLElement | undefi
       root.append(words("p", "network.browser.ask"));
       return;
     }
-    const choice = new SoundChoice(async (sound) => {
-      choice.element.disabled = true;
-      hush(result);
-      try {
-        await prepare(sound, needsChange);
-      } catch (error) {
-        const { key, args } = explain(error);
-        say(result, key, args);
-        result.className = "outcome bad";
-      }
-      choice.element.disabled = false;
-    });
+    const choice = new SoundChoice();
+    const action = rehearsing ? "browser.start.rehearsal" : "browser.prepare";
+    const start = button(action, "strong", result, () => prepare(choice.value, needsChange));
+    start.id = "browser-prepare";
     const local = !isSecureContext && (!origin || new URL(origin).hostname === location.hostname);
     root.append(choice.element);
     if (needsChange) root.append(words("p", "network.browser.restart", {}, "hint"));
@@ -71,7 +63,7 @@ export function browserSetup({ admin, webrtc }: Situation): HTMLElement | undefi
       // A busy server may answer the probe after its timeout.
       void trusted.then((late) => late && warning.replaceWith(login));
     } else if (!isSecureContext) root.append(login);
-    root.append(result);
+    root.append(el("div", { class: "form-actions" }, start, result));
   }
 
   void draw();

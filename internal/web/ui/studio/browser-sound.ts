@@ -1,35 +1,29 @@
 // The question "Speech or music?", which decides whether the microphone is filtered.
-import { el } from "../dom.ts";
-import { icon } from "../icons.ts";
-import { text } from "./text.ts";
+import { choiceCards } from "../parts/choice-cards.ts";
 
 const sounds = ["speech", "music"] as const;
 export type Sound = (typeof sounds)[number];
 
-/** The answers are buttons instead of radio buttons, because they can start the camera. */
+/** Choosing an answer never starts a device. */
 export class SoundChoice {
-  readonly element = el("fieldset", { class: "sound-choice" }, text("legend", "browser.sound"));
-  value: Sound | undefined;
+  readonly element = choiceCards(
+    "browser",
+    "browser.sound",
+    sounds.map((value) => ({ value, title: `browser.sound.${value}`, hint: `browser.sound.${value}.hint` })),
+  );
 
-  constructor(private readonly onChoice: (sound: Sound) => void) {
-    for (const sound of sounds) {
-      const button = el(
-        "button",
-        { type: "button", id: `browser-${sound}`, value: sound, "aria-pressed": "false" },
-        icon(sound === "speech" ? "microphone" : "audio"),
-        text("strong", `browser.sound.${sound}`),
-        text("span", `browser.sound.${sound}.hint`, { class: "hint" }),
-      );
-      button.addEventListener("click", () => this.choose(sound));
-      this.element.append(button);
-    }
+  /** Music is the default, because unfiltered speech is still usable and filtered music is not. */
+  constructor(onChange?: (sound: Sound) => void) {
+    this.value = "music";
+    this.element.addEventListener("change", () => onChange?.(this.value));
   }
 
-  choose(sound: Sound): void {
-    this.value = sound;
-    for (const button of this.element.querySelectorAll("button"))
-      button.setAttribute("aria-pressed", String(button.value === sound));
-    this.onChoice(sound);
+  get value(): Sound {
+    return this.element.querySelector("[value=speech]:checked") ? "speech" : "music";
+  }
+
+  set value(sound: Sound) {
+    for (const input of this.element.querySelectorAll("input")) input.checked = input.value === sound;
   }
 }
 

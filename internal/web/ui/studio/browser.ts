@@ -5,7 +5,7 @@ import { addWords, bitRate, hush, type Key, label, say } from "../i18n.ts";
 import en from "../locales/en/browser.json";
 import { canShareScreen, Devices, type Source } from "./browser-devices.ts";
 import { browserSetup } from "./browser-setup.ts";
-import { SoundChoice, takeKeptSound } from "./browser-sound.ts";
+import { type Sound, SoundChoice, takeKeptSound } from "./browser-sound.ts";
 import { type Phase, Problem, Publisher, type Report, usableCodecs } from "./browser-whip.ts";
 import { type MakePanel, type Panel, row, sourceFrame, text } from "./panel.ts";
 import { viewOf } from "./status.ts";
@@ -21,8 +21,7 @@ class BrowserPanel {
   private readonly source = el("select", { id: "browser-source" });
   private readonly camera = el("select", { id: "browser-camera" });
   private readonly microphone = el("select", { id: "browser-microphone" });
-  readonly sound = new SoundChoice(() => this.act(() => this.applySound()));
-  private readonly soundHint = text("p", "browser.sound.starts", { class: "hint" });
+  private readonly sound = new SoundChoice(() => this.act(() => this.applySound()));
   private readonly cameraRow = row("browser.camera", this.camera);
   private readonly microphoneRow = row("browser.microphone", this.microphone);
   private readonly video = el("video", { class: "browser-preview", playsinline: true, autoplay: true });
@@ -45,7 +44,6 @@ class BrowserPanel {
     "div",
     { class: "form" },
     this.sound.element,
-    this.soundHint,
     this.video,
     this.meterRow,
     this.deviceChoice,
@@ -107,10 +105,18 @@ class BrowserPanel {
     this.draw();
   }
 
-  /** Starts a rehearsal, but never a broadcast that viewers would see. */
   private async applySound(): Promise<void> {
-    if (this.capturing || this.rehearsing) await this.open("audio");
-    if (this.rehearsing) void this.publish();
+    if (this.capturing) await this.open("audio");
+  }
+
+  /** Continues after the move to HTTPS. It starts a rehearsal, but never a broadcast that viewers would see. */
+  resume(sound: Sound): void {
+    this.sound.value = sound;
+    if (!this.rehearsing) return;
+    this.act(async () => {
+      await this.open();
+      if (this.rehearsing) void this.publish();
+    });
   }
 
   /** Opens the given kind of device again, and any that is not open. */
@@ -224,13 +230,9 @@ class BrowserPanel {
     this.microphoneRow.hidden = this.microphone.length === 0;
     this.video.hidden = publishing || !devices.track("video"); // the studio's preview takes over
     this.meterRow.hidden = this.mute.hidden = !devices.track("audio");
-    const awaitsAnswer = this.rehearsing && !this.sound.value && !publishing;
-    this.soundHint.hidden = !awaitsAnswer;
-    this.start.hidden = publishing || awaitsAnswer;
+    this.start.hidden = publishing;
     this.stop.hidden = !capturing;
-    this.preview.hidden = capturing
-      ? devices.stream.getTracks().every((track) => track.readyState === "live")
-      : awaitsAnswer;
+    this.preview.hidden = capturing && devices.stream.getTracks().every((track) => track.readyState === "live");
     this.stop.classList.toggle("danger", publishing);
     say(
       this.stop,
@@ -257,7 +259,7 @@ const make: MakePanel = ({ studio, admin }): Panel => {
   const webrtc = studio.endpoints?.some((endpoint) => endpoint.protocol === "whip") ?? false;
   const supported = "mediaDevices" in navigator && typeof RTCPeerConnection !== "undefined";
   const obstacle =
-    browserSetup({ admin, webrtc }) ??
+    browserSetup({ admin, webrtc, rehearsing: studio.rehearsing ?? false }) ??
     (supported ? undefined : text("p", "browser.error.unsupported", { id: "browser-problem" }));
   if (obstacle) return { element: sourceFrame("browser", "browser.title", obstacle).element };
   const panel = new BrowserPanel(studio.streamKey);
@@ -268,7 +270,7 @@ const make: MakePanel = ({ studio, admin }): Panel => {
   };
   show(studio);
   const answer = takeKeptSound();
-  if (answer) panel.sound.choose(answer);
+  if (answer) panel.resume(answer);
   return { element: panel.frame.element, active: () => panel.capturing, show };
 };
 

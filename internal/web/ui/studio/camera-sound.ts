@@ -35,7 +35,7 @@ export function cameraSound(admin: boolean, onChange: () => void): CameraSound {
     row("panel.capture.channels", channels),
     row("panel.capture.gain", gain, "panel.capture.gain.hint"),
   ];
-  let mayChoose = admin;
+  let isSet = false;
   let listed = false;
 
   return {
@@ -43,15 +43,15 @@ export function cameraSound(admin: boolean, onChange: () => void): CameraSound {
     show: (isCamera) => {
       if (isCamera && admin && !listed) {
         listed = true;
-        void picker.load();
+        void picker.load().then(onChange);
       }
       const usesCard = isCamera && picker.chosen() !== undefined;
-      for (const pickerRow of picker.rows) pickerRow.hidden = !isCamera || !mayChoose;
+      for (const pickerRow of picker.rows) pickerRow.hidden = !isCamera || !(isSet || picker.hasCards);
       for (const cardRow of cardRows) cardRow.hidden = !usesCard;
       return usesCard;
     },
     fill: (sound) => {
-      mayChoose = admin || sound !== undefined;
+      isSet = sound !== undefined;
       picker.choose(sound);
       offset.value = String(sound?.offset ?? 0);
       gain.value = String(sound?.gain ?? 0);

@@ -32,6 +32,7 @@ const make: MakePanel = async (context) => {
     hint: "panel.captions.hint",
     on: "room.protocol.on",
     fields: [row("transcript.language", choice), links, renewRow],
+    describe: (value) => value && languageName(value.language),
     fill: (value) => {
       const code = value?.language ?? language();
       choice.value = code;

@@ -45,6 +45,11 @@ export class CardPicker {
     if (admin) this.rows.push(el("div", {}, this.note, this.failure, refresh));
   }
 
+  /** Includes cards that the server may not open, because the picker explains how to fix that. */
+  get hasCards(): boolean {
+    return this.nodes?.some((node) => node[this.kind]?.length || node.denied?.length) ?? !this.failure.hidden;
+  }
+
   chosen(): Card | undefined {
     return this.cards[this.select.selectedIndex - 1];
   }

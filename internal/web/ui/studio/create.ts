@@ -1,13 +1,22 @@
 // Creates streams and stations, each with an address that can be typed from a poster.
+import { call, path } from "../api/call.ts";
 import { createLive, deleteVideo, type NewLive } from "../api/videos.ts";
+import type { Plan } from "../calendar/plan.ts";
 import { addDefaultLink } from "../sharing/default-link.ts";
 
-/** The same values as in livesettings.html, for streams that are created without that form. */
+/** The same values as in the form for a new stream, for streams that are created without that form. */
 export const streamDefaults = { saveReplay: true, takeover: 0, rehearsal: true, absenceTimeout: 15 * 60 };
 
 /** Returns the stream's UUID. */
-export async function createStream(stream: NewLive): Promise<string> {
+export async function createStream(stream: NewLive, calendar: Plan["calendar"] = null): Promise<string> {
   const { uuid } = await createLive(stream);
+  try {
+    if (calendar) await call("PUT", path`/api/v1/shoal/lives/${uuid}/calendar`, { json: calendar });
+  } catch (failure) {
+    // The corrected form would create a second stream.
+    await deleteVideo(uuid).catch(console.error);
+    throw failure;
+  }
   // The stream works without the link, and Share can add one.
   await addDefaultLink(uuid, stream.name, stream.privacy).catch(console.warn);
   return uuid;

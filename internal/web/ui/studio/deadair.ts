@@ -1,6 +1,6 @@
 // The panel for dead air alerts.
 import { el, find } from "../dom.ts";
-import { say } from "../i18n.ts";
+import { say, span, t } from "../i18n.ts";
 import "../words/unattended.ts";
 import { type MakePanel, row, settingPanel } from "./panel.ts";
 
@@ -12,14 +12,15 @@ const make: MakePanel = (context) => {
     title: "panel.deadair.title",
     hint: "panel.deadair.hint",
     fields: [row("panel.deadair.seconds", seconds, "panel.deadair.seconds.hint"), row("panel.deadair.always", always)],
+    describe: (value) => {
+      if (!value) return t("job.default");
+      return value.seconds > 0 ? span(value.seconds) : t("job.none");
+    },
     fill: (value) => {
       seconds.value = String(value?.seconds ?? 30);
       always.checked = value?.always ?? false;
     },
     read: () => ({ seconds: seconds.valueAsNumber, always: always.checked }),
-    status: ({ value }) => {
-      find(".badge", panel.element).hidden = !value?.seconds;
-    },
   });
   say(find(".form-actions [type=button]", panel.element), "panel.unattended.reset");
   return panel;

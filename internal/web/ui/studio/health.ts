@@ -7,6 +7,7 @@ import { findingItem, wordsOf } from "../findings.ts";
 import { bitRate, fps, type Key, language, number, say } from "../i18n.ts";
 import { latencyMode } from "../player/pacing/margin.ts";
 import { announce } from "./announce.ts";
+import { isFromBrowser } from "./status.ts";
 import { text } from "./text.ts";
 
 const chartSpan = 120_000; // ms
@@ -29,7 +30,9 @@ export class Health {
     const sending = s.state === "live" || s.rehearsalRunning === true;
     const findings = (s.findings ?? []).filter((finding) => !radio || appliesToRadio(finding));
     find("#health-none").hidden = (sending && !s.fallback) || findings.length > 0;
-    refill(find("#findings"), [findings, language()], () => findings.map(findingItem));
+    refill(find("#findings"), [findings, language()], () =>
+      findings.map((finding) => findingItem(finding, isFromBrowser(s))),
+    );
     this.announceNew(findings);
 
     const samples = s.samples ?? [];

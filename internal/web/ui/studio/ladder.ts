@@ -24,6 +24,8 @@ export default function ladderPanel(context: Context): Panel {
     title: "panel.ladder.title",
     hint: "panel.ladder.hint",
     fields: [el("fieldset", { class: "choices" }, text("legend", "panel.ladder.sizes"), choices), rungs],
+    describe: (value) => value?.sizes.map((size) => `${size}p`).join(", "),
+    applies: () => !choices.closest(".audio-only"),
     fill: (value) => {
       const sizes = [...new Set([...usualSizes, ...(value?.sizes ?? [])])].sort((a, b) => b - a);
       choices.replaceChildren(

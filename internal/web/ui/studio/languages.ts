@@ -7,7 +7,7 @@ import { confirmed } from "../confirm.ts";
 import { el, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { Mistake, onSubmit } from "../form.ts";
-import { label, language, number, say, t } from "../i18n.ts";
+import { hush, label, language, say, t } from "../i18n.ts";
 import { channelName, roomCode } from "../languages/channels.ts";
 import { namedLanguages } from "../languages/menu.ts";
 import { allowBrowserSources } from "../network/browser-sources.ts";
@@ -154,9 +154,11 @@ class LanguagesPanel {
 
   private draw({ value, status }: Setting<Languages>): void {
     const all = value?.languages ?? [];
-    const { badge } = this.frame;
-    badge.hidden = this.listen.hidden = this.list.hidden = all.length === 0;
-    badge.textContent = number(all.length);
+    this.listen.hidden = all.length === 0;
+    this.list.hidden = all.length === 0;
+    hush(this.frame.state);
+    if (all.length === 0) say(this.frame.state, "job.none");
+    else this.frame.state.textContent = all.map((l) => channelName(l, language())).join(", ");
     const state = [this.origins, language(), all.map((l) => [l.code, l.name, l.key.slice(0, 4), l.input])];
     refill(this.list, state, () => all.map((l) => this.item(l)));
     for (const [i, { code, speaking }] of all.entries()) {

@@ -20,7 +20,7 @@ export default function obsPanel(): Panel {
     ),
   );
   const upload = el("p", { class: "hint", role: "status" });
-  const config = el("textarea", { id: "obs-config", rows: "5", readonly: true, spellcheck: "false" });
+  const config = el("textarea", { id: "obs-config", rows: "2", readonly: true, spellcheck: "false" });
 
   function draw(): void {
     const heights = qualitySets[qualities.selectedIndex] ?? qualitySets[0];
@@ -32,7 +32,7 @@ export default function obsPanel(): Panel {
   draw();
 
   const steps = (["panel.obs.step.1", "panel.obs.step.2", "panel.obs.step.3"] as const).map((key) => text("li", key));
-  const { element } = frame(
+  const { element, state } = frame(
     "obs",
     "panel.obs.title",
     text("p", "panel.obs.hint", { class: "hint" }),
@@ -48,5 +48,7 @@ export default function obsPanel(): Panel {
     el("ol", { class: "steps" }, ...steps),
     text("p", "panel.obs.missing", { class: "hint" }),
   );
+  say(state, "panel.obs.state");
+  element.classList.add("video-only");
   return { element };
 }

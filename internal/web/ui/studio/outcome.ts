@@ -14,6 +14,8 @@ const pollInterval = 2000; // ms
 const extraPolls = 8;
 
 export class Outcome {
+  /** Whether the broadcast's source was a browser. */
+  fromBrowser = false;
   private report: Report | undefined;
   private generation = 0;
 
@@ -53,7 +55,7 @@ function showProblems(report: Report | undefined): void {
   say(find("#problems-none"), complete ? "room.problems.none" : "room.problems.unknown");
   refill(find("#problems"), [problems, language()], () =>
     problems.map((problem) => {
-      const item = findingItem(problem);
+      const item = findingItem(problem, this.fromBrowser);
       const when = find(".quiet-text", item);
       const args = { n: number(problem.count), time: time(new Date(problem.since)) };
       hush(when);

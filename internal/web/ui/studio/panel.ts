@@ -1,11 +1,13 @@
 // Building blocks for the studio's panels: a collapsible frame, form fields and a form for a
 // per-stream setting.
+
 import { call, Failure, path } from "../api/call.ts";
 import type { Studio } from "../api/studio.ts";
 import { el, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { Mistake, onSubmit } from "../form.ts";
-import { hush, type Key, known, say } from "../i18n.ts";
+import { hush, type Key, known, say, t } from "../i18n.ts";
+import { panel } from "../parts/panel.ts";
 import "../words/studio.ts";
 import { text } from "./text.ts";
 
@@ -44,31 +46,25 @@ export interface Setting<Value> {
   status: JobStatus[];
 }
 
-/** Creates a collapsed panel. The badge stays visible while it is collapsed. */
-export function frame(
-  name: string,
-  title: Key,
-  ...content: Node[]
-): { element: HTMLDetailsElement; badge: HTMLElement } {
+export interface Frame<Root = HTMLElement> {
+  element: Root;
+  /** Describes the saved value. */
+  state: HTMLElement;
+  /** Shows the state of the setting's job. */
+  badge: HTMLElement;
+}
+
+/** Creates a closed panel whose state line has a badge. */
+export function frame(name: string, title: Key, ...content: Node[]): Frame<HTMLDetailsElement> {
+  const { element, state: line } = panel(`panel-${name}`, title, ...content);
+  const state = el("span");
   const badge = el("span", { class: "badge", hidden: true });
-  const summary = el("summary", {}, text("span", title), badge);
-  return {
-    element: el(
-      "details",
-      { class: "more feature", id: `panel-${name}` },
-      summary,
-      el("div", { class: "feature-body" }, ...content),
-    ),
-    badge,
-  };
+  line.append(state, " ", badge);
+  return { element, state, badge };
 }
 
 /** Like frame, for the settings of a source, which do not collapse. */
-export function sourceFrame(
-  name: string,
-  title: Key,
-  ...content: Node[]
-): { element: HTMLElement; badge: HTMLElement } {
+export function sourceFrame(name: string, title: Key, ...content: Node[]): Omit<Frame, "state"> & Partial<Frame> {
   const badge = el("span", { class: "badge", hidden: true });
   const head = el("div", { class: "source-head" }, text("h2", title), badge);
   return {
@@ -130,6 +126,10 @@ export interface SettingForm<Value> {
   fill: (value: Value | null) => void;
   /** Returns the request body, or null to turn the setting off. It may throw a Mistake. */
   read: () => unknown;
+  /** Describes the saved value in a few words. Without a description, the panel says On or Off. */
+  describe?: (value: Value | null) => string | null | undefined;
+  /** While this returns false, the panel is hidden unless the setting is on. */
+  applies?: (studio: Studio) => boolean;
   /** Replaces the default status display. Called after every poll. */
   status?: (setting: Setting<Value>) => void;
 }
@@ -137,7 +137,7 @@ export interface SettingForm<Value> {
 const pollInterval = 1400; // ms
 
 /** Creates a panel that loads, saves and removes a setting, and shows the status of its job. */
-export function settingPanel<Value>({ uuid }: Context, spec: SettingForm<Value>): Panel {
+export function settingPanel<Value>({ uuid, studio }: Context, spec: SettingForm<Value>): Panel {
   const { name } = spec;
   const url = path`/api/v1/shoal/lives/${uuid}/${name}`;
   const status = el("div", { role: "status", class: "feature-status" });
@@ -150,7 +150,7 @@ export function settingPanel<Value>({ uuid }: Context, spec: SettingForm<Value>)
     ...spec.fields,
     el("div", { class: "form-actions" }, save, off),
   );
-  const { element, badge } = (spec.source ? sourceFrame : frame)(
+  const { element, state, badge } = (spec.source ? sourceFrame : frame)(
     name,
     spec.title,
     ...(spec.hint ? [text("p", spec.hint, { class: "hint" })] : []),
@@ -162,6 +162,13 @@ export function settingPanel<Value>({ uuid }: Context, spec: SettingForm<Value>)
   let saves = 0;
   let nextPoll = 0;
 
+  function showSummary(): void {
+    const isInUse = !!current?.value || element.hasAttribute("open");
+    if (spec.applies) element.hidden = !isInUse && !spec.applies(studio);
+    if (!state || !current) return;
+    state.textContent = spec.describe?.(current.value) ?? (current.value ? "" : t("job.none"));
+  }
+
   function draw(setting: Setting<Value>, fill: boolean): void {
     current = setting;
     if (fill) spec.fill(setting.value);
@@ -171,7 +178,9 @@ export function settingPanel<Value>({ uuid }: Context, spec: SettingForm<Value>)
     const worst = (["retrying", "offline", "review", "starting", "running", "waiting"] as const).find((state) =>
       setting.status.some((job) => jobState(job) === state),
     );
-    showState(badge, setting.value === null ? undefined : (worst ?? "on"));
+    showSummary();
+    const withoutJob = state?.textContent ? undefined : "on";
+    showState(badge, setting.value === null ? undefined : (worst ?? withoutJob));
     if (spec.status) spec.status(setting);
     else refill(status, setting.status, () => setting.status.flatMap((job) => describeJob(name, job)));
   }
@@ -223,11 +232,14 @@ export function settingPanel<Value>({ uuid }: Context, spec: SettingForm<Value>)
       showFailure(failure, error);
     }
   });
+  showSummary();
   return {
     element,
     active: () => !!current?.value,
-    show: ({ state }) => {
-      if (state !== "replay" && current?.value !== null && performance.now() >= nextPoll) void poll();
+    show: (latest) => {
+      studio = latest;
+      showSummary();
+      if (studio.state !== "replay" && current?.value !== null && performance.now() >= nextPoll) void poll();
     },
   };
 }

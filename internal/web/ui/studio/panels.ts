@@ -1,4 +1,4 @@
-// The studio's feature panels. Each is loaded on demand, and only for users who hold the stream key.
+// The studio's feature panels. Each is loaded on demand, and except for When only for users who hold the stream key.
 import type { Studio } from "../api/studio.ts";
 import { find } from "../dom.ts";
 import type { Dock } from "./dock.ts";
@@ -26,8 +26,7 @@ const groups: Record<string, Load[]> = {
   languages: [() => import("./captions.ts"), () => import("./languages.ts")],
   station: [() => import("./station.ts")],
   talks: [() => import("./talks.ts")],
-  unattended: [
-    () => import("../calendar/panel.ts"),
+  "stream-settings": [
     () => import("./fallback.ts"),
     () => import("./deadair.ts"),
     () => import("./rollover.ts"),
@@ -44,6 +43,7 @@ function make(load: Load, context: Context): Promise<Panel | undefined> {
 
 export class Panels {
   private station: Panel | undefined;
+  private when: Promise<Panel | undefined> | undefined;
   private panels: Promise<Panel[]> | undefined;
 
   constructor(
@@ -53,18 +53,31 @@ export class Panels {
   ) {}
 
   async show(studio: Studio): Promise<void> {
+    if (studio.state !== "replay") this.when ??= this.loadWhen(studio);
+    void this.when?.then((panel) => panel?.show?.(studio));
     if (studio.streamKey !== "" && studio.state !== "replay") this.panels ??= this.load(studio);
     this.dock.offer("talks", this.panels !== undefined && !this.station?.active?.());
     for (const panel of (await this.panels) ?? []) panel.show?.(studio);
     this.dock.offer("station", find("#station").childElementCount > 0);
   }
 
+  private async loadWhen(studio: Studio): Promise<Panel | undefined> {
+    const panel = await make(() => import("../calendar/panel.ts"), {
+      uuid: studio.live.uuid,
+      admin: this.admin,
+      studio,
+    });
+    if (panel) find("#basics").after(panel.element);
+    return panel;
+  }
+
   private async load(studio: Studio): Promise<Panel[]> {
     const context = { uuid: studio.live.uuid, admin: this.admin, studio };
+    find("#reach-home").hidden = !this.admin;
     const grouped = Object.entries(groups).map(async ([id, loads]) => {
       const panels = (await Promise.all(loads.map((load) => make(load, context)))).filter((p) => p !== undefined);
       find(`#${id}`).append(...panels.map((panel) => panel.element));
-      find(`#${id}`).hidden = panels.length === 0;
+      find(`#${id}`).hidden = find(`#${id}`).childElementCount === 0;
       if (id === "station") this.station = panels[0];
       if (id === "station" && panels.length > 0 && location.hash === "#station") this.dock.select(id);
       return panels;

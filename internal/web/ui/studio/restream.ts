@@ -1,10 +1,12 @@
 // The studio's list of restream targets.
+
 import { call, path } from "../api/call.ts";
 import type { SettingOf } from "../api/types.ts";
 import { button, outcome } from "../buttons.ts";
 import { el, refill } from "../dom.ts";
 import { Mistake } from "../form.ts";
 import { say } from "../i18n.ts";
+import { more } from "../parts/panel.ts";
 import "../words/restream.ts";
 import {
   type Context,
@@ -50,7 +52,9 @@ class TargetFields {
   private readonly key = el("input", { type: "password", maxlength: "1000", autocomplete: "new-password" });
   private readonly enabled = el("input", { type: "checkbox" });
   private readonly keepFrame = el("input", { type: "checkbox" });
-  private readonly keepFrameRow = row("panel.restream.keepFrame", this.keepFrame, "panel.restream.keepFrame.hint");
+  private readonly keepFrameRow = more(
+    row("panel.restream.keepFrame", this.keepFrame, "panel.restream.keepFrame.hint"),
+  );
   readonly remove = text("button", "panel.restream.remove", { type: "button", class: "button" });
   readonly element: HTMLElement;
 
@@ -58,6 +62,7 @@ class TargetFields {
     this.url.value = saved?.url ?? "";
     this.enabled.checked = !saved?.paused;
     this.keepFrame.checked = saved?.keepFrame ?? false;
+    this.keepFrameRow.classList.toggle("video-only", !this.keepFrame.checked);
     this.service.value = serviceOf(this.url.value) ?? "";
     this.service.addEventListener("change", () => {
       this.url.value = presets[this.service.value as Service] ?? "";
@@ -169,6 +174,7 @@ export default function restream(context: Context): Panel {
     hint: "panel.restream.hint",
     fields: [takeover, list, el("div", {}, add)],
     off: "panel.restream.clear",
+    describe: (value) => value?.targets.map(({ url }) => serviceOf(url) ?? url.split("/")[2]).join(", "),
     fill: (value) => draw(value ? value.targets.map(create) : [create()]),
     read: () => (targets.length === 0 ? null : { targets: targets.map((target) => target.read()) }),
     status: ({ status, value }) => {

@@ -1,6 +1,8 @@
 // The panel that sets the length of a long broadcast's replays.
+
 import { el, find } from "../dom.ts";
 import { say } from "../i18n.ts";
+import { more } from "../parts/panel.ts";
 import "../words/unattended.ts";
 import { type MakePanel, row, settingPanel, text } from "./panel.ts";
 
@@ -24,7 +26,11 @@ const make: MakePanel = (context) => {
     name: "rollover",
     title: "panel.rollover.title",
     hint: "panel.rollover.hint",
-    fields: [row("panel.rollover.minutes", minutes), row("panel.rollover.keep", keepAll, "panel.rollover.keep.hint")],
+    fields: [
+      row("panel.rollover.minutes", minutes),
+      more(row("panel.rollover.keep", keepAll, "panel.rollover.keep.hint")),
+    ],
+    describe: (value) => minutes.querySelector(`[value="${value?.minutes ?? 0}"]`)?.textContent,
     fill: (value) => {
       const chosen = String(value?.minutes ?? 0);
       if (![...minutes.options].some((o) => o.value === chosen)) minutes.append(option(Number(chosen)));

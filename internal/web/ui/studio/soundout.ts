@@ -1,7 +1,9 @@
 // The panel in which an administrator plays the stream out of a sound card.
+
 import type { SettingOf } from "../api/types.ts";
 import { el } from "../dom.ts";
 import { Mistake } from "../form.ts";
+import { more } from "../parts/panel.ts";
 import "../words/capture.ts";
 import "../words/soundcard.ts";
 import { CardPicker } from "./card-picker.ts";
@@ -28,10 +30,14 @@ export default function soundOutputPanel(context: Context): Panel | undefined {
     hint: "panel.soundout.hint",
     fields: [
       ...picker.rows,
-      row("panel.soundout.buffer", buffer, "panel.soundout.buffer.hint"),
-      row("panel.capture.gain", gain, "panel.soundout.gain.hint"),
-      row("panel.soundout.mono", mono),
+      more(
+        row("panel.soundout.buffer", buffer, "panel.soundout.buffer.hint"),
+        row("panel.capture.gain", gain, "panel.soundout.gain.hint"),
+        row("panel.soundout.mono", mono),
+      ),
     ],
+    describe: (value) => value?.device,
+    applies: () => picker.hasCards,
     fill: (saved) => {
       picker.choose(saved ?? undefined);
       buffer.value = String((saved?.buffer ?? defaultBuffer) / 1000);
@@ -47,5 +53,6 @@ export default function soundOutputPanel(context: Context): Panel | undefined {
   panel.element.addEventListener("toggle", () => {
     if (panel.element.hasAttribute("open")) void picker.load();
   });
+  void picker.load();
   return panel;
 }

@@ -52,6 +52,7 @@ const make: MakePanel = async (context) => {
       row("panel.station.codec", codec, "panel.station.codec.hint"),
       row("panel.station.publish", publish, "panel.station.publish.hint"),
     ],
+    describe: (value) => value?.name,
     fill: (value) => {
       name.value = value?.name ?? "";
       codec.value = value?.codec ?? "mp3";
@@ -65,7 +66,7 @@ const make: MakePanel = async (context) => {
     read: () => ({ name: name.value, codec: codec.value, publish: publishChanged ? publish.value : undefined }),
   });
   const link = text("a", "station.open", { class: "button", href: path`/station/on-air?station=${context.uuid}` });
-  find(".feature-body", panel.element).append(el("p", { class: "form-actions" }, link));
+  find(".setting-body", panel.element).append(el("p", { class: "form-actions" }, link));
   panel.element.setAttribute("open", "");
   return panel;
 };

@@ -87,3 +87,8 @@ export function diskSeconds({ recording, bitRate }: Studio): number | undefined 
       : bitRate / 8;
   return recording.freeBytes === undefined || rate <= 0 ? undefined : recording.freeBytes / rate;
 }
+
+/** The server shortens a WebRTC source's user agent to its product. */
+export function isFromBrowser({ encoder }: Pick<Studio, "encoder">): boolean {
+  return /Chrome|Edg|Firefox|Safari/.test(encoder);
+}

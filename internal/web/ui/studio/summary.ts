@@ -6,7 +6,7 @@ import { el, find, refill } from "../dom.ts";
 import { figures } from "../duration.ts";
 import { number } from "../i18n.ts";
 import { Outcome } from "./outcome.ts";
-import { isOpen } from "./status.ts";
+import { isFromBrowser, isOpen } from "./status.ts";
 import { text } from "./text.ts";
 
 /** The audience is stored a moment after the end, so it is loaded again after these delays, in ms. */
@@ -21,6 +21,7 @@ export class Summary {
   /** Follows every poll, because the last broadcast's figures may be gone by the time they are shown. */
   show(s: Studio, shown: boolean): void {
     const { session } = s;
+    if (s.encoder) this.outcome.fromBrowser = isFromBrowser(s);
     // Between broadcasts, the session may be a rehearsal's.
     if (session && (isOpen(s) || (s.state === "ended" && !s.rehearsalRunning))) {
       find("#summary-duration").textContent = figures(session.seconds);
