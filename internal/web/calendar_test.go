@@ -7,6 +7,7 @@ import (
 
 	"shoal/internal/app"
 	"shoal/internal/testkit/browser"
+	"shoal/internal/simulate/encoder"
 )
 
 // TestCalendarPanel makes a default stream weekly on a phone, with an unsynchronized clock. It then
@@ -85,7 +86,7 @@ func TestCalendarPanel(t *testing.T) {
 	auditPage(t, guest, "calendar-guest")
 	guest.Goto("about:blank")
 
-	stop := s.publish(live)
+	stop := publishTo(t, s.rtmp, live.key, encoder.Publisher{Source: clip.get(t).Loop()})
 	p.Goto(s.URL + "/my/monitor")
 	p.Wait(waitTimeout, visible(".monitor-start:not([hidden])"))
 	auditPage(t, p, "monitor-rehearsal")

@@ -7,7 +7,6 @@ import { PrivacyChoice, privacyWords } from "../choices.ts";
 import { find } from "../dom.ts";
 import { field, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
-import { panelState } from "../parts/panel.ts";
 import { addDefaultLink } from "../sharing/default-link.ts";
 import { askAboutEarlierPart, isMorePublic } from "./earlier-part.ts";
 import { isOpen } from "./status.ts";
@@ -34,8 +33,12 @@ export class Basics {
   show(studio: Studio): void {
     const { live, declared } = studio;
     this.running = isOpen(studio);
-    find("#basics").hidden = declared;
-    say(panelState("#basics"), privacyWords[live.privacy ?? privacy.public]);
+    const panel = this.form.closest<HTMLElement>(".setting");
+    this.form.hidden = declared;
+    if (panel) {
+      panel.hidden = declared;
+      say(find(".setting-state", panel), privacyWords[live.privacy ?? privacy.public]);
+    }
     if (live.name !== this.live?.name) this.name.value = live.name;
     if (live.privacy && live.privacy !== this.live?.privacy) {
       this.who.value = live.privacy;

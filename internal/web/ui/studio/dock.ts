@@ -65,6 +65,13 @@ export class Dock {
     if (focus) this.buttons.get(tab)?.focus();
   }
 
+  /** Selects the tab that contains the target of the URL's fragment. */
+  followFragment(): void {
+    const pane = document.getElementById(location.hash.slice(1))?.closest(".pane");
+    const tab = [...this.buttons.keys()].find((name) => pane?.id === `pane-${name}`);
+    if (tab) this.select(tab);
+  }
+
   /** Follows a change of view, unless the user is busy with a form or another tab. */
   suggest(tab: "source" | "health"): void {
     if (document.activeElement?.closest(".pane form")) return;

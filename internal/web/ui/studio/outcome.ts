@@ -43,19 +43,19 @@ export class Outcome {
   }
 
   private draw(): void {
-    showProblems(this.report);
+    showProblems(this.report, this.fromBrowser);
     showUpload(this.report?.upload);
   }
 }
 
-function showProblems(report: Report | undefined): void {
+function showProblems(report: Report | undefined, fromBrowser: boolean): void {
   const { problems = [], complete = false } = report ?? {};
   find("#summary-problems").textContent = complete || problems.length > 0 ? number(problems.length) : "";
   find("#problems-none").hidden = !report || (complete && problems.length > 0);
   say(find("#problems-none"), complete ? "room.problems.none" : "room.problems.unknown");
   refill(find("#problems"), [problems, language()], () =>
     problems.map((problem) => {
-      const item = findingItem(problem, this.fromBrowser);
+      const item = findingItem(problem, fromBrowser);
       const when = find(".quiet-text", item);
       const args = { n: number(problem.count), time: time(new Date(problem.since)) };
       hush(when);

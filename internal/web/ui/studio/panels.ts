@@ -82,7 +82,10 @@ export class Panels {
       if (id === "station" && panels.length > 0 && location.hash === "#station") this.dock.select(id);
       return panels;
     });
-    return (await Promise.all([this.loadSources(context), ...grouped])).flat();
+    const panels = await Promise.all([this.loadSources(context), ...grouped]);
+    await this.when;
+    if (location.hash.startsWith("#panel-")) this.dock.followFragment();
+    return panels.flat();
   }
 
   private async loadSources(context: Context): Promise<Panel[]> {
