@@ -96,7 +96,7 @@ limits:
   # Memory budget. 0 means three quarters of the RAM, or of the cgroup limit if that is lower.
   memory_bytes: 0
   # Bit rate for all viewers together, in bit/s. 0 means the value in
-  # Admin > Streaming > Delivery, or unlimited.
+  # Admin > Reach people at home, or unlimited.
   uplink_bit_rate: 0
 
 log:
@@ -196,7 +196,7 @@ cluster:
   url: ""         # URL at which viewers reach this node directly, such as https://node1.example.org
   rtmp: ""        # host:port at which encoders reach this node directly
   # A floating IP is an unused address on the local network that one healthy node holds. Set it on
-  # one node, or under Admin > Machines > Nodes.
+  # one node, or under Admin > System > Servers.
   virtual_ip: ""
   virtual_name: "" # its mDNS name; shoal-cluster.local if empty
 
@@ -214,7 +214,7 @@ federation:
 # The appliance image sets this through the environment. Leave it empty on other installations.
 appliance:
   helper: "" # socket of shoal-helper, which performs root operations for the admin pages
-  update_url: "" # bundle that Admin > Machines > Updates downloads on request, if not the build's own; {board} is the board's name
+  update_url: "" # bundle that Admin > System > Updates downloads on request, if not the build's own; {board} is the board's name
 
 # Predefined live streams. You can also create streams in the web UI.
 #

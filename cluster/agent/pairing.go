@@ -200,7 +200,7 @@ func (a *Agent) addAt(ctx context.Context, address string, code join.Code, role 
 	}
 	if err == nil {
 		if err := a.choosePublicServer(ctx, conn.RemoteAddr()); err != nil {
-			a.log.Warn("failed to make the new server the voter; choose it under Admin > Machines > Nodes", "error", err)
+			a.log.Warn("failed to make the new server the voter; choose it under Admin > System > Servers", "error", err)
 		}
 	}
 	return matched, err

@@ -16,7 +16,7 @@ var (
 	errVoterUnreachable = &state.Refusal{
 		Code: "voter_unreachable",
 		Text: `The server that saves changes is unreachable. Wait until it is back. ` +
-			`If it will never return, choose "The server is gone for good" under Admin > Machines > Nodes.`,
+			`If it will never return, choose "The server is gone for good" under Admin > System > Servers.`,
 	}
 	errNoTakeover = &state.Refusal{
 		Code: "takeover_unavailable",

@@ -210,7 +210,7 @@ func Advice(members []Member, servers []Server) string {
 	case nodeCount <= 1:
 		return ""
 	case slices.ContainsFunc(members, func(m Member) bool { return m.Chosen }):
-		return "One node was chosen as the only voter under Admin > Machines > Nodes, so the others may be switched off. " +
+		return "One node was chosen as the only voter under Admin > System > Servers, so the others may be switched off. " +
 			"If it is lost for good, choose \"The server is gone for good\" on that page of another node, or run \"shoal cluster promote --force\" there."
 	case nodeCount == 2 && voterCount < 3:
 		return "This cluster has one voter and one standby. If the voter fails, live streams continue, but changes are blocked until you run " +

@@ -104,7 +104,7 @@ func clusterPair(ctx context.Context, c *invocation) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(c.errOut, "On a cluster node, enter the code under Admin > Machines > Nodes, or run:\n  shoal cluster add %s HOST\n"+
+	fmt.Fprintf(c.errOut, "On a cluster node, enter the code under Admin > System > Servers, or run:\n  shoal cluster add %s HOST\n"+
 		"HOST is this machine's name or public address. It listens on UDP at %s.\nValid until %s. This node then restarts as a member.\n",
 		p.Code, strings.Join(p.Addresses, " "), p.Expires.Local().Format(time.DateTime))
 	_, err = fmt.Fprintln(c.out, p.Code)

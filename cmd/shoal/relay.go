@@ -17,7 +17,7 @@ import (
 var relayCommand = command{
 	name: "shoal relay", args: "INVITATION", run: relay,
 	summary: "Lend this machine's upload to another instance's public streams",
-	details: "The instance's administrator creates the invitation under Admin > Machines > Nodes. With -, it is\n" +
+	details: "The instance's administrator creates the invitation under Admin > Reach people at home. With -, it is\n" +
 		"read from standard input. A relay stores nothing. It serves a status page and the streams to its\n" +
 		"local network at --http (default :8080). Many phones can reach it only if the router\n" +
 		"forwards its port.",

@@ -130,7 +130,7 @@ func (s *setup) set(key, value string) error {
 		s.Tasks.AdminPassword = value
 	case "join_token":
 		if value != "" && !tokenPattern.MatchString(value) {
-			return errors.New("is not a complete token; copy it again from Admin > Machines > Nodes, starting with SHOAL1-")
+			return errors.New("is not a complete token; copy it again from Admin > System > Servers, starting with SHOAL1-")
 		}
 		s.Tasks.JoinToken = value
 	case "join_address":

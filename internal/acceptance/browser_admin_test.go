@@ -30,17 +30,17 @@ func TestBrowserAdmin(t *testing.T) {
 	// A value without a message is valid, and lets the form reach the next one.
 	type input struct{ selector, value, message string }
 	for name, inputs := range map[string][]input{
-		"instance": {{"#instance-name", " ", "required"}, {"#brand-color", "teal", "#"}},
-		"limits":   {{"#max-lives", "-1", "at least 0"}, {"#max-lives", "1", ""}, {"#max-duration", "9000", "at most 8760"}, {"#dvr", "2000", "at most 1440"}},
-		"delivery": {{"#uplink", "0", "at least"}, {"#cdn-url", "cdn example", "without a path"}},
-		"edge":     {{"#origin-url", "tube example", "without a path"}, {"#budget", "0", "at least"}},
-		"users":    {{"#user-password", "long enough", ""}, {"#user-name", "root", "already taken"}},
-		"signup":   {{"#quota", "1e30", "at most"}},
-		"storage":  {{"#max-age", "40000", "at most 36500"}},
-		"alerts":   {{"#email-host", "smtp.example", ""}, {"#email-from", "a@mill.example", ""}, {"#email-to", "nobody", "name@example.org"}},
-		"webhooks": {{"[name=name]", "Lights", ""}, {"[name=url]", "lights", "http://"}},
-		"nodes":    {{"#floating-address", "10.98", "IP address"}},
-		"plugins":  nil, "federation": nil, "search": nil, "board": nil, "updates": nil,
+		"instance":       {{"#instance-name", " ", "required"}, {"#brand-color", "teal", "#"}},
+		"limits":         {{"#max-lives", "-1", "at least 0"}, {"#max-lives", "1", ""}, {"#max-duration", "9000", "at most 8760"}, {"#dvr", "2000", "at most 1440"}},
+		"delivery":       {{"#uplink", "0", "at least"}, {"#cdn-url", "cdn example", "without a path"}},
+		"edge":           {{"#origin-url", "tube example", "without a path"}, {"#budget", "0", "at least"}},
+		"users":          {{"#user-password", "long enough", ""}, {"#user-name", "root", "already taken"}},
+		"signup":         {{"#quota", "1e30", "at most"}},
+		"storage":        {{"#max-age", "40000", "at most 36500"}},
+		"alerts":         {{"#email-host", "smtp.example", ""}, {"#email-from", "a@mill.example", ""}, {"#email-to", "nobody", "name@example.org"}},
+		"webhooks":       {{"#new-webhook [name=name]", "Lights", ""}, {"[name=url]:is(#new-webhook *)", "lights", "http://"}},
+		"nodes#floating": {{"#floating-address", "10.98", "IP address"}},
+		"plugins":        nil, "federation": nil, "search": nil, "board": nil, "updates": nil,
 	} {
 		p.Goto(origin + "/admin/" + name)
 		p.awaitText("main h1 ~ :not([role=alert])", "")

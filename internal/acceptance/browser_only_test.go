@@ -27,8 +27,14 @@ type adminTab struct {
 	t *testing.T
 }
 
+// awaitText waits until an element shows a text. It opens the panel that the element is in.
 func (p adminTab) awaitText(selector, text string) {
 	p.t.Helper()
+	p.Wait(restartPatience, fmt.Sprintf(`[...document.querySelectorAll(%q)].some((e) =>
+		(e.checkVisibility() || e.closest(".setting") && !e.closest("[hidden]")) && e.textContent.includes(%q))`, selector, text))
+	if browser.Eval[bool](p.Page, fmt.Sprintf(`!!document.querySelector(%q)?.matches(".setting :not([hidden], [hidden] *)")`, selector)) {
+		p.Reveal(selector)
+	}
 	p.Wait(restartPatience, fmt.Sprintf(`[...document.querySelectorAll(%q)].some((e) => e.checkVisibility() && e.textContent.includes(%q))`, selector, text))
 }
 

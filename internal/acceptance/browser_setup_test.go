@@ -31,12 +31,14 @@ func TestBrowserPurposes(t *testing.T) {
 	p.expectRejected("#pair-code", "1234", "16 letters")
 	p.expectRejected("#token-uses", "65", "64")
 	p.enter("#token-uses", "1\r")
-	p.enter("#relays-name", "Ada\r")
 	secret := func(selector string) string {
 		p.awaitText(selector, "SHOAL")
 		return browser.Eval[string](p.Page, `document.querySelector("`+selector+`").textContent`)
 	}
-	token, invitation := secret("#token code"), secret("#relays-invitation code")
+	token := secret("#token code")
+	p.Goto(first.origin + "/admin/internet")
+	p.enter("#relays-name", "Ada\r")
+	invitation := secret("#relays-invitation code")
 	p.checkLayout("nodes-invitations")
 
 	relay := v.open(v.startNode("relay").origin, "/setup")

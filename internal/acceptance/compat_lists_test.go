@@ -39,7 +39,7 @@ const (
 		/admin/search /search-index
 		/admin/plugins
 		/hall/{public} /interpret /present /phone-test
-		/admin/access /admin/delivery /admin/signup /admin/webhooks /admin/overview /admin/alerts
+		/admin/access /admin/delivery /admin/signup /admin/webhooks /admin/overview /admin/alerts /admin/automation
 		/help /help/venue /my/hall-check
 		/streams /archive /poster /poster/{public}
 		/feeds/subscriptions.xml /feeds/subscriptions.atom /feeds/subscriptions.json

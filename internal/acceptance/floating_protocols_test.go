@@ -108,7 +108,7 @@ func (c connectedUDP) ReadFrom(b []byte) (int, net.Addr, error) {
 	return n, c.RemoteAddr(), err
 }
 
-// TestFloatingIPPages sets the address in Admin > Nodes and finds it in the studio.
+// TestFloatingIPPages sets the address in Admin > Servers and finds it in the studio.
 //
 //shoal:test studio
 func TestFloatingIPPages(t *testing.T) {

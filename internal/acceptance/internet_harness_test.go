@@ -258,7 +258,7 @@ func (p adminTab) askForEncryption(stream string) {
 	p.press("#encrypt button")
 }
 
-// openPage logs in on the local network and opens Admin > Network > Internet.
+// openPage logs in on the local network and opens Admin > Reach people at home.
 func (h *homeLine) openPage(b *browser.Browser) adminTab {
 	p := adminTab{b.Open(h, laptopWindow), h.T}
 	p.Goto(homePlainOrigin + "/login")

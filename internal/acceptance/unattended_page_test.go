@@ -89,7 +89,7 @@ func TestUnattendedPages(t *testing.T) {
 	p.Goto(h.node.URL("/my/notifications"))
 	p.Wait(waitTimeout, `document.querySelector("#notifications").textContent.includes("Dead air: “Radio” has no source")`)
 
-	p.Goto(h.node.URL("/my/account"))
+	p.Goto(h.node.URL("/my/account#channels"))
 	p.Wait(waitTimeout, `document.querySelector("#channels summary")?.checkVisibility()`)
 	p.Click("#channels summary")
 	podcast := fmt.Sprint("#podcast-", h.channel)

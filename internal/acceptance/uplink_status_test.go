@@ -174,7 +174,7 @@ func TestVenueStatus(t *testing.T) {
 	v.awaitReply(v.hall, summary, append(problems, `"done":false`, `"connected":false`)...)
 	v.awaitReply(v.hall, "/appliance/board", `"streams":0`, `"uploads":1`)
 	v.hall.expectStatus(v.hall.Account, http.StatusConflict, http.MethodPost, "/api/v1/shoal/appliance/board/shutdown", struct{}{})
-	v.checkPage(v.hall, "/admin/board", "online again. To start", "shutdown", "#shutdown")
+	v.checkPage(v.hall, "/admin/nodes#maintenance", "online again. To start", "shutdown", "#shutdown")
 
 	slow.Rate = 500e3
 	v.net.Heal()

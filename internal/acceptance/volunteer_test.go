@@ -115,7 +115,7 @@ func TestRelayPages(t *testing.T) {
 		p.Wait(playerTimeout, fmt.Sprintf(`document.querySelector(%q)?.textContent.includes(%q)`, selector, text))
 	}
 
-	admin := open(s.node, "/admin/nodes", browser.Emulation{})
+	admin := open(s.node, "/admin/internet#relays", browser.Emulation{})
 	enter(admin, "#relays-name", "<Ada>")
 	admin.Click("#relays-invite")
 	shows(admin, "#relays-list", "<Ada>Offline")

@@ -61,7 +61,7 @@ func CodeErrorf(status int, code, detail string, args ...any) *Error {
 
 // ErrNotFederated rejects an operation that needs federation.
 var ErrNotFederated = CodeErrorf(http.StatusConflict, "federation_disabled",
-	"Federation is disabled. Turn it on and set the public URL under Admin > Network > Address and protocols.")
+	"Federation is disabled. Turn it on and set the public URL under Admin > Reach people at home > Address and protocols.")
 
 // InvalidFields returns a 400 error for the validation errors of a query or body.
 func InvalidFields(fields schema.FieldErrors, location string) *Error {
@@ -128,7 +128,7 @@ func (m ErrorMap) Convert(err error) *Error {
 	case errors.Is(err, state.ErrUnavailable):
 		return &Error{
 			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,
-			Detail: "The server cannot save changes right now. Try again in a moment. If the problem persists, ask an administrator to check Admin > Machines > Nodes.",
+			Detail: "The server cannot save changes right now. Try again in a moment. If the problem persists, ask an administrator to check Admin > System > Servers.",
 		}
 	case errors.Is(err, state.ErrUnknownOutcome):
 		return &Error{

@@ -47,7 +47,7 @@ func (n *core) networkLockedBy() string {
 	return ""
 }
 
-// newInternet builds the service behind Admin > Network > Internet.
+// newInternet builds the service behind Admin > Reach people at home.
 func (n *identity) newInternet() *internet.Service {
 	node := internet.Node{
 		Config:     n.cfg,

@@ -222,7 +222,7 @@ func TestRecoveryPageInBrowser(t *testing.T) {
 		t.Error("the backup's password still works")
 	}
 
-	p.Goto(c.url + "/admin/backup")
+	p.Goto(c.url + "/admin/backup#stored")
 	p.waitForText("#stored li", "disk")
 	p.Click("#stored-form button")
 	p.waitForText("#stored li:nth-child(3)", "disk")

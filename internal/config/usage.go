@@ -71,7 +71,7 @@ var flagGroups = []struct {
 	{"Playback flags", []flagHelp{
 		{"live.window", "DURATION", "Maximum duration of each stream's in-memory buffer"},
 		{"limits.memory_bytes", "SIZE", "Memory budget of the node (default: three quarters of the RAM or cgroup limit)"},
-		{"limits.uplink_bit_rate", "N", "Bit rate for all viewers of the node together, in bit/s (default: the value in Admin > Streaming > Delivery, or unlimited)"},
+		{"limits.uplink_bit_rate", "N", "Bit rate for all viewers of the node together, in bit/s (default: the value in Admin > Reach people at home, or unlimited)"},
 		{"live.bytes", "SIZE", "Maximum size of each stream's in-memory buffer"},
 		{"live.floor", "DURATION", "Minimum duration buffered, even if that exceeds --live.bytes"},
 		{"live.listed", "DURATION", "Duration listed in live playlists, at most half of the buffer"},

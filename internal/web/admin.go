@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	_ "embed"
 	"encoding/json"
 	"fmt"
@@ -13,17 +12,26 @@ import (
 //go:embed ui/admin/sections.json
 var adminSections []byte
 
-// mountAdmin serves each admin page at /admin/NAME. /admin redirects to the first.
+// mountAdmin serves each admin page at /admin/NAME, and at the released URLs of the pages that it
+// replaces, where ui/admin/page.ts corrects the address. /admin redirects to the first.
 func (h *Handler) mountAdmin() error {
 	var sections []struct {
-		Pages []struct{ Name, Source string }
+		Pages []struct {
+			Name string
+			// Replaces maps the name of each former page to the ID of its place on this one.
+			Replaces map[string]string
+		}
 	}
 	if err := json.Unmarshal(adminSections, &sections); err != nil {
 		return fmt.Errorf("read the list of admin pages: %w", err)
 	}
 	for _, section := range sections {
 		for _, p := range section.Pages {
-			h.mux.HandleFunc("GET /admin/"+p.Name, h.page(cmp.Or(p.Source, p.Name), http.StatusOK))
+			page := h.page(p.Name, http.StatusOK)
+			h.mux.HandleFunc("GET /admin/"+p.Name, page)
+			for former := range p.Replaces {
+				h.mux.HandleFunc("GET /admin/"+former, page)
+			}
 		}
 	}
 	h.mux.Handle("GET /admin", http.RedirectHandler("/admin/"+sections[0].Pages[0].Name, http.StatusFound))

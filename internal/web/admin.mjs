@@ -2,10 +2,9 @@
 import { readFile } from "node:fs/promises";
 
 const sections = JSON.parse(await readFile(new URL("ui/admin/sections.json", import.meta.url), "utf8"));
-const sourceOf = (page) => page.source ?? page.name;
 
 /** The names of the admin pages' files in ui/html and ui/pages. */
-export const adminPages = sections.flatMap((section) => section.pages.map(sourceOf));
+export const adminPages = sections.flatMap((section) => section.pages.map((page) => page.name));
 
 /** The page's script shows these elements on an appliance. */
 const condition = (page) => (page.appliance ? ' class="appliance-only" hidden' : "");
@@ -23,9 +22,9 @@ function tabs({ label, pages }) {
 }
 
 /** Returns the markup of the list of sections, and of the tabs of the page's own section. */
-export function adminNavigation(source) {
-  const own = sections.find((section) => section.pages.some((page) => sourceOf(page) === source));
-  if (!own) throw new Error(`${source} is not listed in ui/admin/sections.json`);
+export function adminNavigation(name) {
+  const own = sections.find((section) => section.pages.some((page) => page.name === name));
+  if (!own) throw new Error(`${name} is not listed in ui/admin/sections.json`);
   return `<nav class="admin-nav" data-t-label="nav.admin">
 <a class="admin-exit" href="/studio" data-t="nav.studio"></a>
 <ul>

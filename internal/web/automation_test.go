@@ -40,7 +40,7 @@ func TestAutomationPages(t *testing.T) {
 	awaitText("#panel-control code", "•••")
 	expectStatus(link, "", http.StatusForbidden)
 
-	p.Goto(n.URL + "/my/account")
+	p.Goto(n.URL + "/my/account#tokens")
 	p.Wait(waitTimeout, visible("#token-form"))
 	p.Do(fill("#token-form", map[string]string{"name": "<b>Lobby screen</b>"}))
 	submit(p, "#token-form")
@@ -49,7 +49,7 @@ func TestAutomationPages(t *testing.T) {
 	auditPage(t, p, "api-tokens")
 	token := browser.Eval[string](p, textOf("#token-new code"))
 	expectStatus("/api/v1/users/me", token, http.StatusOK)
-	p.Goto(n.URL + "/my/account")
+	p.Goto(n.URL + "/admin/automation#tokens")
 	awaitText("#api-tokens", "Last used")
 	clickAndConfirm(p, "#api-tokens button")
 	p.Wait(waitTimeout, `!document.querySelector('#api-tokens li')`)
@@ -60,7 +60,7 @@ func TestAutomationPages(t *testing.T) {
 	monitor := httptest.NewServer(mux)
 	defer monitor.Close()
 	const form = "#heartbeat-form"
-	p.Goto(n.URL + "/admin/alerts")
+	p.Goto(n.URL + "/admin/alerts#heartbeat-form")
 	awaitText(form, "The heartbeat is off.")
 	for _, step := range []struct{ url, want string }{
 		{"ping", "Enter a URL"},

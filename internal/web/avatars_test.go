@@ -44,7 +44,7 @@ func TestAvatars(t *testing.T) {
 			t.Errorf("%s: %s", name, f)
 		}
 	}
-	p.Goto(s.URL + "/my/account")
+	p.Goto(s.URL + "/my/account#picture")
 	p.Wait(waitTimeout, `document.querySelector('#user-menu span.face').dataset.letter === 'H'`)
 	p.Wait(waitTimeout, `document.querySelector('#picture .face-place span.face') && document.querySelector('#channels details')`)
 	form := "#picture form"
@@ -95,7 +95,7 @@ func TestAvatars(t *testing.T) {
 	p.Goto(s.URL + "/")
 	p.Wait(waitTimeout, `document.querySelector('#node-name img.face')`)
 
-	p.Goto(s.URL + "/my/account")
+	p.Goto(s.URL + "/my/account#picture")
 	p.Wait(waitTimeout, `document.querySelector('#picture .face-place img.face')`)
 	p.Do(`document.querySelector('#picture .danger').click()`)
 	p.Wait(waitTimeout, formResult(form, "Image removed.")+` && document.querySelector('#picture .danger').hidden && document.activeElement.id === 'account-picture' && document.querySelector('#user-menu span.face')`)

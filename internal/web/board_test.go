@@ -56,7 +56,7 @@ func TestBoardPage(t *testing.T) {
 	n := node{apptest.Start(t, apptest.Config(t, "--appliance.helper", h.Socket, "--lives", "[{name: node, key: "+nodeKey+"}]"))}
 	p := n.logIn(t, browser.Emulation{Width: 1280, Height: max(900, *height)})
 	open := func(p *browser.Page) {
-		p.Goto(n.URL + "/admin/board")
+		p.Goto(n.URL + "/admin/board#network")
 		p.Wait(waitTimeout, visible("#network-form"))
 	}
 	// The page refreshes when the language changes, which is sooner than its timer.
@@ -140,6 +140,7 @@ func TestBoardPage(t *testing.T) {
 		}
 		h.Synchronized.Store(true)
 		open(p)
+		p.Reveal("#clock")
 		p.Wait(waitTimeout, contains("#clock", "Synchronized")+` && !`+visible("#clock-actions")+` && !document.querySelector('#clock-notice')`)
 		h.Synchronized.Store(false)
 	})
@@ -163,6 +164,7 @@ func TestBoardPage(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.publish(t, nodeKey, encoder.Publisher{Source: demo.Loop()})
+		p.Reveal("#streams")
 		p.Wait(waitTimeout, visible("#streams"))
 		if text := clickAndConfirm(p, "#shutdown"); !strings.Contains(text, "1 live stream is running") {
 			t.Errorf("no warning about the stream: %s", text)
@@ -201,7 +203,7 @@ func TestBoardPageWithoutAppliance(t *testing.T) {
 	p := s.openAs(s.root, browser.Emulation{})
 	p.Goto(s.URL + "/admin/board")
 	p.Wait(waitTimeout, contains("#health", "Temperature"))
-	if got := browser.Eval[int](p, `[...document.querySelectorAll('#content :is(a, button, input, .notice)')].filter(e => e.checkVisibility()).length`); got > 0 {
+	if got := browser.Eval[int](p, `[...document.querySelectorAll('#board :is(a, button, input, .notice)')].filter(e => !e.closest('[hidden]')).length`); got > 0 {
 		t.Errorf("%d controls or notices are visible, want only sensors", got)
 	}
 	auditPage(t, p, "board-plain")

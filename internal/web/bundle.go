@@ -53,11 +53,11 @@ type encodedFile struct {
 // pageNames are the pages that the bundle must have.
 var pageNames = []string{
 	"home", "watch", "embed", "channel", "search", "about", "notfound", "login", "setup",
-	"searchindex", "searchadmin",
+	"searchindex",
 	"crew", "monitor", "publishing",
 	"studio", "live", "videos", "video", "upload", "account",
 	"register", "mutes", "myreports", "reports", "blocks", "registrations", "log",
-	"users", "limits", "storage", "nodes", "federation", "instance",
+	"users", "limits", "storage", "nodes", "internet", "instance",
 }
 
 // contentTypes maps file extensions to content types. Any other extension is a build error.

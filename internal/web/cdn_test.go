@@ -68,10 +68,10 @@ func TestCDN(t *testing.T) {
 	} {
 		faulty, _ := startCDN(t, s.base, extra)
 		s.root.call(http.MethodPut, "/shoal/settings/cdn", object{"url": faulty})
-		p.Goto(s.URL + "/admin/delivery")
+		p.Goto(s.URL + "/admin/delivery#cdn-form")
 		p.Wait(waitTimeout, `document.querySelector('#cdn-status.bad')?.textContent.includes(`+quote(want)+`)`)
 	}
-	p.Goto(s.URL + "/admin/delivery")
+	p.Goto(s.URL + "/admin/delivery#cdn-form")
 	p.Wait(waitTimeout, `document.querySelector('#cdn-status.bad') && document.querySelector('#cdn-form .form-actions .outcome')`)
 	p.Do(fill("#cdn-form", map[string]string{"url": cdn + "/video"}))
 	submit(p, "#cdn-form")

@@ -67,7 +67,7 @@ func TestFederationPage(t *testing.T) {
 	if got := browser.Eval[string](p, `document.querySelector('#host code').textContent`); got != publicHost {
 		t.Errorf("advertised host = %q", got)
 	}
-	if got := browser.Eval[int](p, `[...document.querySelectorAll('.row .outcome')].filter((o) => o.checkVisibility() && /^Unreachable since .* \(\d+ attempts?\): ./.test(o.textContent)).length`); got != 2 {
+	if got := browser.Eval[int](p, `[...document.querySelectorAll('.row .outcome')].filter((o) => !o.closest('[hidden]') && /^Unreachable since .* \(\d+ attempts?\): ./.test(o.textContent)).length`); got != 2 {
 		t.Errorf("%d rows show the error, want 2", got)
 	}
 
@@ -79,6 +79,7 @@ func TestFederationPage(t *testing.T) {
 		s.root.get("/shoal/settings").expect(object{"follows.approve": true, "follows.back": true})
 	})
 	t.Run("accept by keyboard", func(t *testing.T) {
+		p.Reveal("#followers")
 		p.Do(`document.querySelector('` + row("peertube@"+lighthouse.Host()) + ` [data-action=accept]').focus()`)
 		p.Press(kb.Enter)
 		awaitMessage("followers", "Accepted "+lighthouse.Host()+".")
@@ -96,6 +97,7 @@ func TestFederationPage(t *testing.T) {
 		wait("followers", lighthouse.Host()+",Accepted,reject,remove", islandRow, alice+",Rejected,Follows root_channel,accept,remove")
 	})
 	t.Run("helped", func(t *testing.T) {
+		p.Reveal("#following")
 		p.Do(`document.querySelector('#following ` + row("peertube@"+island.Host()) + ` [data-action=help]').focus()`)
 		p.Press(kb.Enter)
 		awaitMessage("following", "Now mirroring live streams and the latest videos from "+island.Host()+".")
@@ -132,6 +134,7 @@ func TestFederationPage(t *testing.T) {
 		p.Wait(waitTimeout, formResult("#follow-form", "Follow requests sent. Most sites respond within a minute.")+` && document.querySelector('#follow-hosts').value === '' && document.querySelector('`+row("venue@"+hosts[3])+`')`)
 	})
 	t.Run("mirrors", func(t *testing.T) {
+		p.Reveal("#mirrors-form")
 		p.Wait(waitTimeout, `document.querySelector('#mirrors-accept').value === 'nobody' && !document.querySelector('#mirrors-hosts').checkVisibility()`)
 		p.Do(fill("#mirrors-form", map[string]string{"accept": "chosen"}))
 		submit(p, "#mirrors-form")

@@ -17,7 +17,7 @@ var allPages = []string{
 	"/help", "/my/hall-check",
 	"/search-index", "/admin/search",
 	"/studio", "/studio/" + liveUUID, "/my/videos", "/my/videos/" + otherUUID, "/my/upload", "/my/library", "/my/event-report", "/my/account",
-	"/admin/edge",
+	"/admin/edge", "/admin/internet", "/admin/automation",
 	"/admin/users", "/admin/access", "/admin/limits", "/admin/storage", "/admin/nodes", "/admin/federation", "/admin/instance",
 	"/admin/board", "/admin/updates", "/admin/plugins", "/admin/delivery", "/admin/signup", "/admin/webhooks", "/admin/overview", "/admin/alerts",
 	"/register", "/invitation", "/my/crew", "/my/publishing", "/my/monitor", "/my/mutes", "/my/subscriptions", "/my/playlists", "/w/p/" + liveUUID, "/my/reports", "/moderation/reports", "/moderation/blocks", "/moderation/registrations", "/moderation/log",

@@ -192,6 +192,7 @@ func TestAdministration(t *testing.T) {
 		p.Wait(waitTimeout, `document.querySelector('#max-lives + .outcome')?.textContent === 'The value must be at least 0.'`)
 		save := func(form string, values map[string]string) {
 			t.Helper()
+			p.Reveal(form)
 			p.Wait(waitTimeout, `document.querySelector('`+form+` .outcome') && `+visible(form))
 			p.Do(fill(form, values))
 			submit(p, form)

@@ -12,6 +12,7 @@ func TestNetworkPage(t *testing.T) {
 	s := ownSite(t, "--rtsp=")
 	p := s.openAs(s.root, browser.Emulation{})
 	p.Goto(s.URL + "/admin/network")
+	p.Reveal("#protocol-srt")
 	p.Wait(waitTimeout, visible("#protocol-srt")+` && document.querySelector('#protocol-rtsp').disabled`)
 	boot := s.root.get("/shoal/network").text("boot")
 

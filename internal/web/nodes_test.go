@@ -138,6 +138,7 @@ func TestNodesPage(t *testing.T) {
 		for m, want := range map[*member]string{hall: "Drain", stage: "Drain,Remove,Stolen…", office: "Promote,Remove,Stolen…"} {
 			p.Wait(waitTimeout, texts(card(m.id)+" button:not([hidden])")+` === `+quote(want))
 		}
+		p.Reveal("#links")
 		p.Wait(waitTimeout, `/^stage Online .* [\d.,]+ ms .* [\d.]+ [kM]?bit\/s .* [\d.]+ [kM]?bit\/s$/.test(document.querySelector('#links [data-link="`+stage.id+`"]').innerText.replace(/\s+/g, ' '))`)
 		p.Wait(waitTimeout, `/^Ingest node: hall,Backup: (stage|attic),0 viewers,No encoder,No backup node,0 viewers$/.test(`+texts("#where .facts > *")+`)`)
 		p.Wait(waitTimeout, `/^hall: 0 viewers,(stage|attic) \(via hall\): 0 viewers/.test(`+texts("#where .holders li")+`)`)
@@ -171,6 +172,7 @@ func TestNodesPage(t *testing.T) {
 	})
 	t.Run("a token", func(t *testing.T) {
 		older := s.root.post("/shoal/cluster/tokens", object{"role": "media", "ttl": 3600}).text("id")
+		p.Reveal("#token-form")
 		p.Do(fill("#token-form", map[string]string{"uses": "65"}))
 		submit(p, "#token-form")
 		p.Wait(waitTimeout, formResult("#token-form", "The value must be at most 64."))
@@ -255,8 +257,9 @@ func TestNodesPage(t *testing.T) {
 		alone := sharedSite(t)
 		alone.logIn(p, alone.root)
 		p.Goto(alone.URL + "/admin/nodes")
-		p.Wait(waitTimeout, `!document.querySelector('#add-alone').hidden && !document.querySelector('#links-none').hidden && document.querySelectorAll('.node-card').length === 1`)
-		if browser.Eval[bool](p, `document.querySelector('#token-form').checkVisibility()`) {
+		p.Wait(waitTimeout, `!document.querySelector('#add-alone').hidden && !document.querySelector(':is(#connections, #voter, #floating, [data-action=drain]):not([hidden])') && document.querySelectorAll('.node-card').length === 1`)
+		p.Reveal("#add-alone")
+		if browser.Eval[bool](p, `document.querySelector('#adding').checkVisibility()`) {
 			t.Error("a node that cannot be joined offers tokens")
 		}
 	})

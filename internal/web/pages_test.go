@@ -162,20 +162,15 @@ func rootPages(c *community) []pageCase {
 		{"notifications", "/my/notifications", `document.querySelectorAll('#notifications li').length >= ` + strconv.Itoa(len(notificationTypes)) + ` && !document.querySelector('#told').hidden`},
 		{"users", "/admin/users", `document.querySelectorAll('#users details').length >= 4`},
 		{"limits", "/admin/limits", `document.querySelector('#max-lives').value === '20'`},
-		{"internet", "/admin/internet", `document.querySelector('#dns-token')?.checkVisibility()`},
-		{"network", "/admin/network", `document.querySelector('#protocol-srt')?.checkVisibility()`},
-		{"backup", "/admin/backup", `document.querySelector('#backup-form').checkVisibility()`},
 		{"storage", "/admin/storage", `document.querySelector('#kept .row')`},
 		{"nodes", "/admin/nodes", `document.querySelector('#nodes .node-card')`}, // TestNodesPage has a cluster
-		{"federation", "/admin/federation", `document.querySelectorAll('#followers .row').length === 3 && document.querySelector('#following .row')`},
+		{"internet", "/admin/internet", visible("#reach") + ` && document.querySelector('#protocol-srt') && document.querySelector('#capacity-figures dd') && document.querySelectorAll('#followers .row').length === 3 && document.querySelector('#following .row')`},
 		{"reports", "/moderation/reports", `document.querySelectorAll('#reports > li').length === 2`},
 		{"blocks", "/moderation/blocks", `document.querySelectorAll('#servers li, #accounts li, #waiting li').length === 3`},
 		{"registrations", "/moderation/registrations", `document.querySelector('#registrations li')`},
 		{"overview", "/admin/overview", `document.querySelector('#nodes li') && document.querySelector('#streams li')`},
-		{"alerts", "/admin/alerts", `document.querySelector('#email-state').textContent`},
+		{"automation", "/admin/automation", visible("#content") + ` && document.querySelector('#email-state').textContent`},
 		{"access", "/admin/access", `document.querySelector('#grants summary')`},
-		{"signup", "/admin/signup", visible("#rules-form") + ` && ` + visible("#quota-form")},
-		{"delivery", "/admin/delivery", visible("#capacity-form") + ` && ` + visible("#sharing-form")},
 		{"log", "/moderation/log", `document.querySelectorAll('#log li').length >= 2`},
 		{"my-reports", "/my/reports", `document.querySelectorAll('#reports > li').length === 1`},
 		{"mutes", "/my/mutes", `document.querySelector('#accounts li')`},
@@ -229,6 +224,12 @@ func TestPages(t *testing.T) {
 					saveScreenshot(t, p, c.name+"-"+l.name)
 					for _, f := range browser.Eval[[]string](p, audit) {
 						t.Errorf("%s: %s", c.name, f)
+					}
+					// A group has only one open panel at a time.
+					for _, id := range browser.Eval[[]string](p, `[...document.querySelectorAll('.setting[id]:not([open], #trim-editor)')].map((e) => e.id)`) {
+						for _, f := range browser.Eval[[]string](p, `document.getElementById(`+quote(id)+`).open = true, `+audit) {
+							t.Errorf("%s, %s: %s", c.name, id, f)
+						}
 					}
 					// The studio shows one tab and one source at a time.
 					for _, id := range browser.Eval[[]string](p, `[...document.querySelectorAll('#sources label, .dock-tabs > :not([hidden])')].map((e) => e.id).sort()`) {

@@ -179,15 +179,18 @@ func TestLoadFailures(t *testing.T) {
 	s.fail("/api/v1/shoal/settings", http.StatusInternalServerError)
 	s.fail("/api/v1/shoal/federation/mirrors", http.StatusBadGateway)
 	p.Goto(s.URL + "/admin/federation")
-	p.Wait(waitTimeout, `document.querySelectorAll('.sheet > .notice:not([hidden])').length === 2 && document.querySelector('#follow-form').checkVisibility()`)
+	p.Wait(waitTimeout, `document.querySelectorAll('#on .notice:not([hidden])').length === 2 && !document.querySelector('#on').hidden`)
 	for _, form := range []string{rules, mirrors} {
+		p.Reveal(form)
 		if browser.Eval[bool](p, `document.querySelector('`+form+`').checkVisibility()`) {
 			t.Errorf("%s can be submitted before its settings have loaded", form)
 		}
 	}
 	s.restore()
-	p.Do(`for (const b of document.querySelectorAll('.sheet > .notice button')) b.click()`)
-	p.Wait(waitTimeout, `document.querySelector('`+rules+`').checkVisibility() && document.querySelector('#rules-approve').checked && document.querySelector('`+mirrors+`').checkVisibility()`)
+	p.Do(`for (const b of document.querySelectorAll('#on .notice button')) b.click()`)
+	p.Wait(waitTimeout, visible(mirrors))
+	p.Reveal(rules)
+	p.Wait(waitTimeout, visible(rules)+` && document.querySelector('#rules-approve').checked`)
 }
 
 // TestSetUp completes a new node's setup.

@@ -61,7 +61,7 @@ func TestUSBDiskFromBrowser(t *testing.T) {
 	original := s.replayFile(replay)
 
 	p := s.openAs(s.root, browser.Emulation{})
-	p.Goto(s.URL + "/admin/storage")
+	p.Goto(s.URL + "/admin/storage#usb")
 	p.Wait(waitTimeout, contains("#usb-state", "Connect a USB disk"))
 	h.ConnectUSB(disk.Connect())
 	live := s.root.newStream("Keynote", object{"saveReplay": true})
@@ -124,6 +124,7 @@ func TestBucketFromBrowser(t *testing.T) {
 	p.Goto(s.URL + "/admin/storage")
 	p.Wait(waitTimeout, visible("#bucket"))
 	p.Click("#bucket summary")
+	p.Wait(waitTimeout, visible("#bucket-form"))
 	try := func(button string, values map[string]string, want string) {
 		t.Helper()
 		p.Do(fill(form, values))

@@ -33,7 +33,7 @@ var ErrInUse = api.CodeErrorf(http.StatusConflict, "relay_server_in_use",
 
 // RelaySettings holds the settings that a volunteer enters.
 type RelaySettings struct {
-	Invitation  string `json:"invitation" rule:"required,max=5000" doc:"From Admin > Machines > Nodes of the instance to help."`
+	Invitation  string `json:"invitation" rule:"required,max=5000" doc:"From Admin > Reach people at home > Relays of the instance to help."`
 	UploadLimit int64  `json:"uploadLimit" rule:"required" doc:"In bit/s, from 1 Mbit/s to 10 Gbit/s."`
 	Port        int    `json:"port,omitempty" doc:"The UDP port for viewers, from 1024 to 65535. The default is 8190."`
 	MapPort     bool   `json:"mapPort,omitempty" doc:"Ask the router to forward that port, with NAT-PMP or UPnP."`

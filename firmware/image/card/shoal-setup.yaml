@@ -29,7 +29,7 @@ access_point:
 access_point_name:
 access_point_password:
 
-# To join a cluster, paste a token from Admin > Machines > Nodes. The address, such as
+# To join a cluster, paste a token from Admin > System > Servers. The address, such as
 # 192.168.1.11:4433, is needed only if the cluster is on another network.
 join_token:
 join_address:

@@ -35,7 +35,7 @@ func (c *CDN) OriginHandler(hls http.Handler, hlsPrefix string, isPublic func(uu
 		uuid, _, _ := strings.Cut(file, "/")
 		switch s, _ := c.setting(r.Context()); {
 		case s == nil:
-			http.Error(w, "no CDN is set under Admin > Streaming > Delivery", http.StatusNotFound)
+			http.Error(w, "no CDN is set under Admin > Reach people at home", http.StatusNotFound)
 		case r.URL.Path == checkPath:
 			w.WriteHeader(http.StatusNoContent)
 		case cacheChecks[r.URL.Path] != "":

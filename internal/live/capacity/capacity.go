@@ -223,6 +223,6 @@ func (l *Limiter) fitsHall(v Viewer) bool {
 func (l *Limiter) refuse(resource, budget string) {
 	l.refused.WithLabelValues(resource, budget).Inc()
 	l.warnLimiter.Do(func() {
-		l.o.Log.Warn("node is full; see Admin > Streaming > Delivery", "refused", resource, "budget", budget)
+		l.o.Log.Warn("node is full; see Admin > Reach people at home", "refused", resource, "budget", budget)
 	})
 }

@@ -39,7 +39,7 @@ func TestEdge(t *testing.T) {
 	p.click("Finish setup")
 	p.await("Add an origin")
 
-	p.click("Network", "Address and protocols")
+	p.click("Reach people at home", "Address and protocols")
 	p.fill("Public URL", url)
 	p.fill("HTTPS", "For the local network")
 	p.fill("HTTPS port", port(https))
@@ -49,10 +49,11 @@ func TestEdge(t *testing.T) {
 	p.Goto(url + "/admin/network")
 	p.await("Listening")
 
-	p.click("Streaming", "Edge")
+	p.click("Streaming", "Edge", "Add an origin")
 	p.fill("Site URL", "http://"+origin)
 	p.click("Add origin")
 	p.await("No traffic yet")
+	p.click("Bandwidth budget")
 	p.fill("Limit for all origins", "500")
 	p.save("Limit for all origins")
 

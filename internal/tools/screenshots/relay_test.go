@@ -16,10 +16,10 @@ func TestRelay(t *testing.T) {
 	instance.ffmpeg("-re", "-stream_loop", "-1", "-i", demoClip, "-c", "copy", "-f", "flv", instance.node.Server()+"/"+admin.streamKey())
 
 	admin.Goto(instance.url + "/studio")
-	admin.click("Admin", "Streaming", "Delivery")
+	admin.click("Admin", "Reach people at home", "Sharing between viewers")
 	admin.fill("Peer-to-peer", "All viewers")
 	admin.save("Peer-to-peer")
-	admin.click("Machines", "Nodes")
+	admin.click("Relays")
 	admin.fill("Who lends the relay", "Ada")
 	admin.click("Create invitation")
 	invitation := browser.Eval[string](admin.Page, admin.find("code", "SHOALRELAY1-")+".textContent")

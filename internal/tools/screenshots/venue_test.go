@@ -14,7 +14,7 @@ func TestVenue(t *testing.T) {
 	s := startSite(t)
 	p := s.setUp("Events", "Town Hall")
 
-	p.click("Admin", "Streaming", "Delivery")
+	p.click("Admin", "Reach people at home", "Capacity")
 	p.fill("Uplink budget per node", "400")
 	p.save("Uplink budget per node")
 

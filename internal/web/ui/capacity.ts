@@ -1,9 +1,11 @@
-// The part of Admin > Delivery that shows this node's budgets and sets the uplink budget.
+// The part of Admin > Reach people at home that shows this node's budgets and sets the uplink budget.
+import { summarize } from "./admin/summary.ts";
 import { fromField, mega, toField } from "./amounts.ts";
 import { type Capacity, getCapacity, getUplink, putUplink } from "./api/capacity.ts";
 import { el, find, refill } from "./dom.ts";
 import { field, onSubmit, showFilled } from "./form.ts";
-import { type Args, bitRate, bytes, type Key, number, say } from "./i18n.ts";
+import { getBudget } from "./hallcheck/api.ts";
+import { type Args, bitRate, bytes, type Key, number, say, t } from "./i18n.ts";
 import "./words/capacity.ts";
 
 /** In ms. */
@@ -12,8 +14,10 @@ const refreshInterval = 3000;
 export function startCapacity(): void {
   const form = find<HTMLFormElement>("#capacity-form");
   const internetOnly = find<HTMLInputElement>("#uplink-internet");
-  const send = () =>
-    putUplink({ bitRate: fromField(field(form, "bitRate").value, mega, 0), internetOnly: internetOnly.checked });
+  const send = async () => {
+    await putUplink({ bitRate: fromField(field(form, "bitRate").value, mega, 0), internetOnly: internetOnly.checked });
+    await refresh();
+  };
   onSubmit(form, { send, done: "form.saved" });
   void showFilled(form, async () => {
     const [uplink, capacity] = await Promise.all([getUplink(), getCapacity()]);
@@ -21,12 +25,32 @@ export function startCapacity(): void {
     internetOnly.checked = !!uplink.internetOnly;
     show(capacity);
   });
+  showHallLimit().catch(console.warn); // the uplink budget works without it
   setInterval(() => {
-    if (!document.hidden) getCapacity().then(show, () => undefined); // the next refresh will do
+    if (!document.hidden) void refresh();
   }, refreshInterval);
 }
 
+function refresh(): Promise<void> {
+  return getCapacity().then(show, () => undefined); // the next refresh will do
+}
+
+async function showHallLimit(): Promise<void> {
+  const budget = await getBudget();
+  if (!budget) return;
+  say(find("#hall-limit span"), "reach.hall", { n: number(budget.phones), rate: bitRate(budget.bitRate) });
+  find("#hall-limit").hidden = false;
+}
+
 function show(c: Capacity): void {
+  summarize(
+    "#capacity",
+    () => [
+      t(c.full ? "capacity.full" : "capacity.room"),
+      c.uplinkBudget > 0 && t("summary.upTo", { limit: bitRate(c.uplinkBudget) }),
+    ],
+    c.full,
+  );
   const uplink = { used: bitRate(c.uplinkUsed), budget: bitRate(c.uplinkBudget) };
   find("#uplink-configured").hidden = !c.uplinkConfigured;
   refill(find("#capacity-figures"), c, () => [

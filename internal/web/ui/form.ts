@@ -104,6 +104,7 @@ export async function showFilled(settings: HTMLElement, fill: () => Promise<void
       showFailure(failure, undefined);
     } catch (e) {
       showFailure(failure, e, () => void look());
+      reveal(failure);
     }
   };
   settings.hidden = true;

@@ -1,9 +1,11 @@
-// The CDN section of Admin > Delivery.
+// The CDN section of Admin > Reach people at home.
+
 import { call, Failure } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { find } from "../dom.ts";
 import { field, Mistake, onSubmit, showFilled } from "../form.ts";
-import { say } from "../i18n.ts";
+import { say, t } from "../i18n.ts";
+import { summarize } from "./summary.ts";
 import "../words/cdn.ts";
 
 const setting = "/api/v1/shoal/settings/cdn";
@@ -25,6 +27,7 @@ export function startCdn(): void {
   void showFilled(form, async () => {
     const { value } = await call<Reply<"getCdnSiteSetting">>("GET", setting);
     url.value = value?.url ?? "";
+    summarize("#cdn", () => [value?.url]);
     if (value) void check(value.url);
   });
 }
@@ -64,6 +67,7 @@ async function check(origin: string): Promise<void> {
   );
   const result = (["fails", "uncached", "lifetime"] as const).find((problem) => results.includes(problem)) ?? "works";
   const status = find("#cdn-status");
+  if (result !== "works") summarize("#cdn", () => [origin, t("summary.problem")], true);
   status.className = result === "works" ? "outcome good" : "outcome bad";
   say(status, `cdn.${result}`, { types: extensions.filter((_, i) => results[i] === result).join(", ") });
 }

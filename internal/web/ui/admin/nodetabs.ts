@@ -12,7 +12,7 @@ export async function showNodeTabs(nav: HTMLElement, selected: string): Promise<
     .sort((a, b) => a.name.localeCompare(b.name));
   const current = selected || self;
   const links = named.map(({ id, name }) => {
-    const href = location.pathname + query({ node: id });
+    const href = location.pathname + query({ node: id }) + location.hash;
     return el("li", {}, el("a", { href, "aria-current": id === current && "true" }, name));
   });
   find("ul", nav).replaceChildren(...links);

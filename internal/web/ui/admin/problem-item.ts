@@ -21,8 +21,8 @@ const topicOf = (p: Problem) => p.check?.toLowerCase().split(" ")[0] ?? p.kind;
 /** Returns the page that helps with a problem, if there is one. */
 function pageOf(p: Problem): string | undefined {
   const studio = path`/studio/${p.subject}`;
-  const board = `/admin/board${query({ node: p.subject })}`;
-  const network = `/admin/network${query({ node: p.subject })}`;
+  const board = `/admin/nodes${query({ node: p.subject })}#hardware`;
+  const network = `/admin/internet${query({ node: p.subject })}#address`;
   const pages: Record<string, string> = {
     dead_air: studio,
     source_lost: studio,
@@ -43,20 +43,20 @@ function pageOf(p: Problem): string | undefined {
     login_expired: "/my/publishing",
     only_copy: "/my/publishing",
     videos_recovered: "/my/videos",
-    repaired: "/admin/backup",
-    repair_unverified: "/admin/backup",
+    repaired: "/admin/storage#backup",
+    repair_unverified: "/admin/storage#backup",
     file_lost: network,
-    bucket_failed: "/admin/storage",
-    backup_failed: "/admin/backup",
-    certificate_failed: p.subject.startsWith("internet:") ? "/admin/internet" : "/admin/network",
+    bucket_failed: "/admin/storage#bucket",
+    backup_failed: "/admin/storage#stored-backups",
+    certificate_failed: p.subject.startsWith("internet:") ? "/admin/internet#router" : "/admin/internet#address",
     node_lost: "/admin/nodes",
     no_quorum: "/admin/nodes",
-    floating: "/admin/nodes",
+    floating: "/admin/nodes#floating",
     disk_low: "/admin/storage",
     disk_full: "/admin/storage",
     episodes_at_risk: "/admin/storage",
-    node_full: "/admin/delivery",
-    email_failed: "/admin/alerts",
+    node_full: "/admin/internet#capacity",
+    email_failed: "/admin/automation#email",
     network_error: network,
     dns: network,
     certificate: network,

@@ -1,10 +1,11 @@
-// The heartbeat's form on Admin > Alerts.
+// The heartbeat's form on Admin > Automation.
+import { summarize } from "../admin/summary.ts";
 import { call, failed } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { button, outcome } from "../buttons.ts";
 import { find } from "../dom.ts";
 import { field, Mistake, onSubmit, showFilled } from "../form.ts";
-import { say } from "../i18n.ts";
+import { say, t } from "../i18n.ts";
 import "../words/automation.ts";
 
 const settingUrl = "/api/v1/shoal/settings/heartbeat";
@@ -29,7 +30,9 @@ export function showHeartbeat(): void {
     const { state, error } = await call<Reply<"getHeartbeat">>(method, statusUrl, { patience: 30_000 });
     say(line, `heartbeat.state.${state}`, { host: value?.host ?? "", reason: error });
     line.classList.toggle("good", state === "sent");
-    line.classList.toggle("bad", state === "failed" || state === "withheld");
+    const hasProblem = state === "failed" || state === "withheld";
+    line.classList.toggle("bad", hasProblem);
+    summarize("#heartbeat", () => [value?.host ?? t("summary.off"), hasProblem && t("summary.problem")], hasProblem);
     sendNow.hidden = !value;
     turnOff.hidden = !value;
   }
@@ -45,7 +48,7 @@ export function showHeartbeat(): void {
   }
 
   find(".form-actions", form).append(sendNow, turnOff);
-  onSubmit(form, { send: save });
+  onSubmit(form, { send: save, done: "form.saved" });
   form.append(failure);
   void showFilled(form, () => refresh("GET"));
 }

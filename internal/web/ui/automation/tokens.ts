@@ -1,4 +1,5 @@
-// The API tokens on the account page.
+// The API tokens in My account and Admin > Automation.
+import { summarize } from "../admin/summary.ts";
 import { call } from "../api/call.ts";
 import type { Body, Reply } from "../api/types.ts";
 import { button, outcome, words } from "../buttons.ts";
@@ -47,7 +48,8 @@ export async function refreshTokens(): Promise<void> {
     const { tokens } = await call<Reply<"listAPITokens">>("GET", url);
     find("#api-tokens").replaceChildren(...tokens.map(row));
     if (!tokens.some(({ id }) => id === newestId)) find("#token-new").replaceChildren();
-    find("#password-tokens").hidden = tokens.length === 0;
+    document.querySelector("#password-tokens")?.toggleAttribute("hidden", tokens.length === 0);
+    summarize("#tokens", () => tokens.map(({ name }) => name));
     showFailure(find("#tokens-failure"), undefined);
   } catch (error) {
     showFailure(find("#tokens-failure"), error);

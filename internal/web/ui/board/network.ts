@@ -1,4 +1,5 @@
 // The network settings form of the Board page.
+import { summarize } from "../admin/summary.ts";
 import { getNetwork, type Network, type NetworkChange, setNetwork } from "../api/board.ts";
 import { Failure } from "../api/call.ts";
 import { confirmed } from "../confirm.ts";
@@ -23,7 +24,10 @@ export async function startNetwork(node: string): Promise<() => Promise<void>> {
   const input = (name: string) => field(form, name);
   let stored: Network | undefined;
 
-  const showState = (n: Network) => showFigures(find("#interfaces"), networkFigures(n));
+  const showState = (n: Network) => {
+    showFigures(find("#interfaces"), networkFigures(n));
+    summarize("#network", () => [n.name, ...n.interfaces.map(({ addresses }) => addresses[0])]);
+  };
   /** The stored Wi-Fi password belongs to the stored network name. */
   const canKeep = (kind: "wifi" | "accessPoint") =>
     kind === "wifi"

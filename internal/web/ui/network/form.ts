@@ -1,4 +1,4 @@
-// The form of Admin > Address and protocols.
+// The form of Reach people at home > Address and protocols.
 import type { NetworkChange, NetworkSettings, Protocol, Reachability } from "../api/network.ts";
 import { checkbox, worded } from "../controls.ts";
 import { el, find, refill } from "../dom.ts";

@@ -15,6 +15,7 @@ export function nameOf(nodes: NodeState[], id: string): string {
 
 export interface Acting {
   self: string;
+  isOnlyServer: boolean;
   name: (id: string) => string;
   /** Does something, and says what came of it. */
   act: (what: () => Promise<void>, done: Key, args: Args) => Promise<void>;
@@ -56,7 +57,7 @@ export function nodeCard(context: () => Acting): (first: NodeState) => Kept<Node
         now = n;
         if (heading.textContent !== name()) heading.textContent = name();
         node.classList.toggle("dead", !n.alive);
-        refill(badges, badgesOf(n, context().self), () => badgesOf(n, context().self).map(([words, kind]) => badge(words, kind)));
+        refill(badges, badgesOf(n, context()), () => badgesOf(n, context()).map(([words, kind]) => badge(words, kind)));
         low.hidden = !n.load?.diskLow;
         const list = figuresOf(n, context().self);
         refill(figures, [list, language()], () =>
@@ -69,7 +70,7 @@ export function nodeCard(context: () => Acting): (first: NodeState) => Kept<Node
         label(actions, "nodes.actions", { name: name() });
         const alone = n.id === context().self;
         swap(promote, n.vote !== "standby");
-        swap(drain, n.draining || n.role !== "media", undrain);
+        swap(drain, n.draining || n.role !== "media" || context().isOnlyServer, undrain);
         swap(undrain, !n.draining, drain);
         swap(remove, alone);
         swap(stolen, alone);
@@ -94,7 +95,8 @@ function badge(words: Key, kind: string): HTMLElement {
   return node;
 }
 
-function badgesOf(n: NodeState, self: string): [Key, string][] {
+function badgesOf(n: NodeState, { self, isOnlyServer }: Acting): [Key, string][] {
+  if (isOnlyServer && n.alive && !n.draining) return [["nodes.alive", "good"]];
   const all: [Key, string][] = [
     n.alive ? ["nodes.alive", "good"] : ["nodes.dead", "bad"],
     [n.role === "witness" ? "nodes.role.witness" : "nodes.role.media", ""],

@@ -1,4 +1,5 @@
-// The floating IP section of Admin > Nodes: its form, and which node holds the address.
+// The floating IP section of Admin > Servers: its form, and which node holds the address.
+import { summarize } from "../admin/summary.ts";
 import { Failure } from "../api/call.ts";
 import {
   type FloatingNode,
@@ -10,7 +11,7 @@ import {
 import { confirmed } from "../confirm.ts";
 import { el, find, refill } from "../dom.ts";
 import { field, Mistake, onSubmit } from "../form.ts";
-import { hush, say } from "../i18n.ts";
+import { hush, say, t } from "../i18n.ts";
 import "../words/floating.ts";
 
 const form = find<HTMLFormElement>("#floating-form");
@@ -24,7 +25,7 @@ onSubmit(form, {
     const wanted = address.value.trim();
     if (shown?.address && wanted !== shown.address) {
       if (!(await confirmed({ title: "floating.change.title", text: "floating.change.text", yes: "floating.change" })))
-        return;
+        return undefined;
     }
     try {
       await (wanted ? setFloatingIP(wanted, name.value) : removeFloatingIP());
@@ -34,15 +35,21 @@ onSubmit(form, {
       throw e;
     }
     // The nodes need about two seconds to agree. The page's next poll reports any failure.
-    for (const delay of [500, 2500]) setTimeout(() => void refresh().catch(() => {}), delay);
+    for (const delay of [500, 2500]) setTimeout(() => void showStatus().catch(() => {}), delay);
+    return "form.saved";
   },
 });
 
+/** A single server has no use for the panel, unless an address is set or a link asks for it. */
+export async function refresh(servers: number): Promise<void> {
+  await showStatus();
+  if (servers > 1 || shown?.address || location.hash.startsWith("#floating")) find("#floating").hidden = false;
+}
+
 /** Fetches and shows the status. The fields change only when the setting does, so that typing is not lost. */
-export async function refresh(): Promise<void> {
+async function showStatus(): Promise<void> {
   const now = await getFloatingStatus();
   if (now.address !== shown?.address || now.name !== shown.name) [address.value, name.value] = [now.address, now.name];
-  find("#floating").hidden = false;
   form.hidden = now.configuredBy !== "";
   const configured = find("#floating-configured");
   configured.hidden = !form.hidden;
@@ -58,6 +65,8 @@ function showSummary({ address, name, nodes }: FloatingStatus): void {
   const holder = nodes.find((n) => n.holder);
   const starting = nodes.some((n) => !n.problem) && !nodes.some((n) => n.problem === "in_use");
   summary.className = holder ? "outcome good" : starting ? "outcome" : "outcome bad";
+  const hasProblem = address !== "" && !holder && !starting;
+  summarize("#floating", () => [address, holder?.name, hasProblem && t("summary.problem")], hasProblem);
   if (!address) hush(summary);
   else if (holder) say(summary, "floating.held", { address, name, node: holder.name });
   else say(summary, starting ? "floating.starting" : "floating.unheld", { address });

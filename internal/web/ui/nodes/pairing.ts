@@ -1,8 +1,10 @@
-// The form of Admin > Nodes that adds a node by its pairing code.
+// The form of Admin > Servers that adds a node by its pairing code.
+
 import { addNode } from "../api/join.ts";
 import { confirmed } from "../confirm.ts";
 import { find } from "../dom.ts";
 import { field, onSubmit } from "../form.ts";
+import { reveal } from "../parts/reveal.ts";
 import { blameField } from "./fields.ts";
 
 export function startPairing(changed: () => Promise<void>): void {
@@ -30,6 +32,7 @@ async function approveFromLink(form: HTMLFormElement): Promise<void> {
   const question = { title: "join.approve.title", text: "join.approve.text", yes: "join.approve" } as const;
   if (!(await confirmed({ ...question, args: { code } }))) return;
   field(form, "code").value = code;
+  reveal(form);
   find("button[type=submit]", form).focus();
   form.dispatchEvent(new Event("submit", { cancelable: true }));
 }

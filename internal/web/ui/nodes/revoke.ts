@@ -1,4 +1,4 @@
-// Admin > Nodes: revoking a stolen node. The Access page lists what is left to do.
+// Admin > Servers: revoking a stolen node. The Access page lists what is left to do.
 import { Failure } from "../api/call.ts";
 import { getRevocation, type Revocation, revokeNodes } from "../api/join.ts";
 import { outcome, words } from "../buttons.ts";

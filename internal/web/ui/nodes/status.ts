@@ -1,8 +1,9 @@
-// The part of Admin > Nodes that shows the state of this node's database.
+// The part of Admin > Servers that shows the state of this node's database.
+import { summarize } from "../admin/summary.ts";
 import { getStatus } from "../api/admin.ts";
 import { words } from "../buttons.ts";
 import { el, find, refill } from "../dom.ts";
-import { type Key, language, number, say, span } from "../i18n.ts";
+import { type Key, language, number, say, span, t } from "../i18n.ts";
 import "../words/admin.ts";
 
 export async function showStatus(): Promise<void> {
@@ -10,6 +11,8 @@ export async function showStatus(): Promise<void> {
   if (!s) return; // the list of nodes reports the failure
   const trouble = find("#node-trouble");
   trouble.hidden = !s.diskFull && !s.error;
+  const hasProblem = s.diskFull || Boolean(s.error) || !s.leader;
+  summarize("#database", () => [t(hasProblem ? "summary.problem" : "summary.working")], hasProblem);
   if (s.diskFull) say(trouble, "instance.diskFull");
   else if (s.error) say(trouble, "instance.error", { detail: s.error });
   const figures: [Key, string][] = [

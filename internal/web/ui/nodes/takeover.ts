@@ -1,4 +1,4 @@
-// Admin > Nodes: continuing without the only voter, usually a venue's public server, when it is lost for good.
+// Admin > Servers: continuing without the only voter, usually a venue's public server, when it is lost for good.
 import { takeOver } from "../api/join.ts";
 import type { Nodes } from "../api/nodes.ts";
 import { withRestart } from "../api/restart.ts";

@@ -1,9 +1,10 @@
-// The form of Admin > Nodes that chooses the cluster's only voter.
+// The form of Admin > Servers that chooses the cluster's only voter.
+import { summarize } from "../admin/summary.ts";
 import { chooseVoter, getVoter } from "../api/join.ts";
 import type { Nodes } from "../api/nodes.ts";
 import { el, find, refill } from "../dom.ts";
 import { field, onSubmit } from "../form.ts";
-import { say } from "../i18n.ts";
+import { say, t } from "../i18n.ts";
 import { nameOf } from "./card.ts";
 import { showTakeover } from "./takeover.ts";
 
@@ -18,6 +19,7 @@ export function startVoterForm(changed: () => Promise<void>): (cluster: Nodes) =
     const chosen = voter?.node ?? "";
     showTakeover(cluster, voter?.unreachable ?? "", changed);
     find("#voter").hidden = nodes.length < 2;
+    summarize("#voter", () => [chosen ? nameOf(nodes, chosen) : t("voter.automatic")]);
     find("#two-nodes").hidden = nodes.length !== 2 || chosen !== "";
     const choices = nodes.filter((n) => n.role === "media").map((n) => ({ id: n.id, name: nameOf(nodes, n.id) }));
     refill(select, [chosen, choices], () => {

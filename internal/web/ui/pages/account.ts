@@ -1,7 +1,9 @@
 // My account: name, password, channels.
+import { reveal } from "../parts/reveal.ts";
+import { summarize } from "../admin/summary.ts";
 import { failed } from "../api/call.ts";
 import { mine, ofChannel } from "../api/faces.ts";
-import { changePassword, getMe, type MyChannel } from "../api/session.ts";
+import { changePassword, getMe, type Me, type MyChannel } from "../api/session.ts";
 import { addChannel, changeChannel, changeMe, deleteChannel } from "../api/videos.ts";
 import { refreshTokens, showTokens } from "../automation/tokens.ts";
 import { confirmed } from "../confirm.ts";
@@ -10,7 +12,7 @@ import { face } from "../face.ts";
 import { facePicker } from "../facepicker.ts";
 import { explain } from "../failure.ts";
 import { addReveal, field, Mistake, onSubmit } from "../form.ts";
-import { say, type Key } from "../i18n.ts";
+import { say, type Key, t } from "../i18n.ts";
 import { podcastSettings } from "../podcast.ts";
 import { follow } from "../slug.ts";
 import "../words/my.ts";
@@ -19,16 +21,31 @@ import { startMyPage } from "./common.ts";
 let me = await startMyPage();
 if (me.crews) void import("../crew/invitations.ts").then((m) => m.showInvitations(me));
 
+function showSummaries(): void {
+  summarize("#profile", () => [me.account.displayName]);
+  summarize("#picture", () => [me.account.avatar && t("summary.set")]);
+  summarize("#change-password", () => [t(me.mustChange ? "summary.temporary" : "summary.set")], me.mustChange);
+  summarize("#channels", () => me.channels.map((channel) => channel.displayName));
+}
+
+async function reloadMe(): Promise<Me> {
+  me = (await getMe()) ?? me;
+  showSummaries();
+  return me;
+}
+
 // ---- profile
 
 const profile = find<HTMLFormElement>("#profile-form");
 say(find("#account-line"), "account.line", { name: me.username });
+// The first account's username is generated, and logging in does not need it.
+find("#account-line").hidden = me.username === "root";
 field(profile, "displayName").value = me.account.displayName;
 field(profile, "description").value = me.account.description ?? "";
 onSubmit(profile, {
   send: async () => {
     await changeMe({ displayName: field(profile, "displayName").value.trim(), description: field(profile, "description").value });
-    me = (await getMe()) ?? me;
+    await reloadMe();
   },
   done: "form.saved",
 });
@@ -40,7 +57,7 @@ find("#picture").append(
     whose: mine,
     path: me.account.avatar ?? "",
     none: () => face(me.account, "large"),
-    changed: async () => (me = (await getMe()) ?? me).account.avatar,
+    changed: async () => (await reloadMe()).account.avatar,
   }),
 );
 
@@ -51,7 +68,10 @@ field(password, "username").value = me.username;
 addReveal(field(password, "current"));
 addReveal(field(password, "new"));
 find("#must-change").hidden = !me.mustChange;
-if (me.mustChange) field(password, "current").focus();
+if (me.mustChange) {
+  reveal(password);
+  field(password, "current").focus();
+}
 onSubmit(password, {
   send: async () => {
     const [current, next] = [field(password, "current"), field(password, "new")];
@@ -60,6 +80,8 @@ onSubmit(password, {
     password.reset();
     void refreshTokens();
     find("#must-change").hidden = true;
+    me.mustChange = false;
+    showSummaries();
   },
   done: "account.password.done",
   // 401 cannot be the log-in here: the page has just been let in.
@@ -93,6 +115,7 @@ function editor(channel: MyChannel, alone: boolean): HTMLElement {
       const change = { displayName: field(form, "displayName").value.trim(), description: field<HTMLTextAreaElement>(form, "description").value };
       await changeChannel(channel.name, change);
       find(".editor-name", item).textContent = change.displayName;
+      await reloadMe();
     },
     done: "form.saved",
   });
@@ -121,7 +144,7 @@ function editor(channel: MyChannel, alone: boolean): HTMLElement {
       path: channel[kind] ?? "",
       ...(kind === "avatar" ? { none: () => face({ ...now(), avatar: "" }, "large") } : {}),
       changed: async () => {
-        me = (await getMe()) ?? me;
+        await reloadMe();
         sign.replaceChildren(face(now()));
         return now()[kind];
       },
@@ -137,7 +160,7 @@ function showChannels(): void {
 }
 
 async function refresh(): Promise<void> {
-  me = (await getMe()) ?? me;
+  await reloadMe();
   showChannels();
 }
 
@@ -157,3 +180,4 @@ onSubmit(channels, {
 });
 showChannels();
 showTokens();
+showSummaries();

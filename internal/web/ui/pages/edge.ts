@@ -1,4 +1,5 @@
 // Admin > Edge: the origins whose HLS traffic this instance serves, and the bandwidth budget.
+import { summarize } from "../admin/summary.ts";
 import { fromField, giga, mega, toField } from "../amounts.ts";
 import { Failure } from "../api/call.ts";
 import { changeEdgeSetting, getEdgeSetting, getEdgeStatus, type Origin, type OriginStatus } from "../api/edge.ts";
@@ -8,7 +9,7 @@ import { confirmed } from "../confirm.ts";
 import { el, find, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { field, Mistake, onSubmit, showFilled } from "../form.ts";
-import { bytes, type Key, language, number, say } from "../i18n.ts";
+import { bitRate, bytes, type Key, language, number, say, t } from "../i18n.ts";
 import { type Kept, keyed } from "../keyed.ts";
 import "../words/edge.ts";
 import { isAdmin, startMyPage, whileSeen } from "./common.ts";
@@ -26,7 +27,10 @@ async function refresh(): Promise<void> {
     find("#insecure").hidden = url.startsWith("https:") || !origins.some((s) => s.origin.url.startsWith("https:"));
     find("#origins-none").hidden = origins.length > 0;
     showOrigins(origins);
-    say(find("#disk-state"), `edge.disk.${disk.state}`, { used: bytes(disk.used), limit: bytes(disk.limit) });
+    summarize("#add-origin", () => [origins.length > 0 && t("summary.total", { n: number(origins.length) })]);
+    summarize("#edge-cache", () => [
+      t(`edge.disk.${disk.state}`, { used: bytes(disk.used), limit: bytes(disk.limit) }),
+    ]);
   } catch (e) {
     showFailure(find("#failure"), e, () => void refresh());
   }
@@ -146,12 +150,19 @@ onSubmit(originForm, {
 
 const budgetForm = find<HTMLFormElement>("#budget-form");
 onSubmit(budgetForm, {
-  send: () => changeEdgeSetting(() => ({ budget: fromField(field(budgetForm, "budget").value, mega, 0) })),
+  send: async () => {
+    await changeEdgeSetting(() => ({ budget: fromField(field(budgetForm, "budget").value, mega, 0) }));
+    await showBudget();
+  },
   done: "form.saved",
 });
-void showFilled(budgetForm, async () => {
-  field(budgetForm, "budget").value = toField((await getEdgeSetting()).budget, mega, 0);
-});
+void showFilled(budgetForm, showBudget);
+
+async function showBudget(): Promise<void> {
+  const { budget } = await getEdgeSetting();
+  field(budgetForm, "budget").value = toField(budget, mega, 0);
+  summarize("#edge-budget", () => [budget > 0 && t("summary.upTo", { limit: bitRate(budget) })]);
+}
 
 const diskForm = find<HTMLFormElement>("#disk-form");
 const diskLimit = field(diskForm, "diskCache");

@@ -1,4 +1,6 @@
 // The nodes: how they are, what is between them, whose lives are where, and adding or taking away one.
+import { summarize } from "../admin/summary.ts";
+import { startAdminPage } from "../admin/page.ts";
 import { getNodes, type NodeLink, type NodeLive, type Nodes, type NodeState } from "../api/nodes.ts";
 import { el, find, refill } from "../dom.ts";
 import { explain, showFailure } from "../failure.ts";
@@ -10,15 +12,13 @@ import { showRevocation, startRotation } from "../nodes/revoke.ts";
 import { showStatus } from "../nodes/status.ts";
 import { startVoterForm } from "../nodes/voter.ts";
 import { keyed } from "../keyed.ts";
-import { mountRelays } from "../relay/panel.ts";
 import "../words/nodes.ts";
-import { isAdmin, startMyPage, whileSeen } from "./common.ts";
+import { whileSeen } from "./common.ts";
 
 const every = 5000; // ms
 
-await startMyPage(isAdmin);
+await startAdminPage(() => [import("../admin/hardware.ts")]);
 whileSeen(every, showStatus);
-whileSeen(every, mountRelays(find("#secrets")));
 const said = find("#nodes-said");
 let known: Nodes | undefined;
 
@@ -31,7 +31,7 @@ async function look(): Promise<void> {
     show(known);
     await showVoter(known);
     await showRevocation();
-    if (known.clustered) await (await import("../nodes/floating.ts")).refresh();
+    if (known.clustered) await (await import("../nodes/floating.ts")).refresh(known.nodes.length);
   } catch (e) {
     showFailure(find("#failure"), e, () => void look());
   }
@@ -42,6 +42,7 @@ const showNodes = keyed<NodeState>(
   (n) => n.id,
   nodeCard(() => ({
     self: known?.self ?? "",
+    isOnlyServer: known?.nodes.length === 1,
     name,
     act: async (what, done, args) => {
       try {
@@ -74,6 +75,16 @@ function show(now: Nodes): void {
   find("#where-none").hidden = now.lives.length > 0;
   showLives(now.lives);
   showAdder(now);
+  showSummaries(now);
+}
+
+function showSummaries({ nodes, links, lives }: Nodes): void {
+  const online = links.filter((link) => link.alive).length;
+  find("#connections").hidden = nodes.length < 2;
+  find("#placement").hidden = nodes.length < 2;
+  summarize("#add-server", () => [t("summary.servers", { n: number(nodes.length) })]);
+  summarize("#connections", () => [t("summary.online", { n: number(online), total: number(links.length) })], online < links.length);
+  summarize("#placement", () => [t("summary.total", { n: number(lives.length) })]);
 }
 
 function makeLink(first: NodeLink) {

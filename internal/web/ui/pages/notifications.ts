@@ -75,11 +75,11 @@ function tell({ type, video, videoImport, videoBlacklist, comment, abuse, actorF
         actorFollow && {
           key: actorFollow.state === "pending" ? "notice.instance.pending" : "notice.instance",
           args: { who: actorFollow.follower.host },
-          ...forAdmins("/admin/federation"),
+          ...forAdmins("/admin/internet#fediverse"),
         }
       );
     case happened.followedBack:
-      return actorFollow && { key: "notice.back", args: { name: actorFollow.following.host }, ...forAdmins("/admin/federation") };
+      return actorFollow && { key: "notice.back", args: { name: actorFollow.following.host }, ...forAdmins("/admin/internet#fediverse") };
     case happened.reportJudged:
       return abuse && { key: abuse.state === standing.accepted ? "notice.accepted" : "notice.rejected", href: report("/my", abuse.id) };
     case happened.reportMessage:

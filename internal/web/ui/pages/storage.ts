@@ -1,4 +1,6 @@
 // The disk: what the recordings take, what is free, and which replays could go.
+import { summarize } from "../admin/summary.ts";
+import { startAdminPage } from "../admin/page.ts";
 import { showNodeTabs } from "../admin/nodetabs.ts";
 import { settingsForm } from "../admin/settings.ts";
 import { day as days, giga } from "../amounts.ts";
@@ -8,11 +10,11 @@ import { deleteVideo } from "../api/videos.ts";
 import { confirmed } from "../confirm.ts";
 import { el, find, refill, svg } from "../dom.ts";
 import { explain, showFailure } from "../failure.ts";
-import { bytes, day, hush, label, say, type Key } from "../i18n.ts";
+import { bytes, day, hush, label, say, type Key, number, span, t } from "../i18n.ts";
 import { startBucket } from "../storage/bucket.ts";
 import { startUsb } from "../storage/usb.ts";
 import "../words/admin.ts";
-import { isAdmin, startMyPage, whileSeen } from "./common.ts";
+import { whileSeen } from "./common.ts";
 
 const every = 10_000; // ms
 const shown = 50;
@@ -25,7 +27,7 @@ const sorts: Record<Order, (a: Kept, b: Kept) => number> = {
   oldest: (a, b) => a.published.localeCompare(b.published),
 };
 
-await startMyPage(isAdmin);
+await startAdminPage(() => [import("../admin/backup.ts")]);
 const selectedNode = new URLSearchParams(location.search).get("node") ?? "";
 const nodeQuery = query({ node: selectedNode || undefined });
 const order = find<HTMLSelectElement>("#order");
@@ -52,6 +54,7 @@ function show(s: Storage): void {
   refill(find("#disk"), [s.recordings, s.free, s.total, s.reserve, document.documentElement.lang], () => [bar(s), legend(s)]);
   const videos = [...(s.videos ?? [])].sort(sorts[order.value as Order]).slice(0, shown);
   find("#kept-none").hidden = videos.length > 0;
+  summarize("#kept", () => [t("summary.total", { n: number(s.videos?.length ?? 0) })]);
   refill(find("#kept"), [videos, document.documentElement.lang], () => videos.map(item));
 }
 
@@ -113,7 +116,11 @@ function item(v: Kept): HTMLElement {
 
 order.addEventListener("change", () => storage && show(storage));
 document.addEventListener("shoal:language", () => storage && show(storage));
-settingsForm("#replays-form", (s) => s.replays, { allowed: null, maxBytes: [giga, -1], maxAge: [days, 0] });
+settingsForm("#replays-form", (s) => s.replays, { allowed: null, maxBytes: [giga, -1], maxAge: [days, 0] }, ({ allowed, maxBytes, maxAge }) => [
+  t(allowed ? "summary.on" : "summary.off"),
+  maxBytes < 0 ? t("summary.noStorageLimit") : t("summary.upTo", { limit: bytes(maxBytes) }),
+  maxAge > 0 && t("summary.deletedAfter", { age: span(maxAge) }),
+]);
 whileSeen(every, look);
 startUsb(nodeQuery);
 startBucket(nodeQuery);

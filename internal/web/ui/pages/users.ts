@@ -1,4 +1,5 @@
 // The users of the instance: found, added, changed, blocked, deleted.
+import { startAdminPage } from "../admin/page.ts";
 import { block as blockUser } from "../access/blocked.ts";
 import { fromField, giga, toField } from "../amounts.ts";
 import { addUser, changeUser, deleteUser, getSettings, getUsers, unblockUser, type User } from "../api/admin.ts";
@@ -10,7 +11,6 @@ import { addReveal, field, onSubmit, showFilled } from "../form.ts";
 import { bytes, day, say, type Args, type Key } from "../i18n.ts";
 import { pageOf, showPager } from "../pager.ts";
 import "../words/admin.ts";
-import { isAdmin, startMyPage } from "./common.ts";
 
 const size = 20;
 const unlimited = -1;
@@ -20,7 +20,7 @@ const roles: [Role, Key][] = [
   [role.admin, "role.admin"],
 ];
 
-const me = await startMyPage(isAdmin);
+const me = await startAdminPage(() => [import("../admin/signup.ts")]);
 const search = new URLSearchParams(location.search).get("search")?.trim() ?? "";
 const page = pageOf(location.search);
 

@@ -1,13 +1,15 @@
-// The Relays section of Admin > Nodes: each relay's state, and inviting and revoking them.
+// The Relays panel: each relay's state, and inviting and revoking them.
+import { summarize } from "../admin/summary.ts";
 import { getRelays, type InvitedRelay, inviteRelay, revokeRelay } from "../api/relays.ts";
 import { copyField } from "../clipboard.ts";
 import { confirmed } from "../confirm.ts";
 import { button, worded } from "../controls.ts";
-import { el } from "../dom.ts";
+import { el, find } from "../dom.ts";
 import { explain, showFailure } from "../failure.ts";
 import { onSubmit } from "../form.ts";
 import { bitRate, bytes, type Key, number, say, t, time } from "../i18n.ts";
 import { type Kept, keyed } from "../keyed.ts";
+import { panel } from "../parts/panel.ts";
 import "../words/nodes.ts";
 import { portFigures, showFigures, showReachability } from "./parts.ts";
 
@@ -66,7 +68,6 @@ function relayRow({ id, name }: InvitedRelay, revoke: () => void): Kept<InvitedR
 
 /** Inserts the section before another one, and returns a function that refreshes it. */
 export function mountRelays(next: HTMLElement): () => Promise<void> {
-  const heading = worded("h2", "relays.heading", { id: "relays-heading", tabindex: "-1" });
   const obstacle = el("p", { id: "relays-obstacle", hidden: true });
   const failure = el("div", { class: "notice", role: "alert", hidden: true });
   const name = el("input", { id: "relays-name", name: "name", maxlength: "60", required: true });
@@ -79,8 +80,11 @@ export function mountRelays(next: HTMLElement): () => Promise<void> {
   const invitation = el("div", { id: "relays-invitation", class: "fields token", hidden: true });
   const outcome = el("p", { class: "outcome", role: "status" });
   const list = el("ul", { id: "relays-list", class: "rows" });
-  const parts = [heading, worded("p", "relays.hint", { class: "hint" }), obstacle, failure, form, invitation];
-  next.before(el("section", { id: "relays", class: "sheet", "aria-labelledby": heading.id }, ...parts, outcome, list));
+  const parts = [worded("p", "relays.hint", { class: "hint" }), obstacle, failure, form, invitation];
+  const { element } = panel("relays", "relays.heading", ...parts, outcome, list);
+  const heading = find("summary", element);
+  heading.id = "relays-heading";
+  next.before(element);
 
   const show = keyed<InvitedRelay>(
     list,
@@ -97,6 +101,9 @@ export function mountRelays(next: HTMLElement): () => Promise<void> {
       obstacle.className = form.hidden ? "hint" : "notice"; // a standalone server has no relays to warn about
       if (status.obstacle) say(obstacle, `relays.obstacle.${status.obstacle}`);
       show(status.relays);
+      const total = status.relays.length;
+      const online = status.relays.filter((relay) => relay.connection).length;
+      summarize("#relays", () => [total > 0 && t("summary.online", { n: number(online), total: number(total) })]);
       showFailure(failure, undefined);
     } catch (e) {
       showFailure(failure, e);

@@ -17,7 +17,9 @@ export function warnOfLimit(choice: HTMLSelectElement, channels: MyChannel[], ad
     notice.hidden = !reply || reply.streams < reply.limit;
     if (!reply) return;
     const args = { limit: number(reply.limit), n: number(reply.streams + 1) };
-    const remedy = admin ? text("a", "rooms.limit.raise", { href: "/admin/limits" }) : text("span", "rooms.limit.ask");
+    const remedy = admin
+      ? text("a", "rooms.limit.raise", { href: "/admin/limits#max-user" })
+      : text("span", "rooms.limit.ask");
     if (reply.reason === "memory") notice.replaceChildren(text("span", "rooms.limit.memory", {}, args));
     else notice.replaceChildren(text("span", "rooms.limit", {}, args), " ", remedy);
   }

@@ -29,7 +29,7 @@ export const purposes: Purpose[] = [
     protocols: ["icecast"],
     next: "/studio?radio",
   },
-  { id: "offload", title: "setup.for.offload", text: "setup.for.offload.text", next: "/admin/edge" },
+  { id: "offload", title: "setup.for.offload", text: "setup.for.offload.text", next: "/admin/edge#add-origin" },
   { id: "relay", title: "relay.purpose", text: "relay.purpose.text", form: () => import("../relay/setup.ts") },
   { id: "restore", title: "setup.for.restore", text: "setup.for.restore.text", form: () => import("./restore.ts") },
   { id: "join", title: "setup.for.join", text: "setup.for.join.text", form: () => import("./join.ts") },

@@ -1,4 +1,5 @@
 // The S3 section of Admin > System > Storage.
+import { summarize } from "../admin/summary.ts";
 import { call } from "../api/call.ts";
 import { pollUntil } from "../api/restart.ts";
 import type { Body, Reply } from "../api/types.ts";
@@ -6,7 +7,7 @@ import { confirmed } from "../confirm.ts";
 import { find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { addReveal, field, Mistake, onSubmit, showFilled } from "../form.ts";
-import { type Key, number, say } from "../i18n.ts";
+import { type Key, number, say, t } from "../i18n.ts";
 import { whileSeen } from "../pages/common.ts";
 import "../words/network.ts";
 import "../words/storage.ts";
@@ -38,6 +39,11 @@ function summary(state: State): Key {
 
 function showState(state: State): void {
   const key = summary(state);
+  summarize(
+    "#bucket",
+    () => [state.endpoint && state.bucket, state.pending && t(key), state.failing && t("summary.problem")],
+    state.failing,
+  );
   say(find("#bucket-state"), key, {
     name: state.bucket,
     copied: number(state.copied),
@@ -119,7 +125,7 @@ export function startBucket(nodeQuery: string): void {
   find("#bucket-apply").addEventListener("click", () => {
     applyNow().catch((error: unknown) => showFailure(find("#failure"), error));
   });
-  void showFilled(find("#bucket"), async () => {
+  void showFilled(form, async () => {
     fill(form, await getState());
     // The page's own poll reports an unreachable node.
     whileSeen(pollInterval, () => getState().then(showState, () => undefined));

@@ -1,4 +1,5 @@
 // The USB disk section of Admin > System > Storage.
+import { summarize } from "../admin/summary.ts";
 import { call, Failure } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { confirmed } from "../confirm.ts";
@@ -73,13 +74,24 @@ export function startUsb(nodeQuery: string): void {
       find("#usb").hidden = !status.supported;
       const key = summary(status);
       say(state, key, { reason: status.error });
-      state.classList.toggle("notice", ["usb.failed", "usb.unavailable", "usb.several"].includes(key));
+      const hasProblem = ["usb.failed", "usb.unavailable", "usb.several"].includes(key);
+      state.classList.toggle("notice", hasProblem);
+      summarize(
+        "#usb",
+        () => [
+          ...status.disks.filter((disk) => disk.inUse).map(nameOf),
+          status.busy && t("usb.busy"),
+          hasProblem && t("summary.problem"),
+        ],
+        hasProblem,
+      );
       const rows = () => status.disks.map((disk) => row(disk, status));
       refill(find("#usb-disks"), [status, document.documentElement.lang], rows);
       return status.supported;
     } catch (error) {
       if (error instanceof Failure && error.code === "board_failed") find("#usb").hidden = false;
       showFailure(find("#usb-failure"), error);
+      summarize("#usb", () => [t("summary.problem")], true);
       return true;
     }
   }

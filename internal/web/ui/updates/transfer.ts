@@ -1,4 +1,5 @@
 // Uploading a bundle, or making a node download one.
+
 import { Failure, failed } from "../api/call.ts";
 import {
   discardBundle,
@@ -12,6 +13,7 @@ import { button } from "../buttons.ts";
 import { el, find, refill } from "../dom.ts";
 import { field, onSubmit } from "../form.ts";
 import { t } from "../i18n.ts";
+import { filePicker } from "../parts/file-picker.ts";
 import { errorText, setText, toFailure } from "./text.ts";
 
 /** Returns one node for each board model, preferring one with a transfer and then the server itself. */
@@ -26,6 +28,7 @@ export function startTransfers(updates: () => Updates, refresh: () => Promise<vo
   const form = find<HTMLFormElement>("#bundle-form");
   const board = field<HTMLSelectElement>(form, "board");
   const file = field(form, "file");
+  filePicker(file);
   const result = find("#transfer-result");
   const status = find("#transfer-status");
   const progress = find<HTMLProgressElement>("#transfer-progress");

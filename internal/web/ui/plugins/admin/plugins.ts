@@ -1,4 +1,5 @@
 // Installs, configures and removes plugins and themes.
+
 import { Failure } from "../../api/call.ts";
 import {
   configurePlugin,
@@ -18,6 +19,7 @@ import { el, find, refill } from "../../dom.ts";
 import { field, Mistake, onSubmit, showFilled } from "../../form.ts";
 import { language, say } from "../../i18n.ts";
 import { type Kept, keyed } from "../../keyed.ts";
+import { filePicker } from "../../parts/file-picker.ts";
 import { Sandbox } from "../sandbox.ts";
 import { fieldRow } from "./fields.ts";
 
@@ -129,6 +131,7 @@ async function install(archive: Blob): Promise<void> {
 function startUpload(): void {
   const form = find<HTMLFormElement>("#install-form");
   const input = field(form, "file");
+  filePicker(input);
   const detail = find("#install-detail");
   form.addEventListener("input", () => detail.toggleAttribute("hidden", true));
   onSubmit(form, {

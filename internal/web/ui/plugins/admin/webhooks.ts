@@ -1,4 +1,5 @@
 // Configures webhooks and shows their deliveries.
+import { summarize } from "../../admin/summary.ts";
 import {
   createWebhook,
   type Delivery,
@@ -26,7 +27,17 @@ const pollInterval = 2000;
 const show = keyed<Webhook>(find("#webhooks"), (w) => w.id, card);
 
 async function refresh(): Promise<void> {
-  show(await listWebhooks());
+  const webhooks = await listWebhooks();
+  show(webhooks);
+  const hasProblem = webhooks.some(({ enabled, deliveries }) => enabled && deliveries[0]?.state === "failed");
+  summarize(
+    "#webhooks",
+    () => [
+      ...webhooks.map(({ name, enabled }) => (enabled ? name : `${name} (${t("summary.off")})`)),
+      hasProblem && t("summary.problem"),
+    ],
+    hasProblem,
+  );
 }
 
 function showSecret({ id, secret }: WebhookSecret): void {
@@ -78,7 +89,7 @@ function actions(id: string, current: () => Webhook): { toggle: HTMLElement; row
 
 function card(webhook: Webhook): Kept<Webhook> {
   const { id } = webhook;
-  const heading = el("h2");
+  const heading = el("h3");
   const facts = el("p", { class: "facts" });
   const events = el("p", { class: "hint" });
   const secret = el("div", { class: "webhook-secret", hidden: true });

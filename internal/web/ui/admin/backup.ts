@@ -1,14 +1,15 @@
-// Admin > Backup.
+// Downloads a backup, and lists the automatic ones.
+
 import { backupTimeout, listBackups } from "../api/backups.ts";
 import { call, query } from "../api/call.ts";
 import { el, find } from "../dom.ts";
 import { field, onSubmit, showFilled } from "../form.ts";
+import { t } from "../i18n.ts";
 import { describeBackup } from "../setup/stored.ts";
+import { summarize } from "./summary.ts";
 import "../words/backup.ts";
 import "../words/errors.ts";
-import { isAdmin, startMyPage } from "./common.ts";
 
-await startMyPage(isAdmin);
 const form = find<HTMLFormElement>("#backup-form");
 
 const music = field(form, "music");
@@ -33,6 +34,15 @@ async function showStored(): Promise<void> {
   find("#stored").replaceChildren(...backups.map((backup) => describeBackup(el("li"), backup)));
   find("#stored-none").hidden = backups.length > 0 || incomplete;
   find("#stored-incomplete").hidden = !incomplete;
+  const [newest] = backups;
+  summarize(
+    "#stored",
+    () => [
+      newest ? (describeBackup(el("span"), newest).textContent ?? "") : !incomplete && t("stored.none"),
+      incomplete && t("summary.problem"),
+    ],
+    incomplete,
+  );
 }
 
 const storedForm = find<HTMLFormElement>("#stored-form");
@@ -40,4 +50,4 @@ onSubmit(storedForm, {
   send: () => call<undefined>("POST", "/api/v1/shoal/backups", { patience: backupTimeout }).finally(showStored),
   done: "stored.saved",
 });
-await showFilled(storedForm, showStored);
+void showFilled(storedForm, showStored);

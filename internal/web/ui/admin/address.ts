@@ -1,6 +1,5 @@
-// Admin > Address and protocols: a node's public URL, HTTPS, federation and optional listeners.
-import { technicalDetails } from "../admin/details.ts";
-import { showNodeTabs } from "../admin/nodetabs.ts";
+// A server's public URL, HTTPS, federation and optional listeners.
+
 import { Failure } from "../api/call.ts";
 import {
   checkPublicUrl,
@@ -13,14 +12,17 @@ import {
 import { button, outcome, words } from "../buttons.ts";
 import { el, find, refill } from "../dom.ts";
 import { onSubmit, showFilled } from "../form.ts";
+import { t } from "../i18n.ts";
 import { applyNetwork, confirmIfReachable, notListening } from "../network/apply.ts";
 import { NetworkForm } from "../network/form.ts";
+import { reveal } from "../parts/reveal.ts";
+import { technicalDetails } from "./details.ts";
+import { summarize } from "./summary.ts";
 import "../words/network.ts";
-import { isAdmin, startMyPage, whileSeen } from "./common.ts";
+import { whileSeen } from "../pages/common.ts";
 
 const refreshInterval = 5000; // ms
 
-await startMyPage(isAdmin);
 const node = new URLSearchParams(location.search).get("node") ?? "";
 const element = find<HTMLFormElement>("#network-form");
 const form = new NetworkForm(element);
@@ -29,25 +31,50 @@ const progress = find("#network-progress");
 let filled: NetworkSettings | undefined;
 let check: Reachability | undefined;
 let applying = false;
+let needsCheck = false;
+
+/** The check makes the server contact its public URL, so it waits until the result can be seen. */
+function checkIfOpen(): void {
+  if (!needsCheck || !find<HTMLDetailsElement>("#address").open) return;
+  needsCheck = false;
+  checkPublicUrl(node).then((result) => {
+    check = result;
+    if (filled) form.showStates(filled, check);
+  }, console.warn);
+}
 
 function show(settings: NetworkSettings): void {
   const restarted = settings.boot !== filled?.boot;
   if (restarted) form.fill(settings);
+  if (restarted && settings.protocols.some(({ error }) => error)) reveal(find("#protocols"));
   if (restarted || settings.https.ready !== filled?.https.ready) {
     check = undefined;
-    checkPublicUrl(node).then((result) => {
-      check = result;
-      if (filled) form.showStates(filled, check);
-    }, console.warn);
+    needsCheck = true;
+    checkIfOpen();
   }
   filled = settings;
   form.showStates(settings, check);
   showUndone(settings);
+  showSummary(settings);
   find("#network-restored").hidden = !settings.restored;
   const { confirmWithin, https, publicUrl } = settings;
   if (confirmWithin === 0) progress.hidden = true;
   else if (https.mode === "public" && !https.ready) showProgress(words("p", "network.confirm.certificate"));
   else showProgress(...continueAt(publicUrl.active || location.origin));
+}
+
+function showSummary({ publicUrl, https, protocols, restored }: NetworkSettings): void {
+  const hasProblem = https.failed || protocols.some(({ error }) => error) || Boolean(restored);
+  summarize(
+    "#address",
+    () => [
+      publicUrl.active || t("reach.noUrl"),
+      https.ready && t("network.https"),
+      ...protocols.filter(({ on }) => on).map(({ name }) => t(`network.name.${name}`)),
+      hasProblem && t("summary.problem"),
+    ],
+    hasProblem,
+  );
 }
 
 function showUndone({ undone }: NetworkSettings): void {
@@ -78,7 +105,7 @@ function showProgress(...content: HTMLElement[]): void {
 
 /** Asks the admin to open this page at another origin, which confirms the change. */
 function continueAt(origin: string): HTMLElement[] {
-  const href = origin + location.pathname + location.search;
+  const href = `${origin}${location.pathname}${location.search}#address`;
   return [words("p", "network.confirm"), el("p", {}, el("a", { id: "network-continue", href }, origin))];
 }
 
@@ -126,9 +153,10 @@ onSubmit(element, {
 
 find("#network-restored button").addEventListener("click", () => {
   if (filled?.restored) form.suggest(filled.restored, filled.protocols);
+  reveal(find("#protocols"));
 });
 
-showNodeTabs(find("#network-nodes"), node).catch(console.warn); // the selected node works without the list
+find("#address").addEventListener("toggle", checkIfOpen);
 await showFilled(element, refresh);
 whileSeen(refreshInterval, async () => {
   if (!applying) await refresh().catch(console.warn); // the node may be restarting

@@ -1,5 +1,6 @@
-// Other instances: who follows this one, and whom it follows.
-import { getSettings, putSettings } from "../api/admin.ts";
+// Other sites: who follows this one, and whom it follows.
+import { summarize } from "./summary.ts";
+import { settingsForm } from "./settings.ts";
 import { Failure } from "../api/call.ts";
 import {
   acceptFollower,
@@ -21,12 +22,12 @@ import { translateCause } from "../cause.ts";
 import { confirmed } from "../confirm.ts";
 import { el, find, refill } from "../dom.ts";
 import { explain, showFailure } from "../failure.ts";
-import { entries, field, onSubmit, showFilled } from "../form.ts";
-import { day, language, number, plural, say, time, type Key } from "../i18n.ts";
+import { entries, field, onSubmit } from "../form.ts";
+import { day, language, number, plural, say, time, type Key, t } from "../i18n.ts";
 import { keyed } from "../keyed.ts";
 import { mirrorsForm } from "../mirrors.ts";
 import "../words/federation.ts";
-import { isAdmin, startMyPage, whileSeen } from "./common.ts";
+import { whileSeen } from "../pages/common.ts";
 
 const every = 10_000; // ms
 const step = 50; // rows that a press on "Show more" adds
@@ -35,7 +36,6 @@ const most = 100; // that the node gives at once
 /** The instance's own actor, as every PeerTube calls it. */
 const instance = "peertube";
 
-await startMyPage(isAdmin);
 let inboxes = new Map<string, Inbox>();
 
 interface Action {
@@ -85,6 +85,10 @@ class Follows {
     } while (all.length < Math.min(total, this.wanted));
     find(`#${this.name}-none`).hidden = total > 0;
     this.more.hidden = all.length >= total;
+    summarize(`#${this.name}`, () => [
+      t("summary.total", { n: number(total) }),
+      waiting.total > 0 && t("summary.waiting", { n: number(waiting.total) }),
+    ]);
     const first = new Set(waiting.data.map((f) => f.id));
     this.show([...waiting.data, ...all.filter((f) => !first.has(f.id))]);
   }
@@ -211,9 +215,9 @@ async function look(): Promise<void> {
       retry.hidden = inboxes.size === 0;
       await Promise.all(lists.map((l) => l.look()));
     }
-    showFailure(find("#failure"), undefined);
+    showFailure(find("#federation-failure"), undefined);
   } catch (e) {
-    showFailure(find("#failure"), e, () => void look());
+    showFailure(find("#federation-failure"), e, () => void look());
   }
 }
 
@@ -247,19 +251,10 @@ onSubmit(form, {
 
 onSubmit(find<HTMLFormElement>("#retry-form"), { send: retryDeliveries, done: "federation.retrying" });
 
-const rules = find<HTMLFormElement>("#rules-form");
-void showFilled(rules, async () => {
-  const { follows } = await getSettings();
-  field(rules, "approve").checked = follows.approve;
-  field(rules, "back").checked = follows.back;
-});
-onSubmit(rules, {
-  send: async () => {
-    // Read anew: what other pages set stays as it is.
-    await putSettings({ ...(await getSettings()), follows: { approve: field(rules, "approve").checked, back: field(rules, "back").checked } });
-  },
-  done: "form.saved",
-});
+settingsForm("#rules-form", (s) => s.follows, { approve: null, back: null }, ({ approve, back }) => [
+  t(approve ? "reach.followers.approved" : "reach.followers.open"),
+  back && t("federation.rules.back"),
+]);
 
 mirrorsForm(find("#mirrors-form"));
 

@@ -1,5 +1,5 @@
-// Admin > Board: the sensors of a node's machine and, on an appliance, its clock, network and power.
-import { showNodeTabs } from "../admin/nodetabs.ts";
+// A server's sensors and, on an appliance, its clock, network and power.
+
 import { type Board, getBoard, logsUrl, type PowerAction, power } from "../api/board.ts";
 import { clockButton } from "../board/clock.ts";
 import { clockFigures, healthFigures, showFigures, systemFigures } from "../board/figures.ts";
@@ -8,13 +8,14 @@ import { button } from "../buttons.ts";
 import { confirmed } from "../confirm.ts";
 import { find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
-import { count, number, plural, say, t } from "../i18n.ts";
+import { count, number, plural, say, t, time } from "../i18n.ts";
+import { showNodeTabs } from "./nodetabs.ts";
+import { summarize } from "./summary.ts";
 import "../words/board.ts";
-import { isAdmin, startMyPage, whileSeen } from "./common.ts";
+import { whileSeen } from "../pages/common.ts";
 
 const refreshInterval = 5000; // ms
 
-await startMyPage(isAdmin);
 const node = new URLSearchParams(location.search).get("node") ?? "";
 const powerResult = find("#power-result");
 let board: Board | undefined;
@@ -28,10 +29,10 @@ async function refresh(): Promise<void> {
   try {
     board = await getBoard(node);
   } catch (e) {
-    if (!stopping) showFailure(find("#failure"), e, () => void refresh());
+    if (!stopping) showFailure(find("#board-failure"), e, () => void refresh());
     return;
   }
-  showFailure(find("#failure"), undefined);
+  showFailure(find("#board-failure"), undefined);
   if (stopping && board.uptime < stopping.uptime) {
     stopping = undefined;
     say(powerResult, "board.restarted");
@@ -50,6 +51,20 @@ function show(b: Board): void {
   showFigures(find("#health"), healthFigures(b));
   showFigures(find("#clock"), clockFigures(b));
   showFigures(find("#system"), systemFigures(b));
+  const isStrained = Boolean(b.undervoltage || b.throttled);
+  summarize(
+    "#health",
+    () => [
+      b.temperature === null ? t("summary.noSensor") : t("board.celsius", { n: number(b.temperature) }),
+      isStrained && t("summary.problem"),
+    ],
+    isStrained,
+  );
+  summarize("#clock", () => [
+    time(new Date(b.time)),
+    b.synchronized !== null && t(b.synchronized ? "board.clock.synchronized" : "board.clock.unsynchronized"),
+  ]);
+  summarize("#system", () => [b.model || b.system, b.version]);
   const controllable = b.appliance && b.helperError === "";
   find("#clock-actions").hidden = !controllable || b.synchronized === true;
   find("#maintenance").hidden = !controllable;

@@ -1,13 +1,13 @@
-// Admin > Alerts: the mail server and the recipients of alerts.
+// The mail server and the recipients of alerts.
+
 import { call, Failure } from "../api/call.ts";
 import type { Body, Reply, SettingOf } from "../api/types.ts";
-import { showHeartbeat } from "../automation/heartbeat.ts";
 import { button, outcome } from "../buttons.ts";
 import { find } from "../dom.ts";
 import { entries, field, Mistake, onSubmit, showFilled } from "../form.ts";
-import { type Key, known, language, say } from "../i18n.ts";
+import { type Key, known, language, say, t } from "../i18n.ts";
+import { summarize } from "./summary.ts";
 import "../words/alerts.ts";
-import { isAdmin, startMyPage } from "./common.ts";
 
 type Request = Body<"putEmailSiteSetting">;
 type Stored = Reply<"getEmailSiteSetting">;
@@ -15,7 +15,6 @@ type Stored = Reply<"getEmailSiteSetting">;
 const url = "/api/v1/shoal/settings/email";
 const usualPorts: Record<string, string> = { starttls: "587", tls: "465", none: "25" };
 
-await startMyPage(isAdmin);
 const form = find<HTMLFormElement>("#email-form");
 const text = (name: string) => field(form, name).value.trim();
 const failure = outcome();
@@ -32,8 +31,7 @@ function show(setting: SettingOf<"getEmailSiteSetting"> | null): void {
   }
   field(form, "password").value = "";
   say(find("#email-password-hint"), setting?.username ? "alerts.password.saved" : "alerts.password.hint");
-  say(find("#email-state"), setting ? "alerts.on" : "alerts.off");
-  find("#email-state").classList.toggle("good", setting !== null);
+  summarize("#email", () => [t(setting ? "alerts.on" : "alerts.off"), setting?.to.join(", ")]);
   turnOff.hidden = !setting;
 }
 
@@ -82,4 +80,3 @@ field(form, "username").addEventListener("change", () => {
   if (text("from") === "" && text("username").includes("@")) field(form, "from").value = text("username");
 });
 void showFilled(form, async () => show((await call<Stored>("GET", url)).value));
-showHeartbeat();

@@ -1,5 +1,5 @@
-// Admin > Search: choose a remote search index or host one, and follow its crawl.
-import { technicalDetails } from "../admin/details.ts";
+// Chooses a remote search index or hosts one, and follows its crawl.
+
 import { Failure } from "../api/call.ts";
 import {
   getSearchSettings,
@@ -14,15 +14,16 @@ import { button, words } from "../buttons.ts";
 import { el, find, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { field, Mistake, onSubmit, showFilled } from "../form.ts";
-import { language, number, say, time } from "../i18n.ts";
+import { language, number, say, t, time } from "../i18n.ts";
 import { listingRow, totals } from "../listing.ts";
-import { isAdmin, startMyPage, whileSeen } from "./common.ts";
+import { whileSeen } from "../pages/common.ts";
+import { technicalDetails } from "./details.ts";
+import { summarize } from "./summary.ts";
 
 const maxRows = 100;
 const textFields = ["indexUrl", "instances", "listUrl", "excluded", "policy", "node"] as const;
 const stateOrder: InstanceStatus["state"][] = ["failing", "crawling", "disallowed", "indexed"];
 
-await startMyPage(isAdmin);
 const form = find<HTMLFormElement>("#search-settings");
 const filter = find<HTMLInputElement>("#instance-filter");
 let saved: SearchSettings | null = null;
@@ -35,8 +36,22 @@ function showFields(): void {
   find("#index-fields").hidden = mode() !== "index";
 }
 
+function showSummary(): void {
+  const hasProblem = Boolean(status?.error || status?.listError || status?.diskFull);
+  summarize(
+    "#search-index",
+    () => [
+      saved?.mode === "remote" && saved.indexUrl,
+      saved?.mode === "index" && t("index.mode.index"),
+      hasProblem && t("summary.problem"),
+    ],
+    hasProblem,
+  );
+}
+
 function fill(settings: SearchSettings | null): void {
   saved = settings;
+  showSummary();
   if (settings) {
     for (const name of ["mode", "intervalHours", ...textFields] as const)
       field(form, name).value = String(settings[name]);
@@ -56,6 +71,7 @@ function statusRow(instance: InstanceStatus): HTMLElement {
 
 function showStatus(): void {
   if (!status) return;
+  showSummary();
   const { error, listError, diskFull, instances } = status;
   refill(find("#problems"), [error, listError, diskFull], () => [
     ...(error ? [words("p", "index.error", { error }, "notice")] : []),
@@ -74,10 +90,10 @@ function showStatus(): void {
 async function poll(): Promise<void> {
   try {
     status = await getSearchStatus();
-    showFailure(find("#failure"), undefined);
+    showFailure(find("#search-failure"), undefined);
     showStatus();
   } catch (e) {
-    showFailure(find("#failure"), e);
+    showFailure(find("#search-failure"), e);
   }
 }
 
@@ -115,10 +131,10 @@ refreshed.before(
     say(refreshed, "index.refreshed");
   }),
 );
-await showFilled(form, async () => {
+void showFilled(form, async () => {
   const [settings, { nodes }] = await Promise.all([getSearchSettings(), getSearchStatus()]);
   field(form, "node").replaceChildren(...nodes.map((n) => el("option", { value: n.id }, n.name)));
   find("#node-row").hidden = nodes.length < 2;
   fill(settings);
+  whileSeen(3000, poll);
 });
-whileSeen(3000, poll);
