@@ -103,7 +103,7 @@ func TestBoardPage(t *testing.T) {
 
 		open(p)
 		got := browser.Eval[string](p, `[...new FormData(document.querySelector('#network-form')).values()].join('|')`)
-		if want := "studio|static|192.0.2.20/24|192.0.2.1|192.0.2.1, 192.0.2.2|Café <b>||FR|auto||on|"; got != want {
+		if want := "studio|Café <b>||FR|auto||on||static|192.0.2.20/24|192.0.2.1|192.0.2.1, 192.0.2.2"; got != want {
 			t.Errorf("form holds %q, want %q", got, want)
 		}
 		if reply := browser.Eval[string](p, `fetch('/api/v1/shoal/appliance/board/network').then(r => r.text())`); strings.Contains(reply, "pass ") {
@@ -179,10 +179,11 @@ func TestBoardPage(t *testing.T) {
 		p := n.logIn(t, browser.Emulation{Width: 320, Height: max(640, *height), Phone: true, Dark: true, Language: "fr"})
 		// An in-process node cannot join a cluster. TestBoardInCluster covers the forwarding.
 		p.AddInitScript(`{ const real = fetch; window.fetch = (url, init) => url.endsWith('/shoal/nodes')
-			? Promise.resolve(Response.json({ self: 'a', nodes: [{ id: 'a', name: 'hall' }, { id: 'b', name: 'stage' }] }))
+			? real(url, init).then((r) => r.json()).then(({ nodes: [own], ...rest }) =>
+				Response.json({ ...rest, nodes: [{ ...own, name: 'hall' }, { ...own, id: 'b', name: 'stage' }] }))
 			: real(url, init) }`)
 		open(p)
-		p.Wait(waitTimeout, contains("#board-nodes [aria-current]", "hall")+` && `+contains(`#board-nodes [href$="?node=b"]`, "stage"))
+		p.Wait(waitTimeout, contains("#board-nodes [aria-current]", "hall")+` && `+contains(`#board-nodes [href$="?node=b#network"]`, "stage"))
 		p.Wait(waitTimeout, contains("#health", "Trop basse"))
 		auditPage(t, p, "board-phone-fr")
 		for _, c := range p.Errors() {

@@ -126,7 +126,7 @@ func rejoin(t *testing.T, p *browser.Page, rejected *process.Node, approver *bro
 
 	logInAt(approver, restored.URL(""), "root")
 	approver.Goto(restored.URL("/admin/nodes"))
-	approver.Wait(waitTimeout, `document.querySelector('#pair-form')`)
+	approver.Reveal("#pair-form")
 	approver.Do(fill("#pair-form", map[string]string{"code": code, "address": "127.0.0.1:" + port}))
 	submit(approver, "#pair-form")
 	p.Wait(waitTimeout, `document.querySelector('#join-done')`)

@@ -117,8 +117,8 @@ func TestNodesPage(t *testing.T) {
 	p.Reload()
 
 	t.Run("at a glance", func(t *testing.T) {
-		p.Wait(waitTimeout, texts(".node-name")+` === `+quote("hall,attic,Node "+office.id[:8]+",stage"))
-		for m, want := range map[*member]string{hall: "Online,Media,Voter,This node", stage: "Online,Media,Voter", attic: "Online,Media,Voter", office: "Online,Witness,Standby"} {
+		p.Wait(waitTimeout, texts(".node-name")+` === `+quote("hall,attic,Server "+office.id[:8]+",stage"))
+		for m, want := range map[*member]string{hall: "Online,Media,Voter,This server", stage: "Online,Media,Voter", attic: "Online,Media,Voter", office: "Online,Witness,Standby"} {
 			p.Wait(waitTimeout, texts(card(m.id)+" .badge")+`.replace(',Leader', '') === `+quote(want))
 		}
 		eventually(t, func() string {

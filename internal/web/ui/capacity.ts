@@ -1,4 +1,5 @@
 // The part of Admin > Reach people at home that shows this node's budgets and sets the uplink budget.
+import "./words/reach.ts";
 import { summarize } from "./admin/summary.ts";
 import { fromField, mega, toField } from "./amounts.ts";
 import { type Capacity, getCapacity, getUplink, putUplink } from "./api/capacity.ts";

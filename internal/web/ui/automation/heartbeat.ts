@@ -1,4 +1,5 @@
 // The heartbeat's form on Admin > Automation.
+import "../words/alerts.ts";
 import { summarize } from "../admin/summary.ts";
 import { call, failed } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
