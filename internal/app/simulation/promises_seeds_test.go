@@ -29,8 +29,9 @@ var regressions = []struct {
 		"a paused restream and an old link work": "outage, server: restrict room, replace link, pause restream, recovery",
 		"an added unrecorded talk vanishes":      "outage, add unrecorded talk, server: edit program, recovery",
 	}},
+	// This seed is also the only test of Break on a running node with a full card.
 	{seed: 9356, faults: map[string]string{
-		"a private replay is public again":                   "full card in an outage, restrict replay, recovery",
+		"a private replay is public again":                   "full card in an outage, restrict replay, break, recovery",
 		"a blocked administrator keeps a link and a webhook": "server: block administrator",
 	}},
 	{seed: 146, faults: map[string]string{
