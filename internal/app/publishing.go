@@ -25,6 +25,7 @@ func (n *outputs) attachPublishing() {
 		Store:     n.publications(),
 		Catalog:   n.catalog,
 		Media:     publishedMedia{n: n, info: replica.NewMediaInfo(n.replicas)},
+		Uploads:   n.uploads,
 		Restreams: restream.NewAccounts(n.settings),
 		Uplink:    &uplink.Background{Scheduler: n.uplink, IsLive: n.isAnyStreamLive},
 		Review:    n.review,

@@ -1,6 +1,7 @@
 package app_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -15,16 +16,27 @@ import (
 	"shoal/internal/admin/alerts"
 	"shoal/internal/app/apptest"
 	"shoal/internal/storage/publishing"
+	"shoal/internal/testkit/testenv"
 )
 
 // sharedFolder is a WebDAV server.
-type sharedFolder struct{ url, dir string }
+type sharedFolder struct {
+	url, dir       string
+	allowDownloads func() // they wait until it is called
+}
 
 func startSharedFolder(t *testing.T) sharedFolder {
 	dir := t.TempDir()
-	server := httptest.NewServer(&webdav.Handler{FileSystem: webdav.Dir(dir), LockSystem: webdav.NewMemLS()})
+	dav := &webdav.Handler{FileSystem: webdav.Dir(dir), LockSystem: webdav.NewMemLS()}
+	held, release := context.WithCancel(t.Context())
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			<-held.Done()
+		}
+		dav.ServeHTTP(w, r)
+	}))
 	t.Cleanup(server.Close)
-	return sharedFolder{url: server.URL + "/talks", dir: dir}
+	return sharedFolder{url: server.URL + "/talks", dir: dir, allowDownloads: release}
 }
 
 // connect returns the destination's path.
@@ -62,6 +74,7 @@ func (f sharedFolder) await(c adminClient, files []string, copies ...string) (uu
 }
 
 func TestRestoreErasesNoCopy(t *testing.T) {
+	testenv.Program(t, "ffmpeg")
 	t.Parallel()
 	folder := startSharedFolder(t)
 	cfg := apptest.Config(t, "--broadcast.grace", "1s")
@@ -115,6 +128,16 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 		return nil
 	})
 	c.must("DELETE", "/../videos/"+uuids["Recovered"], "", nil)
+	folder.await(c, []string{"Freed", "Lost"}, "Lost removing only_copy") // a deletion does not wait for a download
+
+	folder.allowDownloads()
+	folder.await(c, []string{"Freed"}, "Lost removed retrieved")
+	var mine struct{ Data []struct{ UUID, Name string } }
+	c.must("GET", "/../users/me/videos?search=WebDAV", "", &mine)
+	if len(mine.Data) != 1 || mine.Data[0].Name != "Lost (WebDAV)" {
+		t.Fatalf("the owner has %+v, want the retrieved copy", mine.Data)
+	}
+	c.wantGuestStatus("retrieved copy", "/videos/"+mine.Data[0].UUID, http.StatusUnauthorized)
 	c.must("POST", destination+"/videos", fmt.Sprintf(`{"action":"remove","videos":[%q]}`, lost), nil)
 	folder.await(c, []string{"Freed"}, "Lost removed")
 }

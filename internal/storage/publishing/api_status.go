@@ -129,8 +129,13 @@ func (it *item) status(a activity) CopyStatus {
 	if s.Private && it.Hidden.ID != "" {
 		s.URL = it.Hidden.URL
 	}
+	if it.nextStep() == stepRetrieve {
+		a.Reason = cmp.Or(a.Reason, reasonOnlyCopy)
+	}
 	if it.nextStep() != stepNone {
 		s.Percent, s.Reason, s.Detail = a.Percent, a.Reason, a.Detail
+	} else if it.isRetrieved() {
+		s.Reason = reasonRetrieved
 	} else if it.isMissed() {
 		s.Reason = reasonMissed
 	} else if it.isUnmatched() {
@@ -152,7 +157,7 @@ func (it *item) isPrivate() bool {
 func (it *item) state(a activity) string {
 	next := it.nextStep()
 	switch {
-	case next == stepRemove, next == stepRemoveOld && it.Ref.ID == "":
+	case next.removes(), next == stepRemoveOld && it.Ref.ID == "":
 		return "removing"
 	case next == stepRestrict:
 		return "restricting"
@@ -162,7 +167,7 @@ func (it *item) state(a activity) string {
 		return "waiting"
 	case next != stepNone:
 		return "updating"
-	case it.Excluded:
+	case it.Excluded, it.isRetrieved():
 		return "removed"
 	case it.isMissed():
 		return "missed"

@@ -30,27 +30,37 @@ const adminID = 1
 // fixture is a Queue with one destination. The test runs its steps, and edits the catalog with SQL.
 type fixture struct {
 	*testing.T
-	db     *fsmtest.State
-	queue  *Queue
-	tube   *peertube.Server
-	videos int64
+	db      *fsmtest.State
+	queue   *Queue
+	tube    *peertube.Server
+	videos  int64
+	uploads fakeUploads
 
-	unreadable bool   // no recording can be read
+	unreadable bool   // no replay can be read
 	restream   string // the key to which a stream is sent
 }
 
 func newFixture(t *testing.T, kind string, server http.Handler) *fixture {
 	db := fsmtest.New(t, func(reg *state.Registry) {
-		catalogtest.Register(reg, trim.Register, catalog.RegisterEvents, catalog.RegisterWithheld, talks.Register, talks.RegisterDetails, catalog.RegisterDeletions)
+		reg.Add(catalogtest.SQLCommand{})
+		catalog.Register(reg)
+		trim.Register(reg)
+		catalog.RegisterEvents(reg)
+		catalog.RegisterWithheld(reg)
+		talks.Register(reg)
+		talks.RegisterDetails(reg)
+		catalog.RegisterDeletions(reg)
 		Register(reg)
 		RegisterOrphans(reg)
 		partial.Register(reg)
 	})
 	f := &fixture{T: t, db: db}
+	f.uploads.catalog = catalog.New(db, db)
 	f.queue = New(Options{
 		Store:     NewStore(db, db),
 		Catalog:   catalog.New(db, db),
 		Media:     f,
+		Uploads:   &f.uploads,
 		Restreams: f,
 		Uplink:    &uplink.Background{Scheduler: &uplink.Scheduler{}, IsLive: func() bool { return false }},
 		Log:       slog.New(slog.DiscardHandler),
@@ -84,7 +94,7 @@ func newTubeFixture(t *testing.T, initial peertube.State) *fixture {
 }
 
 func (f *fixture) Download(w http.ResponseWriter, r *http.Request, v *catalog.Video) error {
-	if f.unreadable {
+	if f.unreadable && v.UUID != f.uploads.readable {
 		return errors.New("the disk has failed")
 	}
 	w.Header().Set("ETag", `"1"`)
@@ -180,7 +190,7 @@ func (f *fixture) settle() {
 			return
 		}
 	}
-	f.Fatal("the queue does not settle")
+	f.Fatalf("the queue does not settle: %+v", f.queue.progress.snapshot())
 }
 
 // expectStatus settles, and checks a copy's state with any reason, such as "waiting quota".

@@ -46,6 +46,7 @@ const (
 	stepLive  // of a remoteLive
 	stepWatchOnAir
 	stepWatchIdle
+	stepRetrieve // stepRemove for a copy that must be downloaded first
 	stepDescribe
 	stepReveal
 	stepList
@@ -55,6 +56,12 @@ const (
 
 // publishes reports whether a step sends a video, or widens a copy's audience.
 func (s step) publishes() bool { return s == stepUpload || s == stepReveal || s == stepList }
+
+// removes reports whether a step ends by erasing the current copy.
+func (s step) removes() bool { return s == stepRemove || s == stepRetrieve }
+
+// transfers reports whether a step moves a whole video, and so may take hours.
+func (s step) transfers() bool { return s == stepUpload || s == stepRetrieve }
 
 // nextStep returns what brings the copy closer to its video.
 func (it *item) nextStep() step {
@@ -81,6 +88,9 @@ func (it *item) nextCopyStep() step {
 	case it.isDeleted():
 		return stepRemove
 	case !hasPrivacy && (it.isRestricted() || it.hasRemovedPart()): // the folder may be shared with anyone
+		if it.Retrieving {
+			return stepRetrieve
+		}
 		return stepRemove
 	case hasPrivacy && it.Privacy.MorePublicThan(it.copyPrivacy()):
 		return stepRestrict
@@ -130,7 +140,7 @@ func (it *item) nextUploadStep() step {
 	switch {
 	case it.hasUpload() && (!isWanted || it.isOutdated()):
 		return stepRemove
-	case it.Excluded && it.source.privacy != 0, it.isMissed():
+	case it.Excluded && it.source.privacy != 0, it.isMissed(), it.isRetrieved():
 		return stepNone
 	case !isWanted:
 		return stepForget
@@ -140,11 +150,18 @@ func (it *item) nextUploadStep() step {
 	return stepUpload
 }
 
+// isRetrieved reports whether a private video has replaced the copy. The record stays as long as the
+// original, to tell the user so.
+func (it *item) isRetrieved() bool {
+	isRemoved := it.Ref.ID == "" && !it.isWanted() && !it.Excluded
+	return it.Retrieved != "" && isRemoved && it.source.privacy != 0
+}
+
 // isMissed reports whether a storage limit has deleted the video before its upload. The record stays
 // until the user removes it.
 func (it *item) isMissed() bool {
 	isFreed := it.source.privacy == 0 && it.Kept != 0
-	return isFreed && it.Ref.ID == "" && !it.Excluded
+	return isFreed && it.Ref.ID == "" && !it.Excluded && it.Retrieved == ""
 }
 
 // isUnmatched reports whether a restore has lost the copy's video. Its recording may yet be recovered.

@@ -16,7 +16,7 @@ type Problems struct {
 // Login names an account at which a user has logged in.
 type Login struct{ ID, Name string }
 
-// OnlyCopy is a withdrawn video's copy on WebDAV that is not deleted, because its recording cannot be read.
+// OnlyCopy is a withdrawn video's copy on WebDAV that is not deleted yet, because its recording cannot be read.
 type OnlyCopy struct {
 	Video   string // UUID
 	Title   string
@@ -39,7 +39,7 @@ func (s *Store) Problems(ctx context.Context) (p Problems, err error) {
 		}
 		for _, video := range videos {
 			it, err := s.item(ctx, d.ID, video)
-			if err == nil && it.nextStep() == stepRemove && !it.Discard {
+			if err == nil && it.nextStep().removes() && !it.Discard {
 				p.OnlyCopies = append(p.OnlyCopies, OnlyCopy{Video: video, Title: cmp.Or(it.source.name, it.Name), Account: d.name()})
 			}
 		}

@@ -17,6 +17,7 @@ const (
 	reasonMedia     remote.Reason = "media"
 	reasonMissed    remote.Reason = "missed"
 	reasonOnlyCopy  remote.Reason = "only_copy"
+	reasonRetrieved remote.Reason = "retrieved"
 	reasonUnmatched remote.Reason = "unmatched"
 	reasonHidden    remote.Reason = "trimmed_private"
 	reasonSpareLine remote.Reason = "spare_line"

@@ -39,6 +39,7 @@ type Options struct {
 	Store     *Store
 	Catalog   *catalog.Catalog
 	Media     Media
+	Uploads   Uploads
 	Restreams Restreams
 	Cluster   Cluster
 	Uplink    *uplink.Background
@@ -78,11 +79,14 @@ type task struct {
 
 func (t task) key() string { return t.to.ID + "/" + t.subject }
 
-// lane names the tasks that run one at a time. All uploads share a lane, and each destination has one
-// for the rest, so that a deletion waits neither for an upload nor for another server.
+// lane names the tasks that run one at a time. Uploads share a lane, as do retrievals. Each destination
+// has one for the rest, so that a deletion waits neither for a transfer nor for another server.
 func (t task) lane() string {
-	if t.step == stepUpload {
+	switch t.step {
+	case stepUpload:
 		return "uploads"
+	case stepRetrieve:
+		return "retrievals"
 	}
 	return t.to.ID
 }
@@ -112,7 +116,7 @@ func (q *Queue) Run(ctx context.Context) error {
 		q.reschedule(ctx, &plan)
 		for _, r := range running {
 			isNeeded := slices.ContainsFunc(plan.tasks, func(t task) bool { return t.key() == r.key() && t.step == r.step })
-			if !isNeeded && r.step == stepUpload {
+			if !isNeeded && r.step.transfers() {
 				r.cancel()
 			}
 		}

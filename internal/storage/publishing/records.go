@@ -98,6 +98,10 @@ type transfer struct {
 	RemovedPart bool `json:"removedPart,omitempty"`
 	// Hidden is where a copy on WebDAV may be instead of at Ref. Confirmed means that it is there.
 	Hidden remote.Ref `json:"hidden,omitzero"`
+	// Retrieving means that a withdrawn copy on WebDAV may be the only one. Retrieved is the UUID of the
+	// private video that is made from it, and stays after the copy is erased.
+	Retrieving bool   `json:"retrieving,omitempty"`
+	Retrieved  string `json:"retrieved,omitempty"`
 
 	// The copy may be in Playlist, which is that of Event, and Listed means that it has its place there.
 	// Shoal 0.5.0 set only Listed, and did so for every public video.

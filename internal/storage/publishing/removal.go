@@ -1,6 +1,7 @@
 package publishing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -11,7 +12,7 @@ import (
 func (q *Queue) remove(ctx context.Context, it *item) error {
 	err := q.checkOriginal(ctx, it)
 	if remote.ReasonOf(err) == reasonOnlyCopy {
-		return q.hideOnlyCopy(ctx, it)
+		err = q.secureOnlyCopy(ctx, it)
 	}
 	if err != nil {
 		return err
@@ -23,7 +24,7 @@ func (q *Queue) remove(ctx context.Context, it *item) error {
 	if err := q.erase(ctx, it, &it.transfer); err != nil {
 		return err
 	}
-	return q.save(ctx, it, func(c *videoCopy) { c.Discard, c.transfer = false, transfer{} })
+	return q.save(ctx, it, func(c *videoCopy) { c.Discard, c.transfer = false, transfer{Retrieved: c.Retrieved} })
 }
 
 // erase deletes all that the server may have of a transfer.
@@ -65,19 +66,43 @@ func (q *Queue) checkReadable(ctx context.Context, it *item, reason remote.Reaso
 	return nil
 }
 
-// hideOnlyCopy withdraws a copy on WebDAV without erasing it, and returns why the removal waits.
-func (q *Queue) hideOnlyCopy(ctx context.Context, it *item) error {
-	err := q.hide(ctx, it, func(c *videoCopy) *transfer { return &c.transfer })
+// secureOnlyCopy hides a copy on WebDAV, and retrieves it on later calls, because whoever can list
+// the folder still finds it. It returns why the removal waits, or nil once the copy may be erased.
+func (q *Queue) secureOnlyCopy(ctx context.Context, it *item) error {
 	waiting := &remote.Error{Reason: reasonOnlyCopy}
-	failure, _ := errors.AsType[*remote.Error](err)
+	err := q.hide(ctx, it, func(c *videoCopy) *transfer { return &c.transfer })
 	switch {
 	case err == nil:
-	case remote.StatusOf(err) != 0 && failure.Reason != remote.LoginNeeded && failure.Reason != remote.RateLimited:
-		waiting.Detail = failure.Detail
+	case remote.StatusOf(err) != 0 && !concernsAccount(err):
+		waiting.Detail = detailOf(err)
 	default:
 		return err
 	}
+	if !it.Retrieving {
+		err := q.save(ctx, it, func(c *videoCopy) { c.Retrieving = true })
+		return cmp.Or[error](err, waiting)
+	}
+	isSafe, err := q.retrieve(ctx, it)
+	if isSafe || concernsAccount(err) {
+		return err
+	}
+	if err != nil {
+		waiting.Detail = "The copy could not be saved here: " + detailOf(err)
+	}
 	return waiting
+}
+
+// concernsAccount reports whether an error holds up all of a destination's tasks.
+func concernsAccount(err error) bool {
+	reason := remote.ReasonOf(err)
+	return reason == remote.LoginNeeded || reason == remote.RateLimited
+}
+
+func detailOf(err error) string {
+	if failure, ok := errors.AsType[*remote.Error](err); ok && failure.Detail != "" {
+		return failure.Detail
+	}
+	return err.Error()
 }
 
 // hide moves one of an item's copies on WebDAV to where no link leads.
@@ -100,7 +125,7 @@ func (q *Queue) hide(ctx context.Context, it *item, transferOf func(*videoCopy) 
 
 // unhide undoes hide.
 func (q *Queue) unhide(ctx context.Context, it *item) error {
-	if err := q.save(ctx, it, func(c *videoCopy) { c.Confirmed = false }); err != nil {
+	if err := q.save(ctx, it, func(c *videoCopy) { c.Confirmed, c.Retrieving = false, false }); err != nil {
 		return err
 	}
 	if err := q.folder(it.to).Move(ctx, it.Hidden, it.Ref); err != nil {

@@ -33,7 +33,7 @@ func (c *videoCopy) revert() {
 func (it *item) nextReplacingStep(next step) step {
 	works := it.Ref.ID != "" && (it.Playable || it.to.Kind != kindPeerTube)
 	switch {
-	case next == stepAdopt, next == stepRemove, next == stepRestrict:
+	case next == stepAdopt, next.removes(), next == stepRestrict:
 		return next
 	case it.Excluded, it.isDeleted(), works && (next == stepNone || next == stepForget):
 		return stepRemoveOld

@@ -21,7 +21,7 @@ func (q *Queue) syncCopy(ctx context.Context, t task) error {
 	switch t.step {
 	case stepAdopt:
 		return q.Store.adopt(ctx, it)
-	case stepRemove:
+	case stepRemove, stepRetrieve:
 		return q.remove(ctx, it)
 	case stepForget:
 		return q.forget(ctx, it)

@@ -32,6 +32,8 @@ func newFolderFixture(t *testing.T) *folderFixture {
 		}
 		dav.ServeHTTP(w, r)
 	}))
+	f.exec(`UPDATE user SET quota = -1, daily_quota = -1`)
+	f.videos = 100 // the catalog gives the lower IDs to retrieved videos
 	f.talk = f.addTalk("Keynote")
 	f.expectFiles(1, 0)
 	return f

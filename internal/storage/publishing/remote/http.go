@@ -91,7 +91,7 @@ func (r *Reply) Failure() *Error {
 // Do sends a request. It returns a Reply for every status except 429.
 func (c *Client) Do(ctx context.Context, method, address string, header http.Header, body Body) (*Reply, error) {
 	for retries := 0; ; retries++ {
-		reply, err := c.roundTrip(ctx, method, address, header, body)
+		reply, err := c.roundTrip(ctx, method, address, header, body, nil)
 		if err != nil || reply.Status != http.StatusTooManyRequests {
 			return reply, err
 		}
@@ -105,7 +105,17 @@ func (c *Client) Do(ctx context.Context, method, address string, header http.Hea
 	}
 }
 
-func (c *Client) roundTrip(ctx context.Context, method, address string, header http.Header, body Body) (*Reply, error) {
+// Download passes a file of any size to receive. It fails unless the status is 200.
+func (c *Client) Download(ctx context.Context, address string, header http.Header, receive func(io.Reader) error) error {
+	reply, err := c.roundTrip(ctx, "GET", address, header, Body{}, receive)
+	if err == nil && reply.Status != http.StatusOK {
+		return reply.Failure()
+	}
+	return err
+}
+
+// roundTrip sends one request. If receive is not nil, it gets the body of a reply with status 200.
+func (c *Client) roundTrip(ctx context.Context, method, address string, header http.Header, body Body, receive func(io.Reader) error) (*Reply, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stall := time.AfterFunc(stallTimeout, func() { cancel(errors.New("the server does not respond")) })
@@ -130,11 +140,15 @@ func (c *Client) roundTrip(ctx context.Context, method, address string, header h
 		return nil, connectionError(err)
 	}
 	defer response.Body.Close()
-	data, err := io.ReadAll(io.LimitReader(response.Body, maxReplyBytes))
+	reply := &Reply{Status: response.StatusCode, Header: response.Header}
+	if receive != nil && reply.Status == http.StatusOK {
+		return reply, receive(&watchedBody{ReadCloser: response.Body, stall: stall})
+	}
+	reply.Body, err = io.ReadAll(io.LimitReader(response.Body, maxReplyBytes))
 	if err != nil {
 		return nil, connectionError(err)
 	}
-	return &Reply{Status: response.StatusCode, Header: response.Header, Body: data}, nil
+	return reply, nil
 }
 
 func connectionError(err error) error {

@@ -51,7 +51,7 @@ func explainMove(err error) error {
 }
 
 // HidingPlace returns a new location for a copy, to which no link leads. Its folder's name is random,
-// and starts with a dot to stay out of listings. On Nextcloud, it is at the top of the account, which
+// and starts with a dot to stay out of most listings. On Nextcloud, it is at the top of the account, which
 // cannot be shared.
 func (c *Client) HidingPlace(ref remote.Ref) remote.Ref {
 	id := ".shoal-withdrawn-" + rand.Text() + "/" + path.Base(ref.ID)

@@ -98,6 +98,15 @@ func sendHideAndDelete(t *testing.T, c *Client, dir string) {
 	}
 	expectFiles("/*", 1)
 	expectFiles("/.*/*", 2)
+	size, err := c.Size(ctx, hidden)
+	must(t, err)
+	must(t, c.Download(ctx, hidden, func(content io.Reader) error {
+		got, err := io.ReadAll(content)
+		if !bytes.Equal(got, data) || size != file.Size {
+			t.Errorf("downloaded %d of %d bytes, want %d", len(got), size, file.Size)
+		}
+		return err
+	}))
 	must(t, c.Move(ctx, hidden, ref))
 	if stored, err := os.ReadFile(dir + talkFile); !bytes.Equal(stored, data) {
 		t.Errorf("%d of %d bytes are stored: %v", len(stored), len(data), err)

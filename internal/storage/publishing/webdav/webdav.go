@@ -28,9 +28,13 @@ type Client struct {
 	Username, Password string
 }
 
+func (c *Client) authorization() string {
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(c.Username+":"+c.Password))
+}
+
 // do sends a request, which fails unless its status is 2xx or one of those accepted.
 func (c *Client) do(ctx context.Context, method, address string, header http.Header, body remote.Body, accepted ...int) (*remote.Reply, error) {
-	header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(c.Username+":"+c.Password)))
+	header.Set("Authorization", c.authorization())
 	reply, err := c.HTTP.Do(ctx, method, address, header, body)
 	if err != nil || reply.OK() || slices.Contains(accepted, reply.Status) {
 		return reply, err
