@@ -41,6 +41,8 @@ func (it *item) nextReplacingStep(next step) step {
 		return stepHideOld
 	case !it.transfer.hasBegun() && !it.isWanted() && !it.isUnmatched():
 		return stepRevert
+	case !it.transfer.hasBegun() && it.to.Kind == kindWebDAV && it.source.hasRemovedPartOf(&it.Replaced):
+		return stepRevert // a hidden copy can still be listed, so it is removed like any other
 	}
 	return next
 }

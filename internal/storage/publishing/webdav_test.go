@@ -128,3 +128,14 @@ func TestReplaceInFolder(t *testing.T) {
 	f.free(f.talk)
 	f.expectFiles(1, 0)
 }
+
+func TestTrimDoesNotWaitForReplacement(t *testing.T) {
+	f := newFolderFixture(t)
+	f.refused.Store("PUT")
+	f.act("replace", f.talk)
+	f.expectFiles(0, 1)
+	f.trim(f.talk)
+	f.expectFiles(0, 0)
+	f.refused.Store("")
+	f.expectFiles(1, 0)
+}
