@@ -2,7 +2,6 @@ package web_test
 
 import (
 	"encoding/json"
-	"net/http"
 	"os"
 	"testing"
 
@@ -56,7 +55,7 @@ func TestAdminPages(t *testing.T) {
 	p.Click("#reach-next")
 	p.Wait(waitTimeout, visible("#line-form"))
 
-	s.root.call(http.MethodPut, "/api/v1/shoal/hall-check/budget", object{"phones": 120, "bitRate": 1_000_000})
+	s.root.put("/shoal/hall-check/budget", object{"phones": 120, "bitRate": 1_000_000})
 	follow("delivery", "internet", "capacity")
 	p.Wait(waitTimeout, visible("#hall-limit a")+` && `+contains("#hall-limit", "120, at 1.0 Mbit/s")+` && `+visible("#uplink"))
 	p.Do(fill("#capacity-form", map[string]string{"bitRate": "40"}))

@@ -133,14 +133,14 @@ func TestNodesPage(t *testing.T) {
 		} {
 			p.Wait(waitTimeout, cardValue(stage.id, text)+` === `+quote(want))
 		}
-		p.Wait(waitTimeout, cardValue(hall.id, "Streams")+` === '1 ingested, 0 relayed' && /^\d+ (sec|min)$/.test(`+cardValue(stage.id, "Uptime")+`)`)
+		p.Wait(waitTimeout, cardValue(hall.id, "Streams")+` === '1 ingested, 0 forwarded' && /^\d+ (sec|min)$/.test(`+cardValue(stage.id, "Uptime")+`)`)
 		p.Wait(waitTimeout, cardValue(office.id, "Temperature")+` === '–'`)
 		for m, want := range map[*member]string{hall: "Drain", stage: "Drain,Remove,Stolen…", office: "Promote,Remove,Stolen…"} {
 			p.Wait(waitTimeout, texts(card(m.id)+" button:not([hidden])")+` === `+quote(want))
 		}
 		p.Reveal("#links")
 		p.Wait(waitTimeout, `/^stage Online .* [\d.,]+ ms .* [\d.]+ [kM]?bit\/s .* [\d.]+ [kM]?bit\/s$/.test(document.querySelector('#links [data-link="`+stage.id+`"]').innerText.replace(/\s+/g, ' '))`)
-		p.Wait(waitTimeout, `/^Ingest node: hall,Backup: (stage|attic),0 viewers,No encoder,No backup node,0 viewers$/.test(`+texts("#where .facts > *")+`)`)
+		p.Wait(waitTimeout, `/^Ingest server: hall,Backup: (stage|attic),0 viewers,No encoder,No backup server,0 viewers$/.test(`+texts("#where .facts > *")+`)`)
 		p.Wait(waitTimeout, `/^hall: 0 viewers,(stage|attic) \(via hall\): 0 viewers/.test(`+texts("#where .holders li")+`)`)
 	})
 	t.Run("refreshed without losing the focus", func(t *testing.T) {
