@@ -272,7 +272,7 @@ func turnOnSRTAndFederation(p adminTab, origin string) {
 	p.awaitText("#federation-state", "Active")
 	p.Wait(restartPatience, `document.querySelector("#network-progress").hidden`)
 	p.awaitText("#public-url-state", "Not reachable") // the LAN has no DNS
-	p.awaitText("#network-nodes", "second")
+	p.awaitText("#internet-nodes", "second")
 	p.checkLayout("network")
 	if !browser.Eval[bool](p.Page, `fetch("/.well-known/webfinger?resource=acct:old_mill@live.example").then((r) => r.ok)`) {
 		p.t.Error("the channel cannot be found from the fediverse")

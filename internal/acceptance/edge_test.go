@@ -115,6 +115,7 @@ func TestEdgeMode(t *testing.T) {
 
 	admin := browser.Shared(t).Open(t, browser.Emulation{Width: 380, Height: 1900})
 	fill := func(selector, text string) {
+		admin.Reveal(selector)
 		admin.Do(`document.querySelector("` + selector + `").select()`)
 		admin.Press(text)
 	}

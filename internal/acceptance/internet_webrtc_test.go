@@ -53,10 +53,11 @@ func (p adminTab) copyOutsideLinks(s homeStation) string {
 	s.mustCall(http.MethodPut, s.api+"/languages", map[string]any{"languages": []any{map[string]any{"code": "fr"}}}, nil)
 	p.Goto(homePlainOrigin + "/studio/" + s.uuid)
 	p.Wait(waitTimeout, `document.querySelector(".interpreters li")`)
-	p.Do(`for (const panel of document.querySelectorAll("details")) panel.open = true`)
-	for _, origin := range []string{homePlainOrigin, homePublicOrigin} {
-		p.readLink(origin + "/interpret#")
-		p.readLink(origin + "/api/v1/shoal/control/")
+	for panel, path := range map[string]string{".interpreters": "/interpret#", "#panel-control": "/api/v1/shoal/control/"} {
+		p.Wait(waitTimeout, fmt.Sprintf(`document.querySelector(%q)`, panel))
+		p.Do(fmt.Sprintf(`document.querySelector(%q).closest(".setting").open = true`, panel))
+		p.readLink(homePlainOrigin + path)
+		p.readLink(homePublicOrigin + path)
 	}
 	p.Goto(homePlainOrigin + "/station/presenters")
 	p.readLink(homePlainOrigin + "/present#")
