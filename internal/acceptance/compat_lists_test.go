@@ -29,7 +29,7 @@ const (
 		/my /my/videos /my/videos/{upload} /my/upload /my/account /my/mutes /my/reports /my/notifications
 		/my/subscriptions /my/playlists /my/library /my/event-report /my/crew /my/monitor /my/publishing
 		/moderation /moderation/reports /moderation/blocks /moderation/registrations /moderation/log
-		/station/on-air /station/schedule /station/presenters /station/reports
+		/station/on-air /station/schedule /station/presenters /station/reports /station/settings
 		/admin/edge
 		/captioner /captions/{public}
 		/admin /admin/users /admin/limits /admin/storage /admin/nodes /admin/federation /admin/instance

@@ -212,7 +212,8 @@ func (e *evening) trim() {
 		return audience.Peak > 0
 	})
 	p.Click("#edit")
-	p.Wait(waitTimeout, hasText("#audience-peak", "Peak: "))
+	p.Wait(waitTimeout, hasText("#audience-panel", "Peak: "))
+	p.Reveal("#audience")
 	p.Do(`document.querySelector("#audience").scrollIntoView()`)
 	e.checkLayout(p, "12-audience")
 	p.Click("#trim-editor summary")

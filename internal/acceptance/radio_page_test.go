@@ -78,7 +78,7 @@ func TestRadioPage(t *testing.T) {
 	uploadArtwork(h, v.UUID)
 	phone = b.Open(t, phoneLook)
 	phone.Goto(h.node.URL("/w/" + v.UUID))
-	phone.Wait(waitTimeout, `document.querySelector('video')?.currentTime > 0 && document.querySelector('#radio').hidden && `+showsRadioTitle("Harbour Radio"))
+	phone.Wait(waitTimeout, `document.querySelector('video')?.currentTime > 0 && document.querySelector('#radio').innerText === '' && `+showsRadioTitle("Harbour Radio"))
 	phone.Wait(waitTimeout, `(i => i?.naturalWidth > 0 && navigator.mediaSession.metadata.artwork[0].src === i.src)(document.querySelector('.radio-artwork img'))`)
 	keepScreenshot(t, "radio-replay.png", phone)
 	leavePage(t, phone)

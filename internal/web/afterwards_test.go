@@ -157,7 +157,7 @@ func (r *endedRoom) editTalks() {
 	p.Wait(waitTimeout, formResult("#cut-form", "Saved."))
 	moved := duration()
 
-	p.Goto(r.site.URL + "/my/videos/" + r.opening)
+	p.Goto(r.site.URL + "/my/videos/" + r.opening + "#trim")
 	p.Wait(waitTimeout, visible("#move-cut"))
 	chooseFiles(p, "#captions-file", `["talk.vtt", "WEBVTT\n\n00:03.000 --> 00:03.900\nWelcome\n"]`)
 	p.Do(fill("#captions-form", map[string]string{"language": "en"}))

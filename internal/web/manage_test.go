@@ -42,6 +42,8 @@ func TestMyVideo(t *testing.T) {
 		p.Wait(waitTimeout, formResult("#video-form", "Use up to five tags of 2 to 30 characters."))
 	})
 	t.Run("poster", func(t *testing.T) {
+		p.Wait(waitTimeout, visible("#thumbnail"))
+		p.Reveal("#poster-form")
 		submit(p, "#poster-form")
 		p.Wait(waitTimeout, formResult("#poster-form", "This field is required."))
 		// An image drawn in the page stands in for a file.
@@ -57,7 +59,7 @@ func TestMyVideo(t *testing.T) {
 		p.Wait(waitTimeout, formResult("#poster-form", "Unsupported image format. Choose a JPEG or PNG file."))
 		before := browser.Eval[string](p, `document.querySelector('#poster img')?.src ?? ''`)
 		chooseFile(`{ const c = document.createElement('canvas'); c.width = 2400; c.height = 1350; c.getContext('2d').fillRect(0, 0, 99, 99); c.toBlob(done, 'image/png'); }`)
-		p.Wait(waitTimeout, formResult("#poster-form", "Thumbnail updated.")+` && (img => img.src !== `+quote(before)+` && img.naturalWidth > 0)(document.querySelector('#poster img'))`)
+		p.Wait(waitTimeout, formResult("#poster-form", "Saved.")+` && (img => img.src !== `+quote(before)+` && img.naturalWidth > 0)(document.querySelector('#poster img'))`)
 		if kind := browser.Eval[string](p, `fetch(document.querySelector('#poster img').src).then((r) => r.headers.get('Content-Type'))`); kind != "image/jpeg" {
 			t.Errorf("the thumbnail is a %q", kind)
 		}

@@ -69,7 +69,7 @@ func TestOrganizerPages(t *testing.T) {
 	p.Goto(n.URL + "/s/ete-2")
 	p.Wait(waitTimeout, `document.querySelector('#badge.replay')`)
 	p.Goto(n.URL + "/my/videos/" + uuid)
-	p.Wait(waitTimeout, `!document.querySelector('#trim').hidden`)
+	p.Wait(waitTimeout, contains("#trim-editor summary", "Full length, 0:08")+" && "+visible(`.continue-stream[href="/studio/`+uuid+`"]`))
 	p.Do(`document.querySelector('#trim-editor').open = true`)
 	p.Wait(waitTimeout, `document.querySelector('#trim-video')?.readyState > 0`)
 	// A start beyond the end is refused, instead of moving to the last cut point.
@@ -89,6 +89,16 @@ func TestOrganizerPages(t *testing.T) {
 	p.Wait(waitTimeout, `document.querySelector('#trim-end').value === '0:06'`)
 	submit(p, "#trim-form")
 	p.Wait(waitTimeout, `document.querySelector('#trim-form .outcome.good')`)
+	p.Wait(waitTimeout, contains("#trim-editor summary", "From 0:02 to 0:06"))
+	auditLayouts(t, p, "editor-trim")
+	p.Emulate(browser.Emulation{Width: 1366, Height: 768})
+	p.Wait(waitTimeout, `document.querySelectorAll('video').length === 1`)
+
+	// With Trim closed, the player plays only what viewers see.
+	p.Click("#trim-editor summary")
+	p.Wait(waitTimeout, `document.documentElement.scrollHeight <= 1.5 * innerHeight`)
+	p.Do(`Object.assign(` + video + `, { currentTime: 5.5 }).play()`)
+	p.Wait(waitTimeout, video+`.paused && `+video+`.currentTime === 2`)
 	p.Goto(n.URL + "/s/ete-2")
 	p.Wait(waitTimeout, `Math.round(`+video+`?.duration) === 4`)
 }

@@ -153,7 +153,7 @@ func rootPages(c *community) []pageCase {
 		{"library", "/my/library", `document.querySelector('#library-total').textContent`},
 		{"event-report", "/my/event-report", visible("#report-none")},
 		{"my-videos", "/my/videos", `document.querySelectorAll('#videos .row').length === 4`},
-		{"my-video", "/my/videos/" + c.replay, `document.querySelector('#video-name').value && document.querySelector('#poster img').complete`},
+		{"my-video", "/my/videos/" + c.replay, `document.querySelector('#video-name').value && document.querySelector('#trim-video').poster && document.querySelector('#trim-editor .setting-state').textContent`},
 		{"crew", "/my/crew", `!document.querySelector('#members-none').hidden`},
 		{"monitor", "/my/monitor", `document.querySelector('.monitor-room')`},
 		{"playlists", "/my/playlists", `document.querySelector('#playlists .row')`},

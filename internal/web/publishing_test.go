@@ -68,7 +68,7 @@ func TestPublishingPages(t *testing.T) {
 	inspect("publishing-studio", "#panel-publishing")
 
 	owner.put("/shoal/videos/"+keynote+"/trim", object{"start": 2500})
-	p.Goto(s.URL + "/my/videos/" + keynote)
+	p.Goto(s.URL + "/my/videos/" + keynote + "#publishing")
 	p.Wait(waitTimeout, shows("#publishing", "Its copy is private"))
 	click("#trim-editor summary")
 	p.Wait(waitTimeout, shows("#trim-form", "is withdrawn with the removed part"))

@@ -52,10 +52,19 @@ func TestStationPages(t *testing.T) {
 
 	p.Goto(s.URL + "/studio/" + live.uuid + "#station")
 	p.Wait(waitTimeout, visible("#panel-station form"))
+	p.Click(`#panel-station a[href^="/station/settings"]`)
+	p.Wait(waitTimeout, `document.querySelector(".station-settings #panel-station form:not([hidden])")`)
+	p.Reveal("#panel-station form")
 	name := "harbor-" + me.name
 	p.Do(fill("#panel-station form", map[string]string{"name": "/" + name + ".mp3"}))
 	submit(p, "#panel-station form")
 	p.Wait(waitTimeout, contains("#panel-station .field-text", "/listen/"+name))
+	p.Do(fill("#settings-form", map[string]string{"replayPrivacy": "3", "latencyMode": "2"}))
+	p.Click("#settings-form [type=submit]")
+	p.Wait(waitTimeout, formResult("#settings-form", "Saved."))
+	me.get("/shoal/studio/" + live.uuid).expect(object{"replayPrivacy": 3, "live.latencyMode": 2, "permanent": true})
+	p.Wait(waitTimeout, `!document.querySelector("main").textContent.includes("OBS")`)
+	auditPage(t, p, "station-settings")
 
 	open := func(page, selector string) {
 		p.Goto(s.URL + "/station/" + page)
@@ -123,8 +132,9 @@ func TestStationPages(t *testing.T) {
 	p.Wait(waitTimeout, contains("#other-entries", "Book club · Every 1st"))
 	auditPage(t, p, "station-schedule")
 
-	me.post("/shoal/studio/"+live.uuid+"/end", nil)
-	open("on-air", "#start-playout:not([hidden])")
+	open("on-air", "#stop:not([hidden])")
+	clickAndConfirm(p, "#stop")
+	p.Wait(waitTimeout, visible("#start-playout"))
 	p.Click("#start-playout")
 	p.Wait(waitTimeout, visible("#skip")+` && document.querySelector('#coming-tracks li')`)
 	p.Wait(waitTimeout, contains("#playing-source", "<b>Breakfast</b>")+` && `+contains("#listen", "/listen/"+name))

@@ -98,6 +98,7 @@ func TestNewStation(t *testing.T) {
 	t.Cleanup(func() { _ = presenter.Wait() })
 	guest.Reload()
 	guest.Wait(waitTimeout, contains(".radio-title", "Late jazz")+" && "+contains(".radio-artist", "Night desk")+" && "+contains(".radio-recent", "Sinewave"))
+	guest.Wait(waitTimeout, visible(".radio-artwork svg")+" && "+visible("#program circle")+" && "+visible("#past-shows a"))
 	auditPage(t, guest, "new-station-presenter")
 	expectNoPageErrors(t, guest)
 }

@@ -109,6 +109,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 		"/station/on-air":     "station",
 		"/station/schedule":   "station",
 		"/station/presenters": "station",
+		"/station/settings":   "station",
 		"/station/reports":    "station",
 
 		"/moderation/reports":       "reports",

@@ -109,11 +109,11 @@ func TestStation(t *testing.T) {
 	p.click("Clear and unblock all")
 	p.Wait(timeout, `document.querySelector("#refused").hidden`)
 
-	p.click("Station settings")
+	p.click("Settings", "Stream URL and format")
 	p.fill("Name in the address", "harbor")
 	p.save("Name in the address")
 	p.checkLayout("settings")
-	p.click("Settings", "Dead air alerts", "Also alert when there is no broadcast")
+	p.click("Dead air alerts", "Also alert when there is no broadcast")
 	p.save("Alert after")
 	p.Goto(s.url + "/studio")
 	p.click("Admin", "System", "Storage", "Replay settings")

@@ -1,7 +1,8 @@
 // Chart draws one figure over the last minutes as a line, with its present value as text, and with words for those who do
 // not see the line.
+import { Axes } from "./axes.ts";
 import { el, svg } from "./dom.ts";
-import { label, say, type Key } from "./i18n.ts";
+import { label, say, span, type Key } from "./i18n.ts";
 import "./words/studio.ts";
 
 export interface Point {
@@ -20,11 +21,11 @@ const spokenEvery = 10_000;
 export class Chart {
   readonly root: HTMLElement;
   private readonly now = el("span", { class: "chart-now" });
-  private readonly top = el("span", { class: "chart-top", "aria-hidden": "true" });
   private readonly line = svg("path", { class: "chart-line" });
   private readonly area = svg("path", { class: "chart-area" });
   private readonly limit = svg("line", { class: "chart-limit", x1: "0", x2: String(width) });
   private readonly picture = svg("svg", { viewBox: `0 0 ${width} ${height}`, class: "chart", role: "img", preserveAspectRatio: "none" }, this.area, this.line, this.limit);
+  private readonly axes = new Axes(this.picture);
   private spoken = -Infinity;
 
   /**
@@ -40,7 +41,7 @@ export class Chart {
   ) {
     const heading = el("h3", { class: "chart-title" });
     say(heading, title);
-    this.root = el("figure", { class: "chart-box" }, el("figcaption", { class: "chart-head" }, heading, this.now), el("div", { class: "chart-field" }, this.top, this.picture));
+    this.root = el("figure", { class: "chart-box" }, el("figcaption", { class: "chart-head" }, heading, this.now), this.axes.root);
     document.addEventListener("shoal:language", () => (this.spoken = -Infinity));
   }
 
@@ -51,7 +52,7 @@ export class Chart {
     const last = values.at(-1) ?? 0;
     this.now.textContent = shown.length > 0 ? this.write(last) : "–";
     const most = scale(Math.max(0, ...values, limit > 0 && Math.max(...values) > limit / 2 ? limit : 0));
-    this.top.textContent = shown.length > 0 ? this.write(most) : "";
+    this.axes.show(this.write(most), most % 2 === 0 ? this.write(most / 2) : "", [`−${span(this.span / 1000)}`, "0"]);
     const { line, area } = paths(shown, now - this.span, this.span, most);
     this.line.setAttribute("d", line);
     this.area.setAttribute("d", area);

@@ -53,7 +53,7 @@ function show(change: Change): void {
 
   const scheduled = room.classList.contains("scheduled"); // see calendar/panel.ts
   header.show(studio, { reachable, resuming: actions.resuming, summarizing: after, scheduled });
-  actions.show(studio, after);
+  actions.show(studio, after, onAir.station);
   reopenOffer.show(after && !studio.permanent ? studio.state : "");
   sources.show(studio);
   // Leaving the page would cut off a stream that it sends.

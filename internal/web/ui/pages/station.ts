@@ -6,17 +6,24 @@ import { showFailure } from "../failure.ts";
 import { label, remember, remembered, say, t } from "../i18n.ts";
 import { musicWarning } from "../station/music-warning.ts";
 import { showOnAir } from "../station/on-air.ts";
+import type { Station } from "../station/parts.ts";
 import { showPresenters } from "../station/presenters.ts";
 import { showReports } from "../station/reports.ts";
 import { showSchedule } from "../station/schedule.ts";
 import "../words/station.ts";
 import { nameTab, part, startMyPage } from "./common.ts";
 
+async function showSettings(station: Station): Promise<Node[]> {
+  const settings = await import("../station/settings.ts");
+  return settings.showSettings(station);
+}
+
 const pages = [
   { name: "on-air", title: "nav.onAir", show: showOnAir },
   { name: "schedule", title: "nav.schedule", show: showSchedule },
   { name: "presenters", title: "nav.presenters", show: showPresenters },
   { name: "reports", title: "nav.stationReports", show: showReports },
+  { name: "settings", title: "station.settings", show: showSettings },
 ] as const;
 const lastStationKey = "shoal.station";
 
@@ -43,8 +50,9 @@ async function show(uuid: string): Promise<void> {
   if (stations.length > 1 && stations.some((s) => s.uuid === uuid)) offerStations(uuid);
   for (const link of document.querySelectorAll<HTMLAnchorElement>('.tabs a[href^="/station/"]'))
     link.search = location.search;
+  find("#content").append(musicWarning(uuid, studio.live.name));
   const content = await page.show({ uuid, api: path`/api/v1/shoal/lives/${uuid}`, studio, me });
-  find("#content").append(musicWarning(uuid, studio.live.name), ...content);
+  find("#content").append(...content);
 }
 
 const uuid =

@@ -2,9 +2,7 @@
 import { getLive } from "../api/lives.ts";
 import { privacy } from "../api/lives.ts";
 import { getMe } from "../api/session.ts";
-import { changeVideo, cardOf, deleteVideo, getVideo, putPoster, stateOf, type Video, type VideoDetails } from "../api/videos.ts";
-import { startCaptions } from "../captions.ts";
-import { picture } from "../card.ts";
+import { changeVideo, deleteVideo, getVideo, stateOf, type Video, type VideoDetails } from "../api/videos.ts";
 import { fillChannels, PrivacyChoice } from "../choices.ts";
 import { confirmed } from "../confirm.ts";
 import { find } from "../dom.ts";
@@ -12,10 +10,9 @@ import { explain, showFailure } from "../failure.ts";
 import { entries, field, Mistake, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
 import { showMaking } from "../making.ts";
-import { poster } from "../picture.ts";
-import { publishingSection } from "../publishing/video.ts";
 import "../words/comments.ts";
 import "../words/my.ts";
+import "../words/trim.ts";
 import "../words/upload.ts";
 import { nameTab, part, startMyPage } from "./common.ts";
 
@@ -39,10 +36,8 @@ async function begin(): Promise<void> {
   find<HTMLAnchorElement>("#watch").href = `/w/${uuid}`;
   find<HTMLAnchorElement>("#studio").href = `/studio/${uuid}`;
   find("#studio").hidden = !video.isLive;
-  void showDownload(video);
   const made = stateOf(video) !== "making" && stateOf(video) !== "unmade";
   find("#watch").hidden = !made;
-  if (!made) showMaking(video.uuid, () => void appear(video));
   name(video.name);
   field(form, "name").value = video.name;
   field(form, "description").value = video.description ?? "";
@@ -53,8 +48,24 @@ async function begin(): Promise<void> {
   const mine = me.channels.some((c) => c.id === video.channel.id);
   fillChannels(field<HTMLSelectElement>(form, "channel"), mine ? me.channels : [{ ...video.channel }], video.channel.id);
   const who = new PrivacyChoice(form, video.privacy.id, video.privacy.id === privacy.protected);
-  const sharing = import("../sharing/panel.ts").then(({ SharePanel }) => new SharePanel(video.uuid));
-  void sharing.then((panel) => panel.refresh());
+  const panels = import("../replay/panels.ts").then(({ EditorPanels }) => new EditorPanels(video, mine, showChapters));
+  panels.catch((error) => showFailure(find("#failure"), error, () => location.reload()));
+  if (made) showReady();
+  else showMaking(video.uuid, showReady);
+
+  function showReady(): void {
+    find("#watch").hidden = false;
+    void showDownload(video);
+    void panels.then((loaded) => loaded.showPlayer());
+  }
+
+  /** Trimming moves the chapters in the description. An unsaved edit stays. */
+  function showChapters(description: string): void {
+    const saved = (video.description ?? "").replaceAll("\r\n", "\n");
+    if (value("description") === saved) field(form, "description").value = description;
+    video.description = description;
+  }
+
   onSubmit(form, {
     send: async () => {
       const passwords = who.typed();
@@ -66,48 +77,12 @@ async function begin(): Promise<void> {
       void waitsForUplink().then((waits) => (find("#saved-later").hidden = !waits));
       name(change.name);
       video.description = change.description;
-      void sharing.then((panel) => panel.refresh());
+      void panels.then((loaded) => loaded.sharing.refresh());
       void showDownload(video);
     },
     done: "form.saved",
   });
-  startPoster(video);
-  startTrim(video);
-  find("#trim").hidden = video.isLive || !made;
-  import("../replay/audience.ts").then((a) => a.showAudience(find("#audience"), video.uuid)).catch(() => undefined); // the rest of the page works without it
-  find("#captions-form").hidden = video.isLive;
-  if (!video.isLive) startCaptions(video.uuid, video.language?.id ?? "");
-  if (mine && !video.isLive) find("#poster-form").before(publishingSection(video.uuid));
   startDelete(video);
-}
-
-/** The video can be watched now. */
-async function appear(video: Video): Promise<void> {
-  find("#watch").hidden = false;
-  find("#trim").hidden = false;
-  void showDownload(video);
-  find("#poster").replaceChildren(picture(cardOf(await getVideo(video.uuid))));
-}
-
-function startTrim(video: Video): void {
-  // Trimming moves the chapters in the description, and may replace the thumbnail.
-  const saved = async () => {
-    const now = await getVideo(video.uuid);
-    const lines = (text: string | null | undefined) => (text ?? "").replaceAll("\r\n", "\n");
-    if (value("description") === lines(video.description)) field(form, "description").value = now.description ?? "";
-    video.description = now.description ?? "";
-    find("#poster").replaceChildren(picture(cardOf(now)));
-  };
-  const editor = find("#trim-editor");
-  const open = () => void import("../replay/trim.ts").then((t) => t.showTrim(editor, video.uuid, saved));
-  editor.addEventListener("toggle", open, { once: true });
-  // After a cut has moved, the trim editor's times are those of the old recording.
-  const moved = () => {
-    editor.removeEventListener("toggle", open);
-    editor.replaceChildren(find("summary", editor));
-    open();
-  };
-  if (!video.isLive) import("../afterwards/cut-offer.ts").then((c) => c.offerCut(find("#trim"), video.uuid, moved)).catch(() => undefined);
 }
 
 function name(text: string): void {
@@ -126,27 +101,6 @@ async function showDownload({ uuid }: Video): Promise<void> {
   const { downloadUrl = "" } = (await getLive(uuid).catch(() => undefined)) ?? {};
   find("#download").hidden = downloadUrl === "";
   if (downloadUrl) find<HTMLAnchorElement>("#download").href = downloadUrl;
-}
-
-function startPoster(video: Video): void {
-  const box = find("#poster");
-  const show = (v: Video) => box.replaceChildren(picture(cardOf(v)));
-  show(video);
-  const posters = find<HTMLFormElement>("#poster-form");
-  const input = field(posters, "poster");
-  onSubmit(posters, {
-    send: async () => {
-      const file = input.files?.[0];
-      if (!file) throw new Mistake(input, "form.missing");
-      const jpeg = await poster(file).catch(() => {
-        throw new Mistake(input, "video.poster.wrong");
-      });
-      await putPoster(video.uuid, jpeg);
-      input.value = "";
-      show(await getVideo(video.uuid));
-    },
-    done: "video.poster.done",
-  });
 }
 
 /** Reports whether changes stay on this board for now, because its public server is unreachable. */

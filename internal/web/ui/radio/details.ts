@@ -1,21 +1,24 @@
 // Recent titles and links for other players, below the radio view.
 import type { Live } from "../api/lives.ts";
 import { copyField } from "../clipboard.ts";
-import { el, refill } from "../dom.ts";
+import { el, find, refill } from "../dom.ts";
 import { type Key, language, say, time } from "../i18n.ts";
 import "../words/radio.ts";
 import { cover } from "./cover.ts";
 import { coverUrl, listenUrl, type Played, type Titles } from "./listen.ts";
 
 export function showDetails(root: HTMLElement, live: Live | undefined, titles: Titles | undefined): void {
-  root.hidden = !live || !titles;
-  if (!live || !titles) return;
   // The sections are refilled separately, so that a new title does not take the focus from a link.
-  if (!root.firstElementChild)
-    root.append(el("section", { class: "radio-recent" }), el("section", { class: "radio-links" }));
-  const [recent, links] = root.children;
-  if (!(recent instanceof HTMLElement) || !links) return;
-  recent.hidden = titles.recent.length === 0;
+  const recent = find("#radio-recent", root);
+  const links = find(".radio-links", root);
+  const episodes = find("#past-shows", root);
+  recent.hidden = !titles?.recent.length;
+  links.hidden = !titles;
+  // A station's page can be the site's front page, so it has to lead to the episodes.
+  const channel = live?.permanent && !live.host ? live.channel?.name : undefined;
+  episodes.hidden = !channel;
+  refill(episodes, [channel], () => (channel ? [pastShows(channel)] : []));
+  if (!live || !titles) return;
   refill(recent, [titles.recent, language()], () => [
     text("h2", "radio.recent"),
     el("ol", {}, ...titles.recent.map((played) => row(live, played))),
@@ -35,10 +38,8 @@ function row(live: Live, played: Played): HTMLElement {
   );
 }
 
-/** A station's page can be the site's front page, so it has to lead to the episodes. */
-function pastShows({ channel, permanent }: Live): HTMLElement | undefined {
-  if (!channel || !permanent) return undefined;
-  const link = el("a", { class: "button", href: `/c/${encodeURIComponent(channel.name)}` });
+function pastShows(channel: string): HTMLElement {
+  const link = el("a", { class: "button", href: `/c/${encodeURIComponent(channel)}` });
   say(link, "radio.episodes");
   return link;
 }
@@ -61,13 +62,7 @@ function otherPlayers(live: Live, { plainUrl, mount }: Titles): HTMLElement[] {
       ? [copyField("radio.url.plain", plainUrl)]
       : []),
     ...(url.search ? [text("p", "radio.expires")] : []),
-    el(
-      "p",
-      { class: "radio-playlists" },
-      playlist(".m3u", "radio.m3u"),
-      playlist(".pls", "radio.pls"),
-      pastShows(live),
-    ),
+    el("p", { class: "radio-playlists" }, playlist(".m3u", "radio.m3u"), playlist(".pls", "radio.pls")),
   ];
 }
 

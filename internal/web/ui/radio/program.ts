@@ -5,6 +5,8 @@ import { el, refill } from "../dom.ts";
 import { dateLocale, language, say } from "../i18n.ts";
 import type { Player } from "../player/player.ts";
 import "../words/program.ts";
+import { art } from "./art.ts";
+import { cover } from "./cover.ts";
 
 type Program = Reply<"getProgram">;
 
@@ -44,14 +46,17 @@ function week(program: Program): HTMLElement[] {
   const time = new Intl.DateTimeFormat(dateLocale(), { timeStyle: "short", timeZone });
   const clock = new Intl.DateTimeFormat("en-GB", { timeStyle: "short", timeZone });
   const days = new Map<string, HTMLElement[]>();
-  for (const [i, { name, start, end }] of program.airings.entries()) {
+  for (const [i, { name, show, start, end }] of program.airings.entries()) {
     const badge = i === 0 && current(program) ? el("span", { class: "badge live" }) : undefined;
     if (badge) say(badge, "program.now");
     const day = date.format(new Date(badge ? program.now : start));
     const period = el("time", { datetime: start }, `${time.format(new Date(start))} – ${time.format(new Date(end))}`);
     const isAllDay = [start, end].every((at) => clock.format(new Date(at)) === "00:00");
     if (isAllDay) say(period, "program.allDay");
-    days.set(day, [...(days.get(day) ?? []), el("li", {}, period, el("span", { dir: "auto" }, name), badge)]);
+    const picture = cover(undefined);
+    if (show) picture.replaceChildren(art(name));
+    const title = el("span", { class: "radio-track", dir: "auto" }, name, el("small", {}, period));
+    days.set(day, [...(days.get(day) ?? []), el("li", {}, picture, title, badge)]);
   }
   const heading = el("h2");
   const zone = el("p", { class: "hint" });

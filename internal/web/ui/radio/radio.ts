@@ -4,11 +4,11 @@ import { pathOf } from "../api/faces.ts";
 import { isPoster, type Live } from "../api/lives.ts";
 import { getOwner } from "../api/videos.ts";
 import { el, find, refill } from "../dom.ts";
-import { face } from "../face.ts";
 import { label } from "../i18n.ts";
 import { icon, setIcon } from "../icons.ts";
 import type { Player } from "../player/player.ts";
 import { handleMediaKeys, showOnLockScreen } from "../pocket/lockscreen.ts";
+import { art } from "./art.ts";
 import { showDetails } from "./details.ts";
 import { isRadio } from "./detect.ts";
 import { coverUrl, listenUrl, type Titles } from "./listen.ts";
@@ -78,7 +78,7 @@ export class Radio {
     else this.card.replaceWith(this.videoButton);
     const onAir = this.onAir();
     if (!onAir) this.titles = undefined;
-    if (this.details) showDetails(this.details, onAir, this.titles);
+    if (this.details) showDetails(this.details, this.active ? live : undefined, this.titles);
     if (!live || !this.active) return;
 
     // The tracks of a remote stream are known only once it plays, which may be muted.
@@ -102,11 +102,15 @@ export class Radio {
       lines.filter((line) => now[line]).map((line) => el("p", { class: `radio-${line}`, dir: "auto" }, now[line])),
     );
     const logo = isPoster(live.poster) ? live.poster : (this.avatarOf(live) ?? siteLogo());
+    const name = titles?.show || live.name;
     // A new access token must not load the same cover again.
-    refill(this.artwork, [live.name, now.cover ?? logo], () => {
+    refill(this.artwork, [name, now.cover ?? logo], () => {
       this.image = now.cover ? coverUrl(live, now.cover) : logo;
       this.glow.style.backgroundImage = this.image ? `url(${JSON.stringify(this.image)})` : "";
-      return [face({ name: live.name, avatar: this.image })];
+      if (!this.image) return [art(name)];
+      const image = el("img", { src: this.image, alt: "" });
+      image.addEventListener("error", () => image.replaceWith(art(name)));
+      return [image];
     });
     showOnLockScreen(now.title, now.artist, this.image ?? live.poster);
   }

@@ -1,5 +1,6 @@
 // A broadcast's audience over time, as a chart and as a table.
 import { type Audience, getAudience } from "../api/sharing.ts";
+import { Axes } from "../axes.ts";
 import { scale } from "../chart.ts";
 import { worded } from "../controls.ts";
 import { el, svg } from "../dom.ts";
@@ -34,6 +35,8 @@ function content({ start, interval, viewers, peak, peakAt }: Audience): HTMLElem
     svg("path", { class: "chart-line", d: steps }),
   );
   label(chart, "audience.chart");
+  const axes = new Axes(chart);
+  axes.show(number(top), top % 2 === 0 ? number(top / 2) : "", [at(0), at(viewers.length)]);
   const head = el(
     "tr",
     {},
@@ -44,11 +47,10 @@ function content({ start, interval, viewers, peak, peakAt }: Audience): HTMLElem
   return [
     worded("h2", "audience.heading", { id: "audience-heading" }),
     summary,
-    el("div", { class: "chart-field" }, el("span", { class: "chart-top", "aria-hidden": "true" }, number(top)), chart),
-    el("p", { class: "hint audience-axis" }, el("span", {}, at(0)), el("span", {}, at(viewers.length))),
+    axes.root,
     el(
       "details",
-      {},
+      { class: "more" },
       worded("summary", "audience.table"),
       el("table", {}, el("thead", {}, head), el("tbody", {}, ...rows)),
     ),

@@ -70,15 +70,18 @@ class Handle {
 /** How much of the end is previewed, in seconds. */
 const lead = 3;
 
-/** Appends the editor to place. saved is called after each change of the video. */
-export function showTrim(place: HTMLElement, uuid: string, saved: () => Promise<void>): void {
-  const video = el("video", {
-    id: "trim-video",
-    class: "trim-video",
-    controls: true,
-    playsinline: true,
-    preload: "metadata",
-  });
+/**
+ * Appends the editor to place. saved is called after each change of the video.
+ * @param player the page's own player; without one, the editor adds a preview
+ */
+export function showTrim(
+  place: HTMLElement,
+  uuid: string,
+  saved: (trim: Trim) => Promise<void>,
+  player?: HTMLVideoElement,
+): void {
+  const video = player ?? el("video", { id: "trim-video", class: "trim-video", controls: true, playsinline: true });
+  video.preload = "metadata";
   label(video, "trim.preview");
   const summary = el("p", { id: "trim-summary", role: "status" });
   const thumbnail = checkbox("trim.thumbnail", "trim-thumbnail");
@@ -130,12 +133,12 @@ export function showTrim(place: HTMLElement, uuid: string, saved: () => Promise<
     video.classList.toggle("audio", !trim.hasVideo);
     thumbnail.row.hidden = !trim.hasVideo;
     thumbnail.input.checked = !trim.uploadedThumbnail;
-    seek(trim.start);
+    describe();
   };
   const form = el(
     "form",
     { id: "trim-form", class: "form" },
-    video,
+    !player && video,
     unplayable,
     timeline.root,
     el("div", { class: "trim-times" }, start.root, end.root),
@@ -150,15 +153,19 @@ export function showTrim(place: HTMLElement, uuid: string, saved: () => Promise<
         if (parseTime(text.value) === undefined) throw new Mistake(text, "trim.time");
       if (start.isPastEnd) throw new Mistake(start.text, "trim.order");
       if (end.value <= start.value) throw new Mistake(end.text, "trim.order");
-      fill(await putTrim(uuid, { start: start.value, end: end.value, keepThumbnail: !thumbnail.input.checked }));
-      await saved();
+      const trim = await putTrim(uuid, { start: start.value, end: end.value, keepThumbnail: !thumbnail.input.checked });
+      fill(trim);
+      seek(trim.start);
+      await saved(trim);
     },
     done: "trim.saved",
   });
   place.append(form);
   void showFilled(form, async () => {
     const trim = await getTrim(uuid);
-    video.src = originalUrl(uuid);
     fill(trim);
+    if (video.played.length > 0 && !video.error) return; // the user may have found the place to cut
+    video.src = originalUrl(uuid);
+    seek(trim.start);
   });
 }

@@ -8,8 +8,10 @@ import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { onSubmit } from "../form.ts";
 import { label, say } from "../i18n.ts";
+import { panel } from "../parts/panel.ts";
 import { qrCode } from "../qr.ts";
 import { embedCode, loadShareable, type Shareable } from "./links.ts";
+import "../words/my.ts";
 import "../words/share.ts";
 
 /** Fills the section that contains #code and #code-hint. */
@@ -56,7 +58,7 @@ export class SharePanel {
     });
     this.access.row.hidden = this.consent.row.hidden = true;
     this.access.input.addEventListener("change", () => this.show());
-    const more = el("details", { id: "share-more" }, worded("summary", "share.more"), this.fields);
+    const more = el("details", { id: "share-more", class: "more" }, worded("summary", "share.more"), this.fields);
     this.controls.append(
       this.failure,
       this.access.row,
@@ -64,7 +66,7 @@ export class SharePanel {
       form,
       this.list,
       more,
-      el("details", { id: "share-phone" }, worded("summary", "share.phone"), this.phoneTest),
+      el("details", { id: "share-phone", class: "more" }, worded("summary", "share.phone"), this.phoneTest),
     );
     find("#code-hint").after(this.controls);
   }
@@ -142,4 +144,17 @@ export class SharePanel {
     });
     return el("li", {}, el("code", {}, path), remove, !active && worded("p", "share.inactive", { class: "hint" }));
   }
+}
+
+/** Appends a closed Share panel to a group that is in the page. Its state is the short link. */
+export function addSharePanel(group: HTMLElement, uuid: string): SharePanel {
+  const code = el("div", { id: "code", class: "share-code" });
+  const { element, state } = panel("share-panel", "video.share", code, el("p", { id: "code-hint", class: "hint" }));
+  group.append(element);
+  const sharing = new SharePanel(uuid, (url) => {
+    const { pathname } = new URL(url);
+    state.replaceChildren(pathname.startsWith("/s/") ? pathname : worded("span", "video.share.none"));
+  });
+  void sharing.refresh();
+  return sharing;
 }

@@ -1,6 +1,8 @@
 // The charts of a month's listener hours by day, hour and show.
 import { call, query } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
+import { Axes } from "../axes.ts";
+import { scale } from "../chart.ts";
 import { el } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { dateLocale, type Key, number, t } from "../i18n.ts";
@@ -26,12 +28,18 @@ function bar(column: Column, most: number): HTMLElement {
 /** The figures follow in a table, for screen readers and touch screens. */
 function chart(title: Key, heading: Key, columns: Column[]): HTMLElement {
   const highest = columns.reduce((a, b) => (b.seconds > a.seconds ? b : a));
+  const [unit, unitSeconds] = highest.seconds < 3600 ? ["minute", 60] : ["hour", 3600];
+  const top = scale(Math.max(0.5, highest.seconds / unitSeconds));
+  const bars = columns.map((column) => bar(column, top * unitSeconds));
+  const axes = new Axes(el("div", { class: "chart listener-bars", "aria-hidden": "true" }, ...bars));
+  const { format } = new Intl.NumberFormat(dateLocale(), { style: "unit", unit });
+  axes.show(format(top), format(top / 2));
   return el(
     "div",
     {},
     text("h3", title),
     text("p", "listeners.most", { class: "hint" }, { name: highest.name, hours: formatHours(highest) }),
-    el("div", { class: "listener-bars", "aria-hidden": "true" }, ...columns.map((c) => bar(c, highest.seconds))),
+    axes.root,
     el("details", { class: "more" }, text("summary", "listeners.figures"), hoursTable("figures", heading, columns)),
   );
 }

@@ -1,6 +1,7 @@
 // The page that shows and controls what a station is broadcasting.
 import { call, path } from "../api/call.ts";
-import { getStudio, type Studio } from "../api/studio.ts";
+import { isPoster } from "../api/lives.ts";
+import { endBroadcast, getStudio, type Studio } from "../api/studio.ts";
 import type { Reply } from "../api/types.ts";
 import { copyField } from "../clipboard.ts";
 import { confirmed } from "../confirm.ts";
@@ -10,11 +11,14 @@ import { showFailure } from "../failure.ts";
 import { count, known, label, language, say, t, time } from "../i18n.ts";
 import { icon } from "../icons.ts";
 import { whileSeen } from "../pages/common.ts";
-import { libraryCover } from "../radio/cover.ts";
+import { art } from "../radio/art.ts";
+import { cover, libraryCover } from "../radio/cover.ts";
 import { addressFor } from "../share.ts";
 import { brief } from "../studio/brief.ts";
+import { isOpen } from "../studio/status.ts";
 import { text } from "../studio/text.ts";
 import "../words/room.ts";
+import "../words/studio.ts";
 import { actionButton, card, failureNotice, type Station } from "./parts.ts";
 import { recordingsCard } from "./recordings.ts";
 import { upNext } from "./up-next.ts";
@@ -79,10 +83,13 @@ function nowPlaying(command: Command) {
       text("span", `room.onair.${onAir.source}`, { class: off ? "badge" : "badge live" }, { name: onAir.name }),
     ]);
     count(listeners, "listeners", onAir.listeners);
-    const symbol = off ? "silent" : live ? "microphone" : "audio";
-    refill(artwork, [symbol, track?.video, track?.cover], () => [
-      track?.cover ? libraryCover(track.video, track.cover) : icon(symbol),
-    ]);
+    const name = onAir.current?.show ? onAir.current.name : studio.live.name;
+    const { poster } = studio.live;
+    refill(artwork, [off, name, poster, track?.video, track?.cover], () => {
+      if (off) return [icon("silent")];
+      if (track?.cover) return [libraryCover(track.video, track.cover)];
+      return [isPoster(poster) ? cover(poster) : art(name)];
+    });
     title.textContent = off ? studio.live.name : track?.title || onAir.title || t("room.onair.untitled");
     const details = track
       ? [track.artist, track.album]
@@ -152,6 +159,13 @@ export async function showOnAir({ uuid, api }: Station): Promise<Node[]> {
   const address = el("div");
   // Listeners may be unable to use this page's address, or to trust its certificate.
   const base = (await addressFor(uuid)) ?? location.href;
+  const stopFailure = failureNotice();
+  const stop = actionButton("station.stop", "danger", stopFailure, async () => {
+    if (!(await confirmed({ title: "station.stop", text: "live.end.text.station", yes: "station.stop" }))) return;
+    await endBroadcast(uuid);
+    await refresh();
+  });
+  stop.id = "stop";
   let requests = 0;
 
   async function refresh(): Promise<void> {
@@ -159,6 +173,7 @@ export async function showOnAir({ uuid, api }: Station): Promise<Node[]> {
     const [onAir, studio] = await Promise.all([call<OnAir>("GET", `${api}/on-air`), getStudio(uuid)]);
     if (request !== requests) return;
     playing.show(onAir, studio);
+    stop.hidden = !isOpen(studio);
     refused.show(onAir);
     queue.show(onAir.upNext);
     steps.hidden = !isUnprepared(onAir);
@@ -176,11 +191,12 @@ export async function showOnAir({ uuid, api }: Station): Promise<Node[]> {
     ),
   );
   playing.element.append(next);
-  find("#page-actions").append(text("a", "station.settings", { class: "button", href: path`/studio/${uuid}#station` }));
+  find("#page-actions").append(stop);
   const page = text("a", "station.page", { class: "button", href: path`/w/${uuid}` });
   const listen = card("listen", "station.listen", address, el("div", { class: "form-actions" }, page));
   const details = el("div", {}, listen, recordingsCard(api));
   return [
+    stopFailure,
     steps,
     el("div", { class: "station-columns" }, el("div", {}, playing.element, refused.element), queue.element, details),
   ];

@@ -4,6 +4,8 @@ import { zoneField } from "../calendar/editor.ts";
 import { confirmed } from "../confirm.ts";
 import { el } from "../dom.ts";
 import { Mistake, onSubmit } from "../form.ts";
+import { say } from "../i18n.ts";
+import { panel } from "../parts/panel.ts";
 import { row, text } from "../studio/panel.ts";
 import { actionButton, failureNotice } from "./parts.ts";
 import { mistakeIn, offerPlaylists, type Schedule } from "./slot-editor.ts";
@@ -64,14 +66,18 @@ export function scheduleSettings(
     },
   });
 
+  const frame = panel("schedule-settings", "station.options", form);
   let shown = "";
   return {
-    element: el("details", { id: "schedule-settings", class: "more" }, text("summary", "station.options"), form),
+    element: el("div", { class: "settings" }, frame.element),
     /** Keeps what the user has typed, unless the saved settings have changed. */
     show(saved: Settings): void {
       const state = JSON.stringify([saved.timeZone, saved.includePrivate, saved.jingles]);
       if (state === shown) return;
       shown = state;
+      say(frame.state, saved.jingles?.playlist ? "station.jingles.on" : "station.jingles.off", {
+        zone: saved.timeZone,
+      });
       zone.value = saved.timeZone;
       consent.checked = saved.includePrivate;
       offerPlaylists(jingles, playlists, saved.jingles?.playlist ?? "");

@@ -72,7 +72,7 @@ class SchedulePage {
     this.add.addEventListener("click", () => this.create({}));
     document.addEventListener("shoal:language", () => void this.poll());
     const status = el("p", { class: "playing-status" }, this.source, this.clock);
-    this.content = [this.suggestion, status, this.problem, this.settings.element, this.grid.others, this.grid.element];
+    this.content = [this.suggestion, status, this.problem, this.grid.element, this.grid.others, this.settings.element];
   }
 
   async load(): Promise<void> {

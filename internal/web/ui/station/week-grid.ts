@@ -4,7 +4,7 @@ import { el, refill } from "../dom.ts";
 import { dateLocale, label, language, t } from "../i18n.ts";
 import { card } from "./parts.ts";
 import type { Slot } from "./slot-editor.ts";
-import { type Block, blocksOf, dayName, fullHour, localClock, minutesPerDay, weekdays } from "./week.ts";
+import { type Block, blocksOf, dayName, fullHour, localClock, minuteOffsets, minutesPerDay, weekdays } from "./week.ts";
 
 interface Actions {
   edit: (index: number) => void;
@@ -12,7 +12,6 @@ interface Actions {
 }
 
 const clock = (time: string) => localClock(time, dateLocale());
-const share = (minutes: number) => `${(100 * minutes) / minutesPerDay}%`;
 
 export class WeekGrid {
   readonly element = el("div", { id: "week", class: "week" });
@@ -21,6 +20,7 @@ export class WeekGrid {
   readonly others = card("other-entries", "calendar.others", this.otherList);
   private readonly nowLine = el("div", { class: "week-now" });
   private entries: (Block<Slot> & { button: HTMLElement })[] = [];
+  private offsets: number[] = [];
   private lastOpened: Block<Slot> | undefined;
 
   constructor(private readonly actions: Actions) {
@@ -33,14 +33,11 @@ export class WeekGrid {
       slots.flatMap((slot, index) => (slot.repeat ? this.listItem(slot, index) : [])),
     );
     refill(this.element, [slots, language()], () => {
-      this.entries = blocksOf(slots)
-        .filter(({ slot }) => !slot.repeat)
-        .map((block) => ({ ...block, button: this.button(block) }));
-      this.element.classList.toggle(
-        "tall",
-        this.entries.some(({ from, to }) => to - from < 60),
-      );
-      const hours = Array.from({ length: 24 }, (_, hour) => el("span", {}, clock(fullHour(hour))));
+      const blocks = blocksOf(slots).filter(({ slot }) => !slot.repeat);
+      this.offsets = minuteOffsets(blocks);
+      this.element.style.setProperty("--day", this.offsetOf(minutesPerDay));
+      this.entries = blocks.map((block) => ({ ...block, button: this.button(block) }));
+      const hours = Array.from({ length: 12 }, (_, i) => this.hourLine(2 * i));
       return [
         el("div", { class: "week-hours", "aria-hidden": "true" }, ...hours),
         ...weekdays.map((day) => this.column(day)),
@@ -53,7 +50,7 @@ export class WeekGrid {
       column.classList.toggle("today", i + 1 === day);
       if (i + 1 === day) column.lastElementChild?.append(this.nowLine);
     }
-    this.nowLine.style.top = share(minute);
+    this.nowLine.style.top = this.offsetOf(minute);
   }
 
   /** Returns an entry's button, on the day where the user opened it if it is still there. */
@@ -62,6 +59,16 @@ export class WeekGrid {
     if (listed) return listed;
     const all = this.entries.filter((entry) => entry.index === index);
     return (all.find(({ day }) => day === this.lastOpened?.day) ?? all[0])?.button;
+  }
+
+  private offsetOf(minute: number): string {
+    return `${this.offsets[minute] ?? 0}rem`;
+  }
+
+  private hourLine(hour: number): HTMLElement {
+    const line = el("span", {}, clock(fullHour(hour)));
+    line.style.top = this.offsetOf(hour * 60);
+    return line;
   }
 
   private listItem(slot: Slot, index: number): HTMLElement {
@@ -83,8 +90,10 @@ export class WeekGrid {
     add.addEventListener("click", () => this.actions.add(day));
     const body = el("div", { class: "week-body" }, ...this.entries.filter((e) => e.day === day).map((e) => e.button));
     body.addEventListener("click", (event) => {
-      if (event.target === body)
-        this.actions.add(day, Math.floor((24 * Math.max(event.offsetY, 0)) / body.offsetHeight));
+      if (event.target !== body) return;
+      const clicked = (event.offsetY / body.offsetHeight) * (this.offsets.at(-1) ?? 0);
+      const minute = this.offsets.filter((offset) => offset < clicked).length;
+      this.actions.add(day, Math.min(23, Math.floor(minute / 60)));
     });
     const head = el("div", { class: "week-head" }, el("h2", {}, name), add);
     return el("div", { class: "week-day", role: "group", "aria-label": name }, head, body);
@@ -112,8 +121,8 @@ export class WeekGrid {
       el("span", {}, times),
       el("span", {}, details.join(" · ")),
     );
-    button.style.setProperty("--from", share(from));
-    button.style.setProperty("--length", share(to - from));
+    button.style.setProperty("--from", this.offsetOf(from));
+    button.style.setProperty("--to", this.offsetOf(to));
     button.addEventListener("click", () => {
       this.lastOpened = block;
       this.actions.edit(block.index);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { blocksOf, placeInWeek } from "./week.ts";
+import { blocksOf, minuteOffsets, placeInWeek } from "./week.ts";
 
 test("entries are split at midnight, also at the end of the week", () => {
   const blocks = blocksOf([
@@ -18,4 +18,13 @@ test("the current time is placed in the station's zone", () => {
   const now = new Date("2027-03-28T22:05:00Z");
   assert.deepEqual(placeInWeek(now, "Europe/Berlin"), { day: 1, minute: 5 });
   assert.deepEqual(placeInWeek(now, "America/St_Johns"), { day: 7, minute: 19 * 60 + 35 });
+});
+
+test("short shows get room for their names without stretching the rest of the day", () => {
+  const news = { from: 480, to: 485 };
+  const weather = { from: 485, to: 486 };
+  const day = { from: 0, to: 1440 };
+  const offsets = minuteOffsets([day, news, news, weather]);
+  const heights = [news, weather, day].map(({ from, to }) => (Number(offsets[to]) - Number(offsets[from])).toFixed(1));
+  assert.deepEqual(heights, ["1.6", "1.6", "27.1"]);
 });

@@ -60,3 +60,23 @@ export function placeInWeek(date: Date, timeZone: string): { day: number; minute
     minute: minutes(format({ hour: "2-digit", minute: "2-digit", hourCycle: "h23" })),
   };
 }
+
+const hourHeight = 1; // rem
+const minBlockHeight = 1.6; // rem
+
+/**
+ * Returns the distance of each minute from the grid's top, in rem, up to and including 24:00. Time is
+ * stretched only within a block that would be too short for its name.
+ */
+export function minuteOffsets(blocks: { from: number; to: number }[]): number[] {
+  const heights = new Array<number>(minutesPerDay).fill(hourHeight / 60);
+  const shortestFirst = [...blocks].sort((a, b) => a.to - a.from - (b.to - b.from));
+  for (const { from, to } of shortestFirst) {
+    const own = heights.slice(from, to);
+    const missing = minBlockHeight - own.reduce((sum, height) => sum + height, 0);
+    if (missing > 0) heights.splice(from, own.length, ...own.map((height) => height + missing / own.length));
+  }
+  const offsets = [0];
+  for (const height of heights) offsets.push((offsets.at(-1) ?? 0) + height);
+  return offsets;
+}

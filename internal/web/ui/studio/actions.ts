@@ -13,6 +13,7 @@ const resumeTimeout = 12_000;
 export class Actions {
   private studio: Studio | undefined;
   private resumeDeadline = 0;
+  private isStation = false;
   private lastMessage = "";
 
   /** @param refresh reloads the studio's data */
@@ -45,7 +46,8 @@ export class Actions {
     });
     find("#end").addEventListener("click", async () => {
       const { permanent, rehearsal } = this.studio ?? {};
-      const text = !permanent ? "live.end.text" : rehearsal ? "live.end.text.rehearsal" : "live.end.text.permanent";
+      const reusable = this.isStation ? "live.end.text.station" : "live.end.text.permanent";
+      const text = !permanent ? "live.end.text" : rehearsal ? "live.end.text.rehearsal" : reusable;
       if (await confirmed({ title: "live.end.title", text, yes: "live.end" })) await this.run(() => endBroadcast(ref));
     });
   }
@@ -54,7 +56,8 @@ export class Actions {
     return performance.now() < this.resumeDeadline;
   }
 
-  show(s: Studio, summarizing: boolean): void {
+  show(s: Studio, summarizing: boolean, isStation: boolean): void {
+    this.isStation = isStation;
     this.studio = s;
     if (s.state !== "interrupted") this.resumeDeadline = 0;
     this.lastMessage = s.live.breakMessage ?? this.lastMessage;

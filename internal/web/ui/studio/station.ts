@@ -6,7 +6,7 @@ import { el, find, refill } from "../dom.ts";
 import { addressFor } from "../share.ts";
 import { musicWarning } from "../station/music-warning.ts";
 import "../words/station.ts";
-import { type Context, type MakePanel, row, settingPanel, text } from "./panel.ts";
+import { type Context, type MakePanel, type Panel, row, settingPanel, text } from "./panel.ts";
 
 /** Reports whether a stream is a station or could become one: it is permanent, and sends only audio. */
 async function offersStation({ uuid, studio }: Context): Promise<boolean> {
@@ -15,8 +15,8 @@ async function offersStation({ uuid, studio }: Context): Promise<boolean> {
   return station || next !== null || (studio.permanent && audioOnly);
 }
 
-const make: MakePanel = async (context) => {
-  if (!(await offersStation(context))) return undefined;
+/** The page must already show the music warning, whose button changes this setting too. */
+export async function stationPanel(context: Context): Promise<Panel> {
   const name = el("input", { name: "name", maxlength: "100", autocapitalize: "off", spellcheck: "false" });
   const codec = el(
     "select",
@@ -34,15 +34,13 @@ const make: MakePanel = async (context) => {
   publish.addEventListener("change", () => {
     publishChanged = true;
   });
-  const warning = musicWarning(context.uuid, context.studio.live.name);
-  warning.addEventListener("withdrawn", () => {
+  find(".music-warning").addEventListener("withdrawn", () => {
     publish.value = "shows";
   });
-  find("#alerts").before(warning);
   // Listeners may be unable to use this page's address, or to trust its certificate.
   const base = (await addressFor(context.uuid)) ?? location.href;
   const addresses = el("div", { class: "fields" });
-  const panel = settingPanel<SettingOf<"getStationSetting">>(context, {
+  return settingPanel<SettingOf<"getStationSetting">>(context, {
     name: "station",
     title: "panel.station.title",
     hint: "panel.station.hint",
@@ -65,7 +63,16 @@ const make: MakePanel = async (context) => {
     // Saving the name must not dismiss the warning of a station from an earlier release.
     read: () => ({ name: name.value, codec: codec.value, publish: publishChanged ? publish.value : undefined }),
   });
-  const link = text("a", "station.open", { class: "button", href: path`/station/on-air?station=${context.uuid}` });
+}
+
+const make: MakePanel = async (context) => {
+  if (!(await offersStation(context))) return undefined;
+  find("#alerts").before(musicWarning(context.uuid, context.studio.live.name));
+  const panel = await stationPanel(context);
+  const link = text("a", "station.settings", {
+    class: "button",
+    href: path`/station/settings?station=${context.uuid}`,
+  });
   find(".setting-body", panel.element).append(el("p", { class: "form-actions" }, link));
   panel.element.setAttribute("open", "");
   return panel;

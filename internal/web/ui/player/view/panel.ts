@@ -29,6 +29,11 @@ export class Panel {
     say(heading, "player.stats");
     label(this.shut, "qr.close");
     this.graph = svg("svg", { viewBox: `0 0 ${width} ${height}`, class: "graph", role: "img", preserveAspectRatio: "none" }, this.targetLine, this.delayLine, this.top);
+    const zero = svg("text", { x: "2", y: String(height - 2) });
+    zero.textContent = "0";
+    const halfway = svg("text", { x: "50%", y: String(height - 2), "text-anchor": "middle" });
+    halfway.textContent = `−${(kept * every) / 2000} s`;
+    this.graph.append(zero, halfway);
     label(this.graph, "stats.graph");
     const keys = el("p", { class: "keys" });
     say(keys, "player.keys");

@@ -1,0 +1,70 @@
+// The panel that adds and deletes a video's captions.
+import { type Caption, deleteCaption, getCaptions, getLanguages, putCaption } from "../api/uploads.ts";
+import { languageName } from "../captions.ts";
+import { el, find } from "../dom.ts";
+import { showFailure } from "../failure.ts";
+import { field, Mistake, onSubmit } from "../form.ts";
+import { hush, label, language, say } from "../i18n.ts";
+import { namedLanguages } from "../languages/menu.ts";
+import { filePicker } from "../parts/file-picker.ts";
+import { panelState } from "../parts/panel.ts";
+import "../words/upload.ts";
+
+export function startCaptions(uuid: string, spoken: string): void {
+  const form = find<HTMLFormElement>("#captions-form");
+  const choice = field<HTMLSelectElement>(form, "language");
+  const input = field(form, "file");
+  const state = panelState("#captions-panel");
+  filePicker(input);
+  find("#captions-panel").hidden = false;
+  let codes: string[] = [];
+  let all: Caption[] = [];
+
+  const show = () => {
+    const named = namedLanguages(codes, language());
+    const chosen = choice.value || spoken || language();
+    choice.replaceChildren(...named.map(({ code, name }) => el("option", { value: code }, name)));
+    choice.value = chosen;
+    hush(state);
+    state.textContent = all.map((caption) => languageName(caption.language.id, caption.language.label)).join(", ");
+    if (all.length === 0) say(state, "captions.none");
+    find("#captions").replaceChildren(...all.map(entry));
+  };
+  const entry = (caption: Caption) => {
+    const name = languageName(caption.language.id, caption.language.label);
+    const link = el("a", { href: caption.captionPath, target: "_blank", rel: "noopener" }, name);
+    label(link, "captions.see", { language: name });
+    const button = el("button", { type: "button", class: "button slim" });
+    say(button, "captions.delete");
+    label(button, "captions.delete.label", { language: name });
+    button.addEventListener("click", async () => {
+      await deleteCaption(uuid, caption.language.id).catch((e: unknown) => showFailure(find("#failure"), e));
+      await look();
+      input.focus();
+    });
+    return el("li", {}, link, button);
+  };
+  const look = async () => {
+    try {
+      if (codes.length === 0) codes = await getLanguages();
+      all = await getCaptions(uuid);
+      show();
+    } catch (e) {
+      showFailure(find("#failure"), e, () => void look());
+    }
+  };
+  onSubmit(form, {
+    send: async () => {
+      const file = input.files?.[0];
+      if (!file) throw new Mistake(input, "form.missing");
+      await putCaption(uuid, choice.value, file);
+      input.value = "";
+      await look();
+    },
+    done: "captions.done",
+    explain: (e) =>
+      e.detail && !e.code && e.status === 400 ? { key: "upload.refused", args: { detail: e.detail } } : undefined,
+  });
+  document.addEventListener("shoal:language", show);
+  void look();
+}
