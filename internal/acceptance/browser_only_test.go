@@ -294,7 +294,7 @@ func restoreOnSetupPage(p adminTab, backup string) {
 		p.press("#restore-send")
 	}
 	send("backup.slice(0, backup.length / 2)")
-	p.awaitText("#restore-file + .outcome", "damaged or incomplete")
+	p.awaitText(".file-picker:has(#restore-file) + .outcome", "damaged or incomplete")
 	p.checkLayout("restore")
 	send("backup")
 	p.logIn()
