@@ -105,6 +105,7 @@ func (n *streams) newStatusBoard() *nodes.Board {
 		Disk:    func() (free, total int64, low bool) { d := n.store.Disk(); return d.Free, d.Total, d.Low },
 		Full:    func() bool { return n.capacity.Status().Full },
 		Viewers: func() int { return n.audience.Total(time.Now()) },
+		Traffic: func() (ingest, sentBytes int64) { return n.lives.IngestBitRate(), n.capacity.Sent.Load() },
 		Bandwidth: func() (uplink, ingest int64) {
 			for _, s := range n.hub.Streams() {
 				if info := s.Info(); !info.Ended && n.lives.IsLocal(s.ID()) {

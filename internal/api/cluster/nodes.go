@@ -120,6 +120,7 @@ func toNodeState(n *nodes.Node) NodeState {
 		CPU: n.Soft.Load, Cores: n.Soft.Cores, MemoryFree: n.Soft.Memory.Free, MemoryTotal: n.Soft.Memory.Total,
 		DiskFree: n.Soft.Disk.Free, DiskTotal: n.Soft.Disk.Total, DiskLow: n.Soft.DiskLow, Started: api.OptionalTime(n.Soft.Started),
 		RTMPPort: int(n.Soft.RTMPPort), HTTPPort: int(n.Soft.HTTPPort), HTTPSPort: int(n.Soft.HTTPSPort), Viewers: n.Soft.Viewers,
+		Traffic: TrafficOf(n.Soft),
 	}
 	if t := n.Soft.Temperature; !math.IsNaN(t) {
 		load.Temperature = &t

@@ -53,6 +53,8 @@ type NodeLoad struct {
 	Viewers     int        `json:"viewers" doc:"Number of viewers served by the node."`
 	Owned       int        `json:"owned" doc:"Live streams that the node ingests."`
 	Followed    int        `json:"followed" doc:"Live streams that the node relays from another node."`
+
+	Traffic *NodeTraffic `json:"traffic,omitempty" doc:"Absent if the node runs a release that does not report it."`
 }
 
 // NodeLink is the connection from the responding node to another node.

@@ -108,6 +108,9 @@ type Options struct {
 	// Bandwidth returns this node's uplink budget and the total bit rate that it ingests, both in
 	// bit/s (see Connectivity). May be nil.
 	Bandwidth func() (uplink, ingest int64)
+	// Traffic returns the bit/s that this node's sources send now, and the bytes that it has sent to
+	// viewers so far. May be nil.
+	Traffic func() (ingest, sentBytes int64)
 
 	// Members lists the nodes of the cluster, including this node. May be nil.
 	Members func(context.Context) ([]Member, error)
@@ -144,6 +147,7 @@ type Board struct {
 
 	// Only Run uses these.
 	samples         uint
+	sent            rate      // to viewers
 	machine         SoftState // the latest load, temperature and memory
 	listErrorLogged bool      // a failure to list members was logged
 }
@@ -217,6 +221,7 @@ func (b *Board) sampleLocal() SoftState {
 	if b.RemoteViewers != nil {
 		s.RemoteViewers = b.RemoteViewers()
 	}
+	s.Traffic = b.sampleTraffic(&s)
 	return s
 }
 

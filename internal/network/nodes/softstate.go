@@ -57,6 +57,8 @@ type SoftState struct {
 	RemoteViewers []RemoteViewerCount
 	// Connectivity is nil if the node's release does not report it.
 	Connectivity *Connectivity
+	// Traffic is nil if the node's release does not report it.
+	Traffic *Traffic
 }
 
 // Space is memory or a disk, in bytes.
@@ -114,6 +116,7 @@ const (
 	// fieldConnectivity holds uplink, ingest and count, then per neighbor: key, 2 × RTT steps + 1
 	// if behind NAT.
 	fieldConnectivity = 30
+	fieldTraffic      = 31 // ingest, sent, then per feed: UUID, bit rate
 )
 
 const (
@@ -163,6 +166,7 @@ func (s *SoftState) Append(dst []byte) []byte {
 	e.deliveries(fieldDelivery, held, MaxSoftStateSize-(len(e.dst)-len(dst)))
 	e.deliveries(fieldPlayers, held, MaxSoftStateSize-(len(e.dst)-len(dst)))
 	e.deliveries(fieldFreezing, held, MaxSoftStateSize-(len(e.dst)-len(dst)))
+	e.traffic(s.Traffic, MaxSoftStateSize-(len(e.dst)-len(dst)))
 	return e.dst
 }
 
@@ -353,6 +357,8 @@ func (s *SoftState) decodeField(number uint64, d *decoder) {
 		d.deliveries(number, s.Held)
 	case fieldConnectivity:
 		s.Connectivity = d.connectivity()
+	case fieldTraffic:
+		s.Traffic = d.traffic()
 	case fieldRemoteViewers:
 		s.RemoteViewers = d.remoteViewers()
 	}

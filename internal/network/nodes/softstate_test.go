@@ -23,6 +23,7 @@ func fullState() SoftState {
 		Held:          []HeldStream{{Live: liveA, Owned: true, Viewers: 12}, {Live: liveB, Followed: true, From: otherID, Delivery: Delivery{3, 40, 72_000_000, 5, 6, 7, 8, 4}}},
 		RemoteViewers: []RemoteViewerCount{{Video: liveB, Viewers: 40, Until: time.Unix(1_790_000_100, 0).UTC()}, {Video: liveA, Viewers: 3}},
 
+		Traffic:      &Traffic{Ingest: 2e6, Sent: 5e9, Feeds: []Feed{{From: otherID, BitRate: 3e6}}},
 		Connectivity: &Connectivity{20e6, 3e6, []Neighbor{{otherID[:keyLength], 40 * time.Millisecond, true}, {Key: thirdID[:keyLength]}}},
 	}
 }
