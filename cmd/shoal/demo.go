@@ -14,19 +14,22 @@ import (
 
 var demoCommand = command{
 	name: "shoal demo", run: runDemo, config: wholeConfig,
-	summary: "Run a temporary server with a small live event",
-	details: "The demo uses a temporary data directory and deletes it on exit.",
+	summary: "Run three temporary servers with a small live event",
+	details: "The demo creates a temporary directory, inside --data if that is set, and deletes it on exit.",
 	example: "shoal demo --http :9000",
 	flags: []option{{
 		name:        "nodes",
 		placeholder: "N",
-		help:        "run a cluster of 3 or 5 nodes, which you can stop and start in the browser",
+		help:        "number of servers: 1, 3 or 5 (default 3)",
 	}},
 }
 
 // runDemo runs the demo until ctx ends.
 func runDemo(ctx context.Context, c *invocation) error {
-	nodes := 1
+	nodes := 3
+	if c.cfg.Cluster.Listen == "" { // clustering is off
+		nodes = 1
+	}
 	if text, ok := c.opts["nodes"]; ok {
 		nodes, _ = strconv.Atoi(text)
 		if !slices.Contains([]int{1, 3, 5}, nodes) {
@@ -69,5 +72,5 @@ func printDemoLinks(w io.Writer, a demo.Access) {
 	if a.Password != "" {
 		fmt.Fprintf(w, "\nFor the API or %s/login:\n  User        root\n  Password    %s\n", base, a.Password)
 	}
-	fmt.Fprint(w, "\nPress Ctrl-C to stop the demo and delete its data.\n")
+	fmt.Fprintf(w, "\nPress Ctrl-C to stop the demo and delete its data in %s\n", a.Directory)
 }

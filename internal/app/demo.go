@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"net/netip"
 
@@ -9,12 +10,13 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/media"
+	"shoal/internal/network/nodes"
 )
 
 // DemoPrefix is the path under which a node serves Demo.Handler.
 const DemoPrefix = "/demo/api/"
 
-// Demo makes a node part of "shoal demo". Its home page has the tour, its network settings are
+// Demo makes a node part of "shoal demo". It serves the tour, its network settings are
 // locked, and its viewers share with each other only if they choose to.
 type Demo struct {
 	// Encoder is the stream whose key the tour shows to every visitor.
@@ -54,3 +56,11 @@ func (n *Node) IsLeader() bool {
 
 // KeepPorts makes the next node in the same data directory reopen this node's ports.
 func (n *Node) KeepPorts() { n.savePorts() }
+
+// OwnStatus returns the node's ID, and the status that it reports to the other nodes.
+func (n *Node) OwnStatus() (id string, status *nodes.SoftState) {
+	return n.agent.ID(), n.statusBoard.Local()
+}
+
+// ServeListener serves HTTP on one more listener, until it is closed or the node stops.
+func (n *Node) ServeListener(l net.Listener) error { return n.http.server.Serve(l) }

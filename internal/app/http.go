@@ -30,6 +30,8 @@ type httpSockets struct {
 	// quic is the UDP transport that carries HTTP/3 on a standalone node. It is nil on a cluster
 	// node, where HTTP/3 shares the cluster's socket.
 	quic *transport.Transport
+
+	server *httpd.Server // set by serveHTTP
 }
 
 // listenHTTP opens the sockets for HTTP and, if configured, HTTPS and HTTP/3.
@@ -92,6 +94,7 @@ func (n *outputs) serveHTTP() {
 		MaxBody:        rest.MaxBody, IsLongRequest: isUpload, HTTP3Port: n.port("http3"), Proxies: n.cfg.Listen.TrustedProxies,
 		BytesSent: &n.capacity.Sent,
 	})
+	n.http.server = server
 	shutdown := func(ctx context.Context) error {
 		n.hls.Close() // releases blocked playlist requests
 		return server.Shutdown(ctx)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"shoal/internal/api/cluster"
 	"shoal/internal/app"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/network/httpd"
@@ -20,8 +21,8 @@ var (
 	errNoMajority      = &httpd.Error{Status: http.StatusConflict, Message: "a majority of the nodes must keep running"}
 )
 
-// handler returns the routes of the tour, which every node serves. They accept any origin, because
-// a page whose node has stopped uses another. Changes need the secret, and never use cookies.
+// handler returns the routes of the tour, which every node serves. Changes need the secret, and
+// never use cookies.
 func (d *demo) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET "+app.DemoPrefix+"nodes", httpd.HandlerFunc(d.listNodes))
@@ -29,7 +30,6 @@ func (d *demo) handler() http.Handler {
 	mux.Handle("POST "+app.DemoPrefix+"nodes/{number}/stop", d.withSecret(d.stopNode))
 	mux.Handle("POST "+app.DemoPrefix+"nodes/{number}/start", d.withSecret(d.startNode))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Access-Control-Allow-Origin", "*")
 		w.Header().Set("Cache-Control", "no-store")
 		mux.ServeHTTP(w, r)
 	})
@@ -62,21 +62,36 @@ func (d *demo) logIn(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// nodeStatus is what a node reports about itself. A stopped node has only a port.
 type nodeStatus struct {
-	Port    int32 `json:"port"` // HTTP
-	Running bool  `json:"running"`
-	Leader  bool  `json:"leader"`
+	Port    int32                `json:"port"` // HTTP
+	Running bool                 `json:"running"`
+	Leader  bool                 `json:"leader"`
+	ID      string               `json:"id"`
+	Viewers int                  `json:"viewers"`
+	Traffic *cluster.NodeTraffic `json:"traffic,omitempty"`
+}
+
+func (n *node) status() nodeStatus {
+	running := n.current.Load()
+	if running == nil {
+		return nodeStatus{Port: n.httpPort.Load()}
+	}
+	id, own := running.OwnStatus()
+	return nodeStatus{
+		Port:    n.httpPort.Load(),
+		Running: true,
+		Leader:  running.IsLeader(),
+		ID:      id,
+		Viewers: own.Viewers,
+		Traffic: cluster.TrafficOf(own),
+	}
 }
 
 func (d *demo) listNodes(w http.ResponseWriter, _ *http.Request) error {
 	var all []nodeStatus
 	for _, n := range d.nodes {
-		running := n.current.Load()
-		all = append(all, nodeStatus{
-			Port:    n.httpPort.Load(),
-			Running: running != nil,
-			Leader:  running != nil && running.IsLeader(),
-		})
+		all = append(all, n.status())
 	}
 	w.Header().Set("Content-Type", "application/json")
 	return json.NewEncoder(w).Encode(all)

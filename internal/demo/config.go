@@ -44,7 +44,9 @@ func (d *demo) nodeConfig(dir string, index int) (*config.Config, error) {
 		cfg.Cluster.RTMP = ""
 	}
 	if d.opts.Nodes > 1 {
-		cfg.Cluster.Name = fmt.Sprintf("node-%d", index+1)
+		if index > 0 || !cfg.IsSet("cluster.name") {
+			cfg.Cluster.Name = fmt.Sprintf("server-%d", index+1)
+		}
 		if !cfg.IsSet("recordings.copies") {
 			cfg.Recordings.Copies = d.opts.Nodes/2 + 1 // one more than the visitor can stop
 		}
@@ -75,7 +77,7 @@ func avoidBusyPorts(cfg *config.Config) {
 	}
 	if cfg.Cluster.Listen == defaults.Cluster.Listen {
 		if _, err := probeUDP(cfg.Cluster.Listen); err != nil {
-			cfg.Cluster.Listen = ""
+			cfg.Cluster.Listen = ":0"
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"github.com/google/uuid"
 
@@ -46,6 +47,8 @@ type Access struct {
 	Password string
 	// StreamKey publishes to /w/yours.
 	StreamKey string
+	// Directory holds the data until the demo ends.
+	Directory string
 }
 
 // demo is a running demo.
@@ -57,14 +60,15 @@ type demo struct {
 	stage, yours, radio catalog.Declared
 
 	nodes   []*node
-	stopMu  sync.Mutex // makes checking the other nodes and stopping one a single step
+	ready   atomic.Bool // the event is live
+	stopMu  sync.Mutex  // makes checking the other nodes and stopping one a single step
 	workers sync.WaitGroup
 	fail    context.CancelCauseFunc
 }
 
 // Run runs a demo until ctx ends, and then deletes its data.
 func Run(ctx context.Context, o Options) error {
-	dir, err := os.MkdirTemp("", "shoal-demo-")
+	dir, err := createDirectory(o.Config)
 	if err != nil {
 		return fmt.Errorf("create demo directory: %w", err)
 	}
@@ -92,6 +96,19 @@ func Run(ctx context.Context, o Options) error {
 	return context.Cause(running)
 }
 
+// createDirectory creates a temporary directory, inside the data directory if one is configured.
+// Whatever else that directory holds is neither read nor deleted.
+func createDirectory(cfg *config.Config) (string, error) {
+	parent := os.TempDir()
+	if cfg.IsSet("data") {
+		parent = cfg.Data
+	}
+	if err := os.MkdirAll(parent, 0o700); err != nil {
+		return "", err
+	}
+	return os.MkdirTemp(parent, "shoal-demo-")
+}
+
 func newStream(name, title string) catalog.Declared {
 	return catalog.Declared{
 		UUID:       uuid.NewString(),
@@ -112,6 +129,7 @@ func (d *demo) start(ctx context.Context, dir string) error {
 		}
 		d.nodes = append(d.nodes, &node{cfg: cfg, resume: make(chan struct{}, 1)})
 	}
+	d.nodes[0].takeOver = d.takeOver
 	hooks := &app.Demo{
 		Encoder: rest.Encoder{Live: media.LiveID(d.yours.UUID), Key: d.yours.Key},
 		Handler: d.handler(),
@@ -131,10 +149,12 @@ func (d *demo) start(ctx context.Context, dir string) error {
 		RTMP:      first.Addr("rtmp"),
 		Secret:    d.secret,
 		StreamKey: d.yours.Key,
+		Directory: dir,
 	}
 	if d.opts.Config.RootPassword == "" {
 		access.Password = d.password
 	}
+	d.ready.Store(true)
 	d.opts.OnReady(access)
 	return nil
 }

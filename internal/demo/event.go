@@ -70,7 +70,7 @@ func (d *demo) createStreams(ctx context.Context, n *app.Node, api client) error
 	err := api.put(ctx,
 		change{path: "/shoal/setup", body: object{
 			"instanceName": eventName,
-			"short":        "A small event, live from your own machine.",
+			"short":        "A small event, live from your own computer.",
 			"channel":      object{"name": handle, "displayName": eventName},
 			"replays":      true,
 			"sharing":      "on",

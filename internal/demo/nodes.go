@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,8 +14,7 @@ import (
 	"shoal/internal/network/control"
 )
 
-// maxDowntime is how long a node stays stopped. The printed links lead to the first node, so a
-// visitor who has stopped it and closed the page could not otherwise return.
+// maxDowntime is how long a node stays stopped. The printed RTMP URL leads only to the first node.
 const maxDowntime = time.Minute
 
 // node is a node that can be stopped and started again, on the same ports.
@@ -23,6 +23,8 @@ type node struct {
 	current  atomic.Pointer[instance] // nil while the node is not running
 	httpPort atomic.Int32
 	resume   chan struct{}
+	// takeOver, if set, serves the HTTP address while the node is stopped.
+	takeOver func(ctx context.Context, address string)
 }
 
 // instance is one run of a node.
@@ -41,29 +43,43 @@ func (n *node) run(ctx context.Context, build func(*config.Config) (*app.Node, e
 		}
 		cfg.RootPassword = "" // root exists now
 		err = n.serve(ctx, built)
-		if errors.Is(err, app.ErrRestart) {
-			continue
-		}
-		if err != nil {
+		if err != nil && !errors.Is(err, app.ErrRestart) {
 			return err
-		}
-		built.KeepPorts()
-		select {
-		case <-ctx.Done():
-		case <-n.resume:
-		case <-time.After(maxDowntime):
 		}
 	}
 	return nil
 }
 
+// serve runs the node once. If the node is stopped, serve returns when it should start again.
 func (n *node) serve(ctx context.Context, built *app.Node) error {
-	ctx, stop := context.WithCancel(ctx)
+	var takeover sync.WaitGroup
+	defer takeover.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	running, stop := context.WithCancel(ctx)
 	defer stop()
-	n.httpPort.Store(int32(built.Addr("http").(*net.TCPAddr).Port))
+
+	addr := built.Addr("http").(*net.TCPAddr)
+	takeover.Go(func() {
+		<-running.Done()
+		if n.takeOver != nil && ctx.Err() == nil {
+			n.takeOver(ctx, addr.String())
+		}
+	})
+	n.httpPort.Store(int32(addr.Port))
 	n.current.Store(&instance{Node: built, stop: stop})
-	defer n.current.Store(nil)
-	return built.Run(ctx)
+	err := built.Run(running)
+	n.current.Store(nil)
+	if err != nil {
+		return err
+	}
+	built.KeepPorts()
+	select {
+	case <-ctx.Done():
+	case <-n.resume:
+	case <-time.After(maxDowntime):
+	}
+	return nil
 }
 
 // stop begins to stop the node, if it is running.

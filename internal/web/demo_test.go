@@ -126,25 +126,32 @@ func auditDemoPage(t *testing.T, p *browser.Page, name string) {
 	p.Emulate(demoScreen())
 }
 
-// awaitDemoPlayback waits until the page has played for a number of seconds, and returns the
-// longest time for which it stood still.
-func awaitDemoPlayback(p *browser.Page, seconds float64) time.Duration {
+// awaitDemoPlayback waits until the page has decoded a number of frames while playing, and returns
+// the longest time without one.
+func awaitDemoPlayback(p *browser.Page, frames int) time.Duration {
 	p.Wait(waitTimeout, `document.querySelector('.player video').currentTime > 0`)
 	p.Do(`{
 		const video = document.querySelector('.player video');
-		let position = video.currentTime, movedAt = performance.now();
+		const decoded = () => video.getVideoPlaybackQuality().totalVideoFrames;
+		let previous = decoded(), decodedAt = performance.now();
 		clearInterval(window.progress?.timer);
-		window.progress = { played: 0, pause: 0, timer: setInterval(() => {
-			const step = video.currentTime - position, elapsed = performance.now() - movedAt;
-			position = video.currentTime;
-			if (step <= 0) return;
-			progress.played += Math.min(step, elapsed / 1000, 0.5);
-			progress.pause = Math.max(progress.pause, elapsed);
-			movedAt += elapsed;
+		window.progress = { frames: 0, pause: 0, timer: setInterval(() => {
+			const step = decoded() - previous;
+			previous += step;
+			if (step <= 0 || video.paused) return; // the count restarts with a new source
+			progress.frames += step;
+			progress.pause = Math.max(progress.pause, performance.now() - decodedAt);
+			decodedAt = performance.now();
 		}, 50) };
 	}`)
-	p.Wait(waitTimeout, fmt.Sprintf(`progress.played > %g`, seconds))
+	p.Wait(waitTimeout, fmt.Sprintf(`progress.frames >= %d`, frames))
 	return time.Duration(browser.Eval[float64](p, `progress.pause`)) * time.Millisecond
+}
+
+// awaitLink waits until the system drawing describes a link with traffic. The description is a
+// regular expression.
+func awaitLink(p *browser.Page, description string) {
+	p.Wait(waitTimeout, `/`+description+`: [1-9][\d.]*\s[kM]bit/.test(document.querySelector('.system-links').textContent)`)
 }
 
 // TestDemo follows a first visitor, who has only what the demo prints.
@@ -158,9 +165,8 @@ func TestDemo(t *testing.T) {
 		for _, secret := range []string{"", d.secret[1:], d.secret + "x"} {
 			d.expectStatus("session", secret, http.StatusForbidden)
 		}
-		p.Click("#to-event")
 		p.Wait(waitTimeout, contains("#tour-webcam", "in your terminal"))
-		p.Wait(waitTimeout, `document.querySelector('#tour .qr').getAttribute('aria-label').endsWith(`+quote(origin+"/w/demo")+`)`)
+		p.Wait(waitTimeout, `document.querySelector('#tour-phone .qr').getAttribute('aria-label').endsWith(`+quote(origin+"/w/demo")+`)`)
 		auditPage(t, p, "demo-guest")
 		p.Click("#tour-encoder summary")
 		p.Do(`document.addEventListener('copy', () => window.copied = String(document.activeElement.value ?? getSelection()))`)
@@ -170,21 +176,26 @@ func TestDemo(t *testing.T) {
 
 	t.Run("event", func(t *testing.T) {
 		p := d.open(t, d.printed("Start here:"))
-		for _, text := range []string{"Use my webcam", "Live in about a second", "A conference on one small board", "Welcome to Shoal Days", "Shoal Radio"} {
+		awaitDemoPlayback(p, 25)
+		p.Wait(waitTimeout, `parseFloat(document.querySelector('#latency').textContent) > 0 && location.hash === ''`)
+		awaitLink(p, "Encoder to Server 1")
+		awaitLink(p, "Server 1 to Server [23]")
+		p.Wait(waitTimeout, contains("#tour-encoder", d.printed("Server")))
+		p.Click("#tour-event a")
+		for _, text := range []string{"Live in about a second", "A conference on one small board", "Welcome to Shoal Days", "Shoal Radio"} {
 			p.Wait(waitTimeout, contains("main", text))
 		}
-		p.Wait(waitTimeout, `!/\broot\b/.test(document.body.innerText) && location.hash === ''`)
-		p.Wait(waitTimeout, contains("#tour-encoder", d.printed("Server")))
+		p.Wait(waitTimeout, `!/\broot\b/.test(document.body.innerText)`)
 		auditDemoPage(t, p, "home")
 
 		p.Click("#replays .card")
 		p.Wait(waitTimeout, `Math.abs(document.querySelector('video').duration - 16) < 0.5`)
 		p.Wait(waitTimeout, `[...document.querySelector('video').textTracks].some(t => t.cues?.length === 4)`)
-		awaitDemoPlayback(p, 0.5)
+		awaitDemoPlayback(p, 12)
 		saveScreenshot(t, p, "demo-replay")
 
 		p.Goto(d.printed("Demo stream:"))
-		awaitDemoPlayback(p, 1)
+		awaitDemoPlayback(p, 25)
 		p.Wait(waitTimeout, `document.querySelector('.live-captions').textContent.length > 20`)
 		p.Wait(waitTimeout, contains("main", "The video team"))
 		saveScreenshot(t, p, "demo-watch")
@@ -200,16 +211,19 @@ func TestDemo(t *testing.T) {
 
 	t.Run("sharing", func(t *testing.T) {
 		first := d.open(t, d.url)
-		first.Wait(waitTimeout, visible("#tour-sharing a"))
-		first.Click("#tour-sharing a")
+		first.Wait(waitTimeout, visible("#to-tour a"))
+		first.Click("#to-tour a")
+		awaitDemoPlayback(first, 12)
 		// A player that is short of CPU stops sharing, so neither draws its video.
 		const hideVideo = `document.querySelector('.player video').hidden = true`
 		first.Wait(waitTimeout, hideVideo)
-		awaitDemoPlayback(first, 0.5)
+		// The test opens the second tab itself, so that it can control it.
+		first.Do(`document.querySelector('#second-tab').addEventListener('click', e => e.preventDefault())`)
+		first.Click("#second-tab")
 		second := d.open(t, browser.Eval[string](first, `document.querySelector('#second-tab').href`))
 		second.Wait(waitTimeout, hideVideo)
 		// On a busy machine the link may time out, and the node then keeps the pair apart for a minute.
-		second.Wait(2*waitTimeout+time.Minute, `['#from-peers', '#to-peers'].some(s => /[kM]B/.test(document.querySelector(s).textContent))`)
+		second.Wait(2*waitTimeout+time.Minute, contains("[data-link=sharing]", "bit/s shared"))
 		first.Wait(waitTimeout, `localStorage.getItem('shoal.sharing') === null`)
 		auditDemoPage(t, second, "sharing")
 	})
@@ -217,49 +231,84 @@ func TestDemo(t *testing.T) {
 	t.Run("studio and webcam", func(t *testing.T) {
 		p := d.open(t, d.printed("Studio:"))
 		p.Wait(waitTimeout, visible("#next-talk"))
-		awaitDemoPlayback(p, 0.5)
+		awaitDemoPlayback(p, 12)
 		saveScreenshot(t, p, "demo-studio")
 		p.Click("#next-talk")
 		p.Wait(waitTimeout, contains("#talk-bar", "Questions and answers"))
 
-		p.Goto(d.url)
+		p.Goto(d.url + "/demo")
 		p.Wait(waitTimeout, visible("#tour-webcam a"))
 		p.Click("#tour-webcam a")
 		p.Wait(waitTimeout, visible("#browser-start"))
 		saveScreenshot(t, p, "demo-webcam")
 		p.Click("#browser-start")
 		guest := d.open(t, d.printed("Watch at"))
-		awaitDemoPlayback(guest, 1)
+		awaitDemoPlayback(guest, 10)
 		saveScreenshot(t, p, "demo-webcam-live")
 		guest.Goto(d.url)
 		guest.Wait(waitTimeout, contains("#replays", "Live in about a second"))
 	})
+
+	t.Run("stopping servers", func(t *testing.T) { stopDemoServers(t, d) })
 }
 
-// TestDemoCluster stops the node that leads, receives the stream and served the page, and then the
-// one that the player uses.
-func TestDemoCluster(t *testing.T) {
-	d := startDemo(t, "--nodes", "3")
+// stopDemoServers stops the server that receives the stream and served the page, and then the one
+// that the player uses.
+func stopDemoServers(t *testing.T, d *runningDemo) {
 	d.expectStatus("nodes/2/stop", "", http.StatusForbidden)
 	d.expectStatus("nodes/4/stop", d.secret, http.StatusNotFound)
 
 	p := d.open(t, d.printed("Start here:"))
-	p.Wait(waitTimeout, visible("#tour-cluster a"))
-	p.Click("#tour-cluster a")
-	awaitDemoPlayback(p, 2)
+	awaitDemoPlayback(p, 50)
 	stop := func(node string) {
 		p.Click(node + " button")
-		t.Logf("longest pause after stopping %s: %v", node, awaitDemoPlayback(p, 5))
-		p.Wait(waitTimeout, contains(node, "Stopped")+` && `+visible(".serving")+` && `+contains(".trial-nodes", "Leader"))
+		pause := awaitDemoPlayback(p, 125) // 5 s, which is more than the player buffers
+		t.Logf("longest pause after stopping %s: %v", node, pause)
+		p.Wait(waitTimeout, contains(node, "Stopped")+` && `+visible(".serving"))
+		p.Wait(waitTimeout, `document.querySelectorAll('#system .badge:not([hidden])').length === 1`)
 	}
 
 	stop("#node-1")
+	awaitLink(p, "Encoder to Server 2")
+	awaitLink(p, "Server [23] to viewers")
 	p.Click("#node-2 button")
 	p.Wait(waitTimeout, contains("#problem", "More than half"))
-	auditDemoPage(t, p, "cluster")
+	auditDemoPage(t, p, "stopped")
+
+	// The visitor stays logged in at the stopped server's address.
+	p.Click("#tour-event a")
+	p.Wait(waitTimeout, visible("#to-tour")+` && `+contains("#user-menu", "Event team"))
+	p.Goto(d.url + "/admin/overview")
+	p.Wait(waitTimeout, contains("#system .stopped", "server-1"))
+	awaitLink(p, "Sources to server-2")
+	awaitLink(p, "server-2 to server-3")
+	auditDemoPage(t, p, "overview")
+
+	p.Goto(d.url + "/demo/cluster")
+	p.Wait(waitTimeout, contains("#node-1", "Stopped"))
 	p.Click("#node-1 button")
 	p.Wait(waitTimeout/2, `!document.querySelector('.stopped')`) // sooner than it would start by itself
 	p.Wait(waitTimeout, `fetch('/readyz').then(r => r.ok)`)
-
+	awaitDemoPlayback(p, 50)
+	p.Wait(waitTimeout, visible(".serving"))
 	stop("#" + browser.Eval[string](p, `document.querySelector('.serving').id`))
+}
+
+func TestDemoFlags(t *testing.T) {
+	data := t.TempDir()
+	if err := os.WriteFile(filepath.Join(data, "mine"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { // after the demo has ended
+		if left, _ := os.ReadDir(data); len(left) != 1 || left[0].Name() != "mine" {
+			t.Errorf("the data directory holds %v, want only the file that was there before", left)
+		}
+	})
+	d := startDemo(t, "--nodes", "1", "--data", data)
+	if servers, _ := filepath.Glob(filepath.Join(data, "shoal-demo-*", "*")); len(servers) != 1 {
+		t.Errorf("the data directory holds %v, want one server", servers)
+	}
+	p := d.open(t, d.printed("Start here:"))
+	awaitLink(p, "Server 1 to viewers")
+	p.Wait(waitTimeout, `document.querySelector('#node-1 button').hidden`)
 }

@@ -168,7 +168,7 @@ func rootPages(c *community) []pageCase {
 		{"reports", "/moderation/reports", `document.querySelectorAll('#reports > li').length === 2`},
 		{"blocks", "/moderation/blocks", `document.querySelectorAll('#servers li, #accounts li, #waiting li').length === 3`},
 		{"registrations", "/moderation/registrations", `document.querySelector('#registrations li')`},
-		{"overview", "/admin/overview", `document.querySelector('#nodes li') && document.querySelector('#streams li')`},
+		{"overview", "/admin/overview", `document.querySelector('.system-servers li') && document.querySelector('#streams li')`},
 		{"automation", "/admin/automation", visible("#content") + ` && document.querySelector('#email-state').textContent`},
 		{"access", "/admin/access", `document.querySelector('#grants summary')`},
 		{"log", "/moderation/log", `document.querySelectorAll('#log li').length >= 2`},

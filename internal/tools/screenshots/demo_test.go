@@ -2,12 +2,12 @@ package screenshots
 
 import (
 	"context"
-	"encoding/base64"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"shoal/internal/testkit/browser"
@@ -16,37 +16,29 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-const sideBySide = `<div style="display: flex; gap: 20px; padding: 12px">
-<img src="data:image/png;base64,%s" style="height: 760px; border: 1px solid #888; border-radius: 8px">
-<img src="data:image/png;base64,%s" style="height: 742px; border: 10px solid #222; border-radius: 32px">
-</div>`
-
-// TestDemo shows the demo's studio beside a guest's phone.
+// TestDemo shows the demo's first screen.
 func TestDemo(t *testing.T) {
 	if *out == "" {
 		t.Skip(`run "make screenshots"`)
 	}
 	addr := foreign.FreeAddress(t)
-	studioURL := startDemo(t, addr)
-	s := &site{t: t, url: "http://" + addr, browser: browser.Start(t)}
+	start := startDemo(t, addr)
+	s := &site{t: t, url: "http://" + addr, browser: browser.Start(t, "host-resolver-rules=MAP shoal.local 127.0.0.1", "no-proxy-server")}
 	s.showPort(addr, "8080")
 
+	// The QR code needs an address that phones can reach.
+	start = strings.Replace(start, "127.0.0.1", "shoal.local", 1)
 	phone := s.open(s.url+"/w/demo", browser.Emulation{Width: 390, Height: 780})
 	phone.awaitPlayback()
-	studio := s.open(studioURL, browser.Emulation{Width: 1100, Height: 760})
-	studio.awaitLevel()
-	studio.awaitPlayback()
-	studio.replaceAddresses()
-
-	encode := base64.StdEncoding.EncodeToString
-	page := fmt.Sprintf(sideBySide, encode(studio.Screenshot()), encode(phone.Screenshot()))
-	both := tab{s.browser.Open(t, browser.Emulation{Width: 1556, Height: 804}), s}
-	both.Do(fmt.Sprintf(`document.body.innerHTML = %q`, page))
-	both.Wait(timeout, `[...document.images].every(image => image.complete)`)
-	both.shoot("demo", "")
+	tour := s.open(start, browser.Emulation{Width: 1366, Height: 715})
+	tour.awaitPlayback()
+	// The bitrates settle once the pages have loaded.
+	tour.Wait(timeout, `document.querySelector('video').getVideoPlaybackQuality().totalVideoFrames > 250`)
+	tour.replaceAddresses()
+	tour.shoot("demo", "")
 }
 
-// startDemo runs the demo and returns its link to the studio.
+// startDemo runs the demo and returns its first link.
 func startDemo(t *testing.T, addr string) (link string) {
 	output, err := os.Create(filepath.Join(t.TempDir(), "output"))
 	if err != nil {
@@ -64,7 +56,7 @@ func startDemo(t *testing.T, addr string) (link string) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
-	pattern := regexp.MustCompile(`\S+/demo/studio#\S+`)
+	pattern := regexp.MustCompile(`\S+/demo/start#\S+`)
 	err = node.Await(ctx, "the demo prints its links", func() error {
 		text, _ := os.ReadFile(output.Name())
 		link = pattern.FindString(string(text))

@@ -1,7 +1,6 @@
 // The overview's list of what needs attention.
 import { call } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
-import { button } from "../buttons.ts";
 import { find, refill } from "../dom.ts";
 import { hush, say, span } from "../i18n.ts";
 import { problemItem, problemsUrl as url } from "./problem-item.ts";
@@ -31,8 +30,4 @@ function show({ problems, checking, email }: Problems): void {
 
 export async function refreshProblems(): Promise<void> {
   show(await call<Problems>("GET", url));
-}
-
-export function checkButton(): HTMLElement {
-  return button("overview.check", "", find("#verdict"), async () => show(await call<Problems>("POST", `${url}/check`)));
 }

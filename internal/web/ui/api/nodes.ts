@@ -19,6 +19,15 @@ export interface NodeLoad {
   viewers: number;
   owned: number;
   followed: number;
+  traffic?: NodeTraffic;
+}
+
+/** In bit/s. */
+export interface NodeTraffic {
+  ingest: number;
+  sent: number;
+  shared: number;
+  feeds: { from: string; bitRate: number }[];
 }
 
 export interface NodeState {

@@ -41,7 +41,6 @@ let node: NodeInfo | undefined;
 let lives: Live[] | undefined;
 let archive: List<Collection> = { total: 0, data: [] };
 let elsewhere: Video[] = [];
-let tour: Promise<void> | undefined;
 let looks = 0;
 let on = "";
 
@@ -84,8 +83,7 @@ function placeReplays(first: boolean): void {
 
 /** What this instance says of itself, where somebody has told it. */
 function showNode(): void {
-  const demo = node?.encoder && node;
-  if (demo) tour ??= import("../tour/tour.ts").then((m) => m.showTour(find("#tour"), demo, !!knownSession()));
+  find("#to-tour").hidden = !node?.encoder;
   if (node && ownHero) {
     // The node has written the name and the tagline into the page.
     if (node.avatar && !ownHero.querySelector(".face, .logo")) ownHero.prepend(face({ name: node.name, avatar: node.avatar }));

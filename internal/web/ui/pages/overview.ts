@@ -1,11 +1,14 @@
 // Admin > Overview: streams, viewers, nodes, storage and what needs attention.
-import { checkButton, refreshProblems } from "../admin/problems.ts";
+import { refreshProblems } from "../admin/problems.ts";
 import { path } from "../api/call.ts";
 import { getNodes, type NodeLive, type NodeState, type Nodes } from "../api/nodes.ts";
 import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { bytes, hush, number, percent, plural, say, t } from "../i18n.ts";
+import type { Kept } from "../keyed.ts";
 import { brief, getStatuses, type Statuses } from "../studio/brief.ts";
+import { SystemDrawing } from "../system/drawing.ts";
+import type { Server } from "../system/links.ts";
 import "../words/overview.ts";
 import { isAdmin, startMyPage, whileSeen } from "./common.ts";
 
@@ -16,19 +19,17 @@ interface Line {
   name: string;
   href: string;
   summary: string;
-  bad?: boolean;
-  /** Like bad, for a summary that is too long for a badge. */
-  failing?: boolean;
+  failing: boolean;
 }
 
 /** Fills a list. It reuses the links, so that they keep the focus. */
 function showLines(list: HTMLElement, lines: Line[]): void {
   while (list.children.length > lines.length) list.lastElementChild?.remove();
-  for (const [i, { name, href, summary, bad, failing }] of lines.entries()) {
+  for (const [i, { name, href, summary, failing }] of lines.entries()) {
     const item = list.children[i] ?? list.appendChild(el("li", {}, el("a", { dir: "auto" }), el("span")));
     Object.assign(find("a", item), { href, textContent: name });
     Object.assign(find("span", item), {
-      className: bad ? "badge bad" : failing ? "outcome bad" : "hint",
+      className: failing ? "outcome bad" : "hint",
       textContent: summary,
     });
   }
@@ -40,11 +41,23 @@ function streamLine({ uuid, name, viewers }: NodeLive, statuses: Statuses): Line
   return { name, href: path`/studio/${uuid}`, summary, failing: statuses[uuid]?.level === "error" };
 }
 
-function nodeLine({ id, name, alive, load }: NodeState): Line {
-  if (!alive) return { name, href: "/admin/nodes", summary: t("overview.offline"), bad: true };
+function describeLoad({ alive, load }: NodeState): string {
+  if (!alive) return t("overview.offline");
   const figures = load ? [t("overview.load", { percent: percent(100 * load.cpu) })] : [];
   if (load?.temperature) figures.push(`${number(load.temperature)} °C`);
-  return { name, href: path`/admin/board?node=${id}`, summary: figures.join(" · ") };
+  return figures.join(" · ");
+}
+
+function serverDetails(): Kept<NodeState> {
+  const link = el("a");
+  return {
+    node: el("div", {}, link),
+    update(server) {
+      link.href = server.alive ? path`/admin/board?node=${server.id}` : "/admin/nodes";
+      link.textContent = describeLoad(server);
+      link.setAttribute("aria-label", `${server.name}, ${link.textContent}`);
+    },
+  };
 }
 
 function show({ nodes, lives }: Nodes, statuses: Statuses): void {
@@ -65,7 +78,15 @@ function show({ nodes, lives }: Nodes, statuses: Statuses): void {
     find("#streams"),
     streams.map((s) => streamLine(s, statuses)),
   );
-  showLines(find("#nodes"), nodes.map(nodeLine));
+  const servers = nodes.map((node) => ({
+    ...node,
+    running: node.alive,
+    leader: node.leader && nodes.length > 1,
+    viewers: node.load?.viewers ?? 0,
+    traffic: node.load?.traffic,
+  }));
+  servers.sort((a, b) => a.name.localeCompare(b.name));
+  drawing.show(servers);
 }
 
 async function refresh(): Promise<void> {
@@ -78,5 +99,5 @@ async function refresh(): Promise<void> {
 }
 
 await startMyPage(isAdmin);
-find("#problem-actions").prepend(checkButton());
+const drawing = new SystemDrawing<Server & NodeState>(find("#system"), "overview.sources", serverDetails);
 whileSeen(refreshInterval, refresh);

@@ -1,15 +1,10 @@
 // The routes that only `shoal demo` serves. They are not in the OpenAPI document.
 import { remember, remembered } from "../i18n.ts";
+import type { Server } from "../system/links.ts";
 
 const secretKey = "shoal.demo";
 /** In ms. */
 const timeout = 15_000;
-
-export interface DemoNode {
-  port: number;
-  running: boolean;
-  leader: boolean;
-}
 
 export class Refusal extends Error {
   constructor(readonly status: number) {
@@ -17,24 +12,24 @@ export class Refusal extends Error {
   }
 }
 
-async function request(origin: string, path: string, init: RequestInit = {}): Promise<Response> {
-  const response = await fetch(`${origin}/demo/api/${path}`, { ...init, signal: AbortSignal.timeout(timeout) });
+async function request(path: string, init: RequestInit = {}): Promise<Response> {
+  const response = await fetch(`/demo/api/${path}`, { ...init, signal: AbortSignal.timeout(timeout) });
   if (!response.ok) throw new Refusal(response.status);
   return response;
 }
 
 /** Logs in with the secret of a printed link, and keeps it for switchNode. */
 export async function logIn(secret: string): Promise<void> {
-  await request("", "session", { method: "POST", body: secret });
+  await request("session", { method: "POST", body: secret });
   remember(secretKey, secret);
 }
 
-export async function getNodes(origin = ""): Promise<DemoNode[]> {
-  const response = await request(origin, "nodes");
+export async function getNodes(): Promise<Omit<Server, "name">[]> {
+  const response = await request("nodes");
   return response.json();
 }
 
-/** Asks the node at origin to stop or start a node. Nodes are numbered from 1. */
-export async function switchNode(origin: string, node: number, action: "stop" | "start"): Promise<void> {
-  await request(origin, `nodes/${node}/${action}`, { method: "POST", body: remembered(secretKey) });
+/** Stops or starts a node. Nodes are numbered from 1. */
+export async function switchNode(node: number, action: "stop" | "start"): Promise<void> {
+  await request(`nodes/${node}/${action}`, { method: "POST", body: remembered(secretKey) });
 }

@@ -1,16 +1,16 @@
-// The tour on the home page of `shoal demo`.
+// The demo's QR code, and the steps below its first screen.
 import { rtmpServer, watchUrl } from "../address.ts";
 import type { NodeInfo } from "../api/lives.ts";
+import { knownSession } from "../api/session.ts";
 import { copyField } from "../clipboard.ts";
-import { el } from "../dom.ts";
-import type { Key } from "../i18n.ts";
+import { el, find } from "../dom.ts";
+import { type Key, say } from "../i18n.ts";
 import { type IconName, icon } from "../icons.ts";
 import { qrCode } from "../qr.ts";
 import { text } from "../studio/text.ts";
 import "../words/tour.ts";
-import { getNodes } from "./api.ts";
 
-type StepName = "phone" | "webcam" | "studio" | "sharing" | "cluster";
+type StepName = "event" | "webcam" | "studio";
 
 function step(name: StepName, symbol: IconName, ...action: Node[]): HTMLElement {
   return el(
@@ -26,10 +26,15 @@ function link(name: Key, href: string): HTMLElement {
   return text("a", name, { class: "button", href });
 }
 
-function phoneCode(node: NodeInfo): Node[] {
+function showPhoneCode(node: NodeInfo): void {
   const url = watchUrl(new URL(location.href), "demo", node);
-  if (!url) return [text("p", "tour.phone.none", { class: "hint" })];
-  return [qrCode(url), el("code", {}, url)];
+  const hint = find("#tour-phone p");
+  if (!url) {
+    say(hint, "tour.phone.none");
+    return;
+  }
+  find("#tour-phone").prepend(qrCode(url));
+  hint.after(el("a", { href: url, target: "_blank" }, url.replace("http://", "")));
 }
 
 function encoderSettings({ encoder, rtmpPort }: NodeInfo): HTMLElement | undefined {
@@ -47,35 +52,15 @@ function encoderSettings({ encoder, rtmpPort }: NodeInfo): HTMLElement | undefin
   );
 }
 
-function loadStylesheet(href: string): Promise<unknown> {
-  const sheet = el("link", { rel: "stylesheet", href });
-  document.head.append(sheet);
-  return new Promise((resolve) => {
-    sheet.onload = resolve;
-    sheet.onerror = resolve;
-  });
-}
-
-/** Shows the tour in root, whose data-style attribute is the URL of the tour's stylesheet. */
-export async function showTour(root: HTMLElement, node: NodeInfo, loggedIn: boolean): Promise<void> {
-  const organizerLink = loggedIn ? link : () => text("p", "tour.locked", { class: "hint" });
-  const [nodes] = await Promise.all([getNodes(), loadStylesheet(root.getAttribute("data-style") ?? "")]);
-  const clusterAction =
-    nodes.length > 1
-      ? [organizerLink("tour.cluster.action", "/demo/cluster")]
-      : [text("p", "tour.cluster.single", { class: "hint" }), el("code", {}, 'make run ARGS="--nodes 3"')];
+export function showTour(node: NodeInfo): void {
+  showPhoneCode(node);
+  const organizerLink = knownSession() ? link : () => text("p", "tour.locked", { class: "hint" });
   const steps = el(
     "ul",
     { class: "tour-steps" },
-    step("phone", "qr", ...phoneCode(node)),
-    step("webcam", "camera", organizerLink("tour.webcam.action", "/studio/yours?source=browser")),
+    step("event", "calendar", link("tour.event.action", "/")),
     step("studio", "sliders", organizerLink("tour.studio.action", "/studio/demo")),
-    step("sharing", "send", link("tour.sharing.action", "/demo/sharing")),
-    step("cluster", "pause", ...clusterAction),
+    step("webcam", "camera", organizerLink("tour.webcam.action", "/studio/yours?source=browser")),
   );
-  const heading = text("h2", "tour.heading", { id: "tour-heading" });
-  root.replaceChildren(el("section", { "aria-labelledby": heading.id }, heading, steps, encoderSettings(node)));
-  root.hidden = false;
-  // On a laptop, the tour begins below the first screen.
-  document.querySelector(".hero")?.append(text("a", "tour.heading", { id: "to-tour", class: "button", href: "#tour" }));
+  find("#tour").append(steps, encoderSettings(node) ?? "");
 }
