@@ -113,7 +113,7 @@ export class SystemDrawing<S extends Server> {
 
     // The usual lanes are reserved, so that a server's button does not move under the pointer.
     const feeds = linksOf(servers).filter(({ kind }) => kind === "feed");
-    const lanes = Math.max(feeds.length, Math.min(servers.length - 1, 4));
+    const lanes = Math.max(feeds.length, Math.min(servers.length - 1, 2));
     this.serverList.style.marginBlock = `${bendHeight + Math.max(8, lanes * laneHeight)}px ${bendHeight + 8}px`;
     this.drawLinks();
   }
