@@ -46,6 +46,8 @@ type Capacity struct {
 	// Sent counts the bytes sent by outputs that bypass package httpd. That package has its own
 	// counter.
 	Sent *atomic.Int64
+	// OnSent, if set, is told which viewer those bytes went to. It must not block.
+	OnSent func(to netip.Addr, bytes int64)
 	// ReserveCPU admits a session that uses a CPU-intensive transport. The caller must call the
 	// returned function when the session ends. The argument is true if the client can fall back to
 	// a cheaper transport.
@@ -96,6 +98,14 @@ func (c Capacity) AdmitCPUIntensive(r Request) (release func(), ok bool) {
 func (c Capacity) CountSent(n int) {
 	if c.Sent != nil {
 		c.Sent.Add(int64(n))
+	}
+}
+
+// CountSentTo is like CountSent, for media that goes to a viewer.
+func (c Capacity) CountSentTo(viewer netip.Addr, n int) {
+	c.CountSent(n)
+	if c.OnSent != nil {
+		c.OnSent(viewer, int64(n))
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -19,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/ingest/normalize"
 	benchviewer "shoal/internal/simulate/viewer"
 	"shoal/internal/sys/proc"
 	"shoal/internal/testkit/browser/paint"
@@ -54,9 +54,9 @@ type homeAudience struct {
 
 // audienceMember is a viewer who has arrived.
 type audienceMember struct {
-	host         *testnet.Host
-	isBrowser    bool
-	awaitPlaying func()
+	host      *testnet.Host
+	isBrowser bool
+	hasPlayed func() bool
 	// leave stops the viewer, and returns what it saw until the end.
 	leave func(end time.Time) experience
 }
@@ -97,6 +97,7 @@ func TestHomeLineAudience(t *testing.T) {
 
 func openHomeAudience(t *testing.T) *homeAudience {
 	a := &homeAudience{homeLine: newHomeLine(t, usualLifetime), roots: x509.NewCertPool()}
+	a.source.track = normalize.VideoTrack
 	a.roots.AddCert(a.outside.Issuer)
 	a.startUPnP("enable_natpmp=yes")
 	a.startBoard()
@@ -162,20 +163,12 @@ func (a *homeAudience) run(size audienceSize, stream string, start func()) {
 			arrived++
 			replaced++
 		}
-		sampler := proc.Start(os.Getpid())
-		copies := float64(a.lineRate(arrivalInterval)) / float64(oneCopy)
-		var status struct{ Line json.RawMessage }
-		fatalIf(a.T, a.root.Call(waitContext(a.T), http.MethodGet, "/api/v1/shoal/capacity", nil, &status))
-		usage := sampler.Stop()
-		a.Logf("%d viewers: %.1f copies, %s, %.1f busy cores; the board reports %s",
-			len(a.present), copies, a.counts.take(), usage.Cores()+usage.OtherCPU, status.Line)
+		a.logLine(oneCopy)
 	}
+	a.awaitAudience(oneCopy)
 	a.Logf("at the end, the line carries %.1f copies", float64(a.lineRate(churnInterval))/float64(oneCopy))
-	for _, m := range a.present {
-		m.awaitPlaying()
-	}
 	for _, b := range browsers {
-		if a.isStation {
+		if a.isStation && b.hasPlayed() {
 			b.expectPresenter()
 		}
 	}
@@ -185,6 +178,37 @@ func (a *homeAudience) run(size audienceSize, stream string, start func()) {
 		a.results = append(a.results, m.leave(end))
 	}
 	a.report()
+}
+
+// logLine describes the next arrivalInterval.
+func (a *homeAudience) logLine(oneCopy int64) {
+	sampler := proc.Start(os.Getpid())
+	copies := float64(a.lineRate(arrivalInterval)) / float64(oneCopy)
+	var status struct{ Line json.RawMessage }
+	fatalIf(a.T, a.root.Call(waitContext(a.T), http.MethodGet, "/api/v1/shoal/capacity", nil, &status))
+	usage := sampler.Stop()
+	a.Logf("%d viewers: %.1f copies, %s, %.1f busy cores; the board reports %s",
+		len(a.present), copies, a.counts.take(), usage.Cores()+usage.OtherCPU, status.Line)
+}
+
+// awaitAudience waits until everyone has played, or nobody has started for a while. The report names
+// the viewers who are left.
+func (a *homeAudience) awaitAudience(oneCopy int64) {
+	waiting := slices.Clone(a.present)
+	for startedAt := time.Now(); time.Since(startedAt) < waitTimeout; a.logLine(oneCopy) {
+		before := len(waiting)
+		// A browser does not answer while it waits for its page, so it is asked last.
+		onlyBrowsers := !slices.ContainsFunc(waiting, func(m *audienceMember) bool { return !m.isBrowser })
+		waiting = slices.DeleteFunc(waiting, func(m *audienceMember) bool {
+			return m.isBrowser == onlyBrowsers && m.hasPlayed()
+		})
+		if len(waiting) == 0 {
+			return
+		}
+		if len(waiting) < before {
+			startedAt = time.Now()
+		}
+	}
 }
 
 func canUpload(number int) bool { return number%2 == 0 }
@@ -217,20 +241,13 @@ func (a *homeAudience) lineRate(period time.Duration) int64 {
 
 func (a *homeAudience) startGoViewer(host *testnet.Host, upload bool) *audienceMember {
 	v := &goViewer{homeAudience: a, host: host, upload: upload}
+	v.track = a.source.track
 	arrived, files := time.Now(), a.firstBrowser.loadedFiles()
 	ctx, cancel := context.WithCancel(a.Context())
 	var running sync.WaitGroup
 	a.Cleanup(running.Wait)
 	running.Go(func() { v.watch(ctx, files) })
-	awaitPlaying := func() {
-		a.eventually(host.Name+" plays", func() error {
-			if !v.isPlaying.Load() {
-				return errors.New("it is waiting")
-			}
-			return nil
-		})
-	}
-	return &audienceMember{host: host, awaitPlaying: awaitPlaying, leave: func(end time.Time) experience {
+	return &audienceMember{host: host, hasPlayed: v.isPlaying.Load, leave: func(end time.Time) experience {
 		cancel()
 		running.Wait()
 		a.source.mu.Lock()
@@ -242,11 +259,17 @@ func (a *homeAudience) startGoViewer(host *testnet.Host, upload bool) *audienceM
 }
 
 // removeOne makes a random Go viewer leave, either by closing its connections or by losing its line. Viewers
-// who have only just arrived stay.
+// who have only just arrived stay, and so do those who still wait, whose departure would disturb nobody.
 func (a *homeAudience) removeOne(random *rand.Rand, losesLine bool) {
 	i := random.IntN(len(a.present) * 2 / 3)
 	for a.present[i].isBrowser {
 		i++
+	}
+	if !a.present[i].hasPlayed() {
+		playing := slices.IndexFunc(a.present, func(m *audienceMember) bool { return !m.isBrowser && m.hasPlayed() })
+		if playing >= 0 {
+			i = playing
+		}
 	}
 	m := a.present[i]
 	a.present = slices.Delete(a.present, i, i+1)
@@ -262,7 +285,7 @@ func (a *homeAudience) report() {
 	var waits, delays []time.Duration
 	var worst float64
 	for _, e := range a.results {
-		if e.watched == 0 {
+		if len(e.delays) == 0 {
 			a.Errorf("%s never played", e.name)
 			continue
 		}

@@ -50,7 +50,7 @@ func (a *homeAudience) newBrowserViewer(host *testnet.Host, upload bool) *browse
 func (b *browserViewer) arrive() *audienceMember {
 	arrived := time.Now()
 	b.Do(fmt.Sprintf(`void setTimeout(() => location.assign(%q))`, homePublicOrigin+"/w/"+b.stream))
-	return &audienceMember{host: b.host, isBrowser: true, awaitPlaying: b.awaitPlaying, leave: func(end time.Time) experience {
+	return &audienceMember{host: b.host, isBrowser: true, hasPlayed: b.hasPlayed, leave: func(end time.Time) experience {
 		read := b.readVideo
 		if b.isStation {
 			read = b.readAudio
@@ -64,6 +64,10 @@ func (b *browserViewer) arrive() *audienceMember {
 
 func (b *browserViewer) awaitPlaying() {
 	b.Wait(restartPatience, `document.querySelector(".player[data-phase=playing] video")?.played.length > 0`)
+}
+
+func (b *browserViewer) hasPlayed() bool {
+	return browser.Eval[bool](b.Page, `document.querySelector("video")?.played.length > 0`)
 }
 
 // loadedFiles returns the paths of the page and of the scripts, styles and images that it has loaded.
@@ -101,5 +105,5 @@ func (p adminTab) openLine() {
 	p.enter("#dns-name", dnshost.Domain)
 	p.enter("#dns-token", dnshost.Token+"\r")
 	p.enter("#open-password", node.RootPassword+"\r")
-	p.awaitText("[data-use=watching]", "Reached from the Internet")
+	p.awaitText("#proof-state", "Certificate valid")
 }

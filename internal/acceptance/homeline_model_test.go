@@ -16,6 +16,8 @@ type chunkTime uint64
 
 // arrivalLog records when a viewer first received each chunk. It is safe for concurrent use.
 type arrivalLog struct {
+	track uint32 // the ID of the first track
+
 	mu    sync.Mutex
 	order []chunkTime
 	at    map[chunkTime]time.Time
@@ -40,7 +42,7 @@ func (l *arrivalLog) record(data []byte) (first chunkTime) {
 			return first
 		}
 		_, tfdt, _ := bytes.Cut(rest[:min(len(rest), chunkHeaderSize)], []byte("tfdt\x01\x00\x00\x00"))
-		if len(tfdt) < 8 || binary.BigEndian.Uint32(rest[4:]) != 1 {
+		if len(tfdt) < 8 || binary.BigEndian.Uint32(rest[4:]) != l.track {
 			continue
 		}
 		chunk := chunkTime(binary.BigEndian.Uint64(tfdt))

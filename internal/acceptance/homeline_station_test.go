@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/ingest/normalize"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )
@@ -29,6 +30,7 @@ func TestHomeLineStation(t *testing.T) {
 	}
 	a := openHomeAudience(t)
 	a.isStation, a.pushHoldBack, a.meshHoldBack = true, 600*time.Millisecond, 2625*time.Millisecond
+	a.source.track = normalize.AudioTrack
 	admin := logInAsRoot(t, a.board)
 	station := a.startStation()
 	var bea struct{ Password string }

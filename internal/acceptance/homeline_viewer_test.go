@@ -47,7 +47,7 @@ type viewerStatus struct {
 
 // watch downloads the page's files, and plays the stream until ctx ends.
 func (v *goViewer) watch(ctx context.Context, files []string) {
-	v.http = &http.Client{Transport: &http.Transport{DialTLSContext: v.dialer("h2"), ForceAttemptHTTP2: true, DisableCompression: true}, Timeout: waitTimeout}
+	v.http = &http.Client{Transport: &http.Transport{DialTLSContext: v.dialer("h2"), ForceAttemptHTTP2: true, DisableCompression: true}, Timeout: responseTimeout}
 	defer v.http.CloseIdleConnections()
 	for _, path := range files {
 		v.get(ctx, path, io.Discard)
@@ -208,6 +208,8 @@ func (h *countingHost) setSlots(slots int) {
 }
 
 const (
+	// responseTimeout is about how long a browser waits for a page.
+	responseTimeout = 5 * time.Minute
 	// meshBufferTime is how long the page collects parts from a keyframe before it plays.
 	meshBufferTime = 2 * time.Second
 	// prefillTimeout is the longest that it stays on push meanwhile.

@@ -201,6 +201,19 @@ func TestInterpretationPages(t *testing.T) {
 		clickShown(guest.Page, "#channels [value=fr]")
 		awaitTone(guest.Page, true)
 	}
+
+	// A full server still admits a listener who comes from the interpreter's page.
+	h.mustCall(http.MethodPut, "/api/v1/shoal/settings/uplink", map[string]any{"bitRate": 100_000}, nil)
+	h.waitFor("the server is full", func() bool {
+		var status struct{ Full bool }
+		h.mustCall(http.MethodGet, "/api/v1/shoal/capacity", nil, &status)
+		return status.Full
+	})
+	guest.Goto(browser.Eval[string](second.Page, `document.querySelector("#floor").href`))
+	clickShown(guest.Page, "#channels [value=fr]")
+	awaitTone(guest.Page, true)
+	guest.Wait(waitTimeout, `document.querySelector("audio").src.includes("resume=1")`)
+
 	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
 	awaitVisibleText(second.Page, "#problem", "no longer valid")
 	awaitVisibleText(guest.Page, "#status", "has ended")

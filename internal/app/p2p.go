@@ -28,7 +28,7 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 	scopes := map[catalog.Sharing]mesh.Scope{catalog.SharingLocal: mesh.SameNetwork, catalog.SharingOn: mesh.Everybody, sharing.Auto: mesh.Asked}
 	server := mesh.New(mesh.Options{
 		Source: &n.source, Scope: func() mesh.Scope { return scopes[n.sharingSetting()] }, Busy: n.statusBoard.Overloaded,
-		STUN: n.webrtc.STUNURI, SpareRate: n.capacity.SpareLine, IsListed: n.line.isListed,
+		STUN: n.webrtc.STUNURI, SpareRate: n.capacity.SpareLine, OnShortage: n.capacity.YieldLine, IsListed: n.line.isListed,
 		PartHoldBack: n.cfg.HLS.PartHoldBack, Metrics: n.metrics,
 	})
 	n.mux.Handle(mesh.Pattern, n.line.guard(server))

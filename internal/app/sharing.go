@@ -17,6 +17,7 @@ import (
 	"shoal/internal/network/linemeter"
 	"shoal/relay"
 	"shoal/relay/mesh"
+	"shoal/relay/vod"
 	"shoal/tracker/socket"
 )
 
@@ -42,12 +43,21 @@ func (n *streams) newLinePolicy() *linePolicy {
 	p.meter = linemeter.New(func(client netip.Addr) (outside, known bool) {
 		return n.internet.IsOutsideAddr(client), n.internet.IsOpen()
 	})
-	n.http.plain.Observe(p.meter.Watch)
+	n.http.plain.Observe(p.watch)
 	if n.http.secure != nil {
-		n.http.secure.Observe(p.meter.Watch)
+		n.http.secure.Observe(p.watch)
 	}
 	n.serve(untilCanceled("line meter", p.meter.Run))
 	return p
+}
+
+// watch measures a connection, unless it is a proxy's, whose viewers count under their own addresses.
+func (p *linePolicy) watch(c *net.TCPConn) {
+	peer := c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()
+	isProxy := slices.ContainsFunc(p.cfg.Listen.TrustedProxies, func(proxy netip.Prefix) bool { return proxy.Contains(peer) })
+	if !isProxy {
+		p.meter.Watch(c)
+	}
 }
 
 // sample implements capacity.Options.Line.
@@ -66,11 +76,19 @@ func (p *linePolicy) isAutomatic() bool { return p.sharingSetting() == sharing.A
 // pace makes a handler's responses to outside clients yield to the viewers on the line.
 func (p *linePolicy) pace(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if p.meter.IsOutside(api.RemoteAddr(r)) {
-			w = p.capacity.PaceOnLine(r.Context(), w)
+		if from := api.RemoteAddr(r); p.meter.IsOutside(from) {
+			w = p.capacity.PaceOnLine(r.Context(), w, from)
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// paceDownload implements vod.DownloadPacer.
+func (p *linePolicy) paceDownload(ctx context.Context, w http.ResponseWriter, bitRate int64) (http.ResponseWriter, func()) {
+	if p.capacity.Status().UplinkBudget == 0 && p.meter.IsOutside(vod.Downloader(ctx)) {
+		return p.capacity.PaceOnLine(ctx, w, netip.Addr{}), func() {}
+	}
+	return p.capacity.PaceDownload(ctx, w, bitRate)
 }
 
 // stunReachable reports whether outside viewers can learn their public addresses from this node.

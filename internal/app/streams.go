@@ -114,7 +114,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	n.talkStarter = talks.NewStarter(talks.StarterOptions{Store: n.register.Talks, Lives: n.lives, Holds: n.talkHolds})
 	n.source = relay.Source{
 		Lives: n.hub, Gate: lookup.Gate{Library: n.library},
-		Capacity: relay.Capacity{ReserveFor: n.line.admit, Sent: &n.capacity.Sent, ReserveCPU: n.capacity.ReserveCPU},
+		Capacity: relay.Capacity{ReserveFor: n.line.admit, Sent: &n.capacity.Sent, OnSent: n.line.meter.Count, ReserveCPU: n.capacity.ReserveCPU},
 		OnViewer: func(r relay.Request) (release func()) {
 			return n.audience.Join(string(n.languages.Store.Parent(r.Stream)), audience.ParseTransport(r.Transport), r.From)
 		},

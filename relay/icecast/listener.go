@@ -179,7 +179,7 @@ func (l *listener) serveConn(conn net.Conn, head []byte) {
 			_ = conn.SetWriteDeadline(now.Add(maxLag))
 		}
 		n, err := bufs.WriteTo(conn)
-		l.server.opts.Source.Capacity.CountSent(int(n))
+		l.server.opts.Source.Capacity.CountSentTo(l.request.From, int(n))
 		return n, err
 	}
 	if _, err := write(&net.Buffers{head}); err != nil {

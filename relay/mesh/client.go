@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -27,6 +28,7 @@ type client struct {
 	location
 	swarm   *swarm
 	conn    socket
+	addr    netip.Addr // of a viewer
 	stunURI string
 	queue   chan []byte
 	ctx     context.Context
@@ -35,6 +37,7 @@ type client struct {
 	// The remaining fields are owned by the swarm's goroutine.
 	push      wire.Push // the parts that the peer wants over its socket
 	id        wire.PeerID
+	route     wire.Route
 	maySignal map[wire.PeerID]bool // per neighbor; false once an SDP has been relayed to it
 	// creditedBytes stops a peer from overstating how much it received from other peers. It counts
 	// the bytes announced before the peer joined, plus the bytes accepted from its reports so far.
@@ -124,7 +127,7 @@ func (c *client) writeLoop() {
 				c.conn.close(nil)
 				return
 			}
-			c.swarm.server.countSent(message)
+			c.swarm.server.countSent(c.addr, message)
 		case <-c.ctx.Done():
 		}
 	}

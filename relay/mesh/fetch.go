@@ -83,6 +83,9 @@ func (sw *swarm) serveFetches() {
 	if f.queue.Len() > wire.Trees {
 		f.shortAt = time.Now()
 	}
+	if onShortage := sw.server.opts.OnShortage; onShortage != nil && f.queue.Len() > 1 {
+		onShortage()
+	}
 	f.due = nil
 	if next > 0 {
 		f.due = time.After(next - now)

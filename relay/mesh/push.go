@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"encoding/binary"
+	"net/netip"
 
 	"shoal/internal/media"
 	"shoal/relay/mesh/wire"
@@ -38,9 +39,9 @@ func encodePart(seq uint32, p *media.Part) []byte {
 func isPart(message []byte) bool { return message[0] == 0 }
 
 // countSent adds the size of a sent message to the node's media traffic or to the signaling metric.
-func (s *Server) countSent(message []byte) {
+func (s *Server) countSent(to netip.Addr, message []byte) {
 	if isPart(message) {
-		s.opts.Source.Capacity.CountSent(len(message))
+		s.opts.Source.Capacity.CountSentTo(to, len(message))
 	} else {
 		s.metrics.sent.Add(float64(len(message)))
 	}

@@ -11,6 +11,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"sync"
 
@@ -47,6 +48,8 @@ type Options struct {
 	// SpareRate, if set, returns the unused part of the node's line in bit/s, and false if the
 	// line's speed is unknown. It limits the parts that peers fetch over their sockets.
 	SpareRate func() (int64, bool)
+	// OnShortage, if set, is called when parts have to wait for the line. It must not block.
+	OnShortage func()
 	// PartHoldBack is the PART-HOLD-BACK value of the HLS playlists, in part targets.
 	PartHoldBack float64
 	// MaxPeers limits connections. The default is 5,000.
@@ -109,6 +112,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c := newClient(swarm, newWebSocket(conn), loc, s.opts.STUN(r))
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	c.addr = from.Addr()
 	go func() {
 		defer s.release(swarm)
 		c.run()

@@ -35,6 +35,7 @@ type swarm struct {
 	started    time.Time
 	feed       feed
 	fetcher    fetcher
+	deferred   deferredUpdate
 	lastID     wire.PeerID
 	clients    map[wire.PeerID]*client
 	planners   map[string]*tree.Planner // by network
@@ -71,6 +72,8 @@ func (sw *swarm) run() {
 			sw.refresh()
 		case <-sw.fetcher.due:
 			sw.serveFetches()
+		case <-sw.deferred.due:
+			sw.announceToLeaves()
 		case <-planTick:
 			sw.refresh()
 			sw.expireSlots()
@@ -96,13 +99,11 @@ func (sw *swarm) refresh() {
 	case current != sw.stream || window == nil || window.Ended || window.Dropped:
 		sw.stop(closeError(websocket.CloseNormalClosure, "stream has ended"))
 	case sw.feed.window == nil || window.Version != sw.feed.window.Version || window.First() != sw.feed.window.First():
+		sw.announceToLeaves()
 		update := sw.feed.advance(window)
 		sw.push(update.Parts)
 		sw.remember(update.Parts)
-		message := encode(update)
-		for _, c := range sw.clients {
-			c.send(message)
-		}
+		sw.announce(encode(update))
 	}
 }
 
@@ -127,6 +128,7 @@ func (sw *swarm) sendRoutes() {
 				maySignal[id] = allowed || !known
 			}
 			c.maySignal = maySignal
+			c.route = change.Route
 			c.send(encode(wire.Update{Route: &change.Route}))
 		}
 	}

@@ -220,7 +220,7 @@ func (s *session) sendBatch() (took time.Duration) {
 	}
 	s.maxVideoBytes = min(s.maxVideoBytes, maxBatchBytes)
 	s.metrics.sentBytes.Add(float64(w.sentBytes))
-	s.server.opts.Source.Capacity.CountSent(w.sentBytes)
+	s.server.opts.Source.Capacity.CountSentTo(s.viewer.From, w.sentBytes)
 	return took
 }
 

@@ -218,7 +218,7 @@ func (p *Playback) send(ctx context.Context, s *gortsplib.ServerSession, t *trac
 			if err := write(ctx, s, t.media, packet); err != nil {
 				return err
 			}
-			p.output.source.Capacity.CountSent(len(packet.Payload))
+			p.output.source.Capacity.CountSentTo(p.viewer.From, len(packet.Payload))
 			t.sequence, t.packets, t.octets = t.sequence+1, t.packets+1, t.octets+uint32(len(packet.Payload))
 		}
 	}

@@ -57,6 +57,19 @@ func (s *Server) admitNewViewer(r *http.Request, res *resource) error {
 // or 0 if it is unknown. The server calls done at the end of the response.
 type DownloadPacer func(ctx context.Context, w http.ResponseWriter, bitRate int64) (paced http.ResponseWriter, done func())
 
+type downloaderKey struct{}
+
+// Downloader returns the client's address, given the context that a DownloadPacer receives.
+func Downloader(ctx context.Context) netip.Addr {
+	addr, _ := ctx.Value(downloaderKey{}).(netip.Addr)
+	return addr
+}
+
+func downloadContext(r *http.Request) context.Context {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	return context.WithValue(r.Context(), downloaderKey{}, from.Addr())
+}
+
 // PaceDownloads sets the pacer of downloads. It must be called before the server is used.
 func (s *Server) PaceDownloads(p DownloadPacer) { s.pacer = p }
 

@@ -22,7 +22,10 @@ func TestOnlyDownloadsArePaced(t *testing.T) {
 		{base + MasterFile(liveID), "", false},
 	} {
 		pacedBytes := 0
-		s.PaceDownloads(func(context.Context, http.ResponseWriter, int64) (http.ResponseWriter, func()) {
+		s.PaceDownloads(func(ctx context.Context, _ http.ResponseWriter, _ int64) (http.ResponseWriter, func()) {
+			if !Downloader(ctx).IsValid() {
+				t.Error("the pacer cannot tell where the download goes")
+			}
 			paced := httptest.NewRecorder()
 			return paced, func() { pacedBytes = paced.Body.Len() }
 		})

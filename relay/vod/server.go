@@ -150,7 +150,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, res *resource) er
 // respond answers a request that has been admitted.
 func (s *Server) respond(ex *exchange, res *resource) error {
 	if s.isPaced(ex.r, res) {
-		paced, done := s.pacer(ex.r.Context(), ex.w, s.BitRate(res.uuid))
+		paced, done := s.pacer(downloadContext(ex.r), ex.w, s.BitRate(res.uuid))
 		defer done()
 		ex.w = paced
 	}

@@ -95,7 +95,7 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		opts: o, api: o.Endpoint.API(codecs), metrics: newMetrics(o.Metrics, func(n int) { o.Source.Capacity.CountSent(n) }),
+		opts: o, api: o.Endpoint.API(codecs), metrics: newMetrics(o.Metrics),
 		sessions: map[string]*session{}, feeds: map[*live.Stream]*feed{},
 	}
 	// NewLRU cannot fail, because the size is valid.

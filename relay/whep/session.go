@@ -70,12 +70,12 @@ func (sess *session) negotiate(r *http.Request, offer *sdp.SessionDescription) (
 	})
 	if sess.kinds.video {
 		sess.frames = make(chan *frame, queueFrames)
-		if sess.video, err = newTrack(sess.pc, media.Video, &sess.server.metrics); err != nil {
+		if sess.video, err = newTrack(sess.pc, media.Video, &sess.server.metrics, sess.countSent); err != nil {
 			return nil, err
 		}
 	}
 	if sess.kinds.audio {
-		if sess.audio, err = newTrack(sess.pc, media.Audio, &sess.server.metrics); err != nil {
+		if sess.audio, err = newTrack(sess.pc, media.Audio, &sess.server.metrics, sess.countSent); err != nil {
 			return nil, err
 		}
 	}
@@ -189,4 +189,8 @@ func (sess *session) close() {
 	sess.readers.Wait()
 	sess.server.release(sess)
 	close(sess.closed)
+}
+
+func (sess *session) countSent(bytes int) {
+	sess.server.opts.Source.Capacity.CountSentTo(sess.request.From, bytes)
 }

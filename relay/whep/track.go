@@ -35,6 +35,7 @@ type track struct {
 	local         *pion.TrackLocalStaticRTP
 	sender        *pion.RTPSender
 	metrics       *metrics
+	countSent     func(bytes int)
 	ssrc          uint32
 	clockRate     int64
 	baseTimestamp uint32 // RTP timestamp at the start of the feed's timeline
@@ -49,7 +50,7 @@ type track struct {
 	credit  int // earned by new packets, and spent on retransmissions
 }
 
-func newTrack(pc *pion.PeerConnection, kind media.Kind, m *metrics) (*track, error) {
+func newTrack(pc *pion.PeerConnection, kind media.Kind, m *metrics, countSent func(int)) (*track, error) {
 	capability, historySize := opusCapability, audioHistory
 	if kind == media.Video {
 		capability, historySize = h264Capability(h264Profiles[0]), videoHistory
@@ -63,7 +64,7 @@ func newTrack(pc *pion.PeerConnection, kind media.Kind, m *metrics) (*track, err
 		return nil, err
 	}
 	return &track{
-		local: local, sender: sender, metrics: m, ssrc: uint32(sender.GetParameters().Encodings[0].SSRC),
+		local: local, sender: sender, metrics: m, countSent: countSent, ssrc: uint32(sender.GetParameters().Encodings[0].SSRC),
 		clockRate: int64(capability.ClockRate), baseTimestamp: rand.Uint32(), history: make([]packet, historySize), credit: historySize,
 		// Start in the lower half: SRTP fails if the numbers wrap before a packet has arrived.
 		sequence: rand.N[uint16](1 << 15),
@@ -100,7 +101,7 @@ func (t *track) send(p packet) {
 	header := rtp.Header{Version: 2, Marker: p.marker, SequenceNumber: p.sequence, Timestamp: p.timestamp}
 	if t.local.WriteRTP(&rtp.Packet{Header: header, Payload: p.payload}) == nil {
 		t.metrics.sentBytes.Add(float64(len(p.payload)))
-		t.metrics.countSent(len(p.payload))
+		t.countSent(len(p.payload))
 	}
 }
 

@@ -94,7 +94,7 @@ func New(o Options) *Limiter {
 		uplink: rateMeter{span: meterSamples}, line: newLine(),
 	}
 	l.downloads.meter.span = meterSamples
-	l.downloads.pacer = rate.NewLimiter(rate.Inf, downloadBurstBytes)
+	l.downloads.pacer = newPacer()
 	l.registerMetrics()
 	return l
 }

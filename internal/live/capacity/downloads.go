@@ -4,28 +4,20 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"slices"
 	"sync/atomic"
-
-	"golang.org/x/time/rate"
 
 	"shoal/internal/live"
 )
 
-const (
-	downloadChunkBytes = 16 << 10
-	// downloadBurstBytes makes up for timers that fire late.
-	downloadBurstBytes = 8 * downloadChunkBytes
-	// minViewerBitRate is the traffic below which nobody is taken to be watching or listening.
-	minViewerBitRate = 32_000
-)
+// minViewerBitRate is the traffic below which nobody is taken to be watching or listening.
+const minViewerBitRate = 32_000
 
 // downloads tracks the responses that take whatever bandwidth there is. Each counts as one viewer
 // of its video, because it may be played as it arrives. Beyond that, they get what viewers leave.
 type downloads struct {
 	sent     atomic.Int64 // the part of Limiter.Sent that went to downloads
 	bitRates atomic.Int64 // the sum over the running downloads' videos
-	pacer    *rate.Limiter
+	pacer    *pacer
 	meter    rateMeter // guarded by Limiter.mu
 }
 
@@ -43,11 +35,11 @@ func (l *Limiter) committedRate() int64 {
 // because they may be on the local network. The caller holds mu.
 func (l *Limiter) updateDownloadRate() {
 	budget, viewers := l.status.UplinkBudget, l.viewerRate()
-	limit := rate.Inf
+	var limit int64
 	if budget > 0 && viewers >= minViewerBitRate {
-		limit = rate.Limit(max(budget-viewers, l.downloads.bitRates.Load(), minViewerBitRate) / 8)
+		limit = max(budget-viewers, l.downloads.bitRates.Load(), minViewerBitRate)
 	}
-	l.downloads.pacer.SetLimit(limit)
+	l.downloads.pacer.setBitRate(limit)
 }
 
 // PaceDownload returns a writer that yields to viewers, for the download of a video with the given
@@ -64,27 +56,3 @@ func (l *Limiter) PaceDownload(ctx context.Context, w http.ResponseWriter, bitRa
 	done = func() { l.downloads.bitRates.Add(-bitRate) }
 	return &pacedWriter{ResponseWriter: w, ctx: ctx, downloads: &l.downloads}, done
 }
-
-type pacedWriter struct {
-	http.ResponseWriter
-	ctx       context.Context
-	downloads *downloads
-}
-
-func (w *pacedWriter) Write(p []byte) (written int, err error) {
-	for chunk := range slices.Chunk(p, downloadChunkBytes) {
-		if err := w.downloads.pacer.WaitN(w.ctx, len(chunk)); err != nil {
-			return written, err
-		}
-		n, err := w.ResponseWriter.Write(chunk)
-		written += n
-		w.downloads.sent.Add(int64(n))
-		if err != nil {
-			return written, err
-		}
-	}
-	return written, nil
-}
-
-// Unwrap is for http.ResponseController.
-func (w *pacedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

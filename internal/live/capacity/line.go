@@ -3,8 +3,6 @@ package capacity
 import (
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"shoal/internal/network/linemeter"
 )
 
@@ -77,15 +75,16 @@ type line struct {
 	downloads *downloads // see PaceOnLine
 	bitRate   int64      // of the latest outside newcomer's video
 
-	filling  bool
-	roomAt   time.Time // when the line last had room
-	neededAt time.Time // when sharing was last needed
+	filling   bool
+	yieldedAt time.Time // see YieldLine
+	roomAt    time.Time // when the line last had room
+	neededAt  time.Time // when sharing was last needed
 }
 
 func newLine() line {
 	return line{
 		all:       rateMeter{span: lineSamples},
-		downloads: &downloads{meter: rateMeter{span: lineSamples}, pacer: rate.NewLimiter(rate.Inf, downloadBurstBytes)},
+		downloads: &downloads{meter: rateMeter{span: lineSamples}, pacer: newPacer()},
 		sustained: rateMeter{span: lineSamples, lag: int(linemeter.Warmup / sampleInterval)},
 	}
 }

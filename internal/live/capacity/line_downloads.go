@@ -3,8 +3,8 @@ package capacity
 import (
 	"context"
 	"net/http"
-
-	"golang.org/x/time/rate"
+	"net/netip"
+	"time"
 )
 
 const (
@@ -12,6 +12,8 @@ const (
 	usablePercent = 90
 	// Downloads get at least 1/minDownloadDivisor of the line, so that a newcomer's page can load.
 	minDownloadDivisor = 10
+	// yieldPeriod is long enough for repairs to show in the meters.
+	yieldPeriod = 2 * time.Second
 )
 
 // SpareLine returns the part of the Internet line that viewers leave unused, in bit/s. It can be
@@ -31,18 +33,28 @@ func (l *Limiter) spareLine(status LineStatus) int64 {
 func (l *Limiter) updateLineDownloadRate() {
 	status, pacer := l.lineStatus(), l.line.downloads.pacer
 	isWatched := status.Used-l.line.downloads.meter.rate >= minViewerBitRate
-	if !l.line.Automatic || status.Speed == 0 || !isWatched {
-		pacer.SetLimit(rate.Inf)
+	if !l.isLimitedByLine(Viewer{Outside: true}) || status.Speed == 0 || !isWatched {
+		pacer.setBitRate(0)
 		return
 	}
-	bytesPerSecond := max(l.spareLine(status)/3*2, status.Speed/minDownloadDivisor) / 8
-	pacer.SetLimit(rate.Limit(bytesPerSecond))
-	// A larger burst would fill a slow router's queue.
-	pacer.SetBurst(int(min(max(bytesPerSecond/10, downloadChunkBytes), downloadBurstBytes)))
+	bitRate := status.Speed / minDownloadDivisor
+	if time.Since(l.line.yieldedAt) >= yieldPeriod {
+		bitRate = max(bitRate, l.spareLine(status)/3*2)
+	}
+	pacer.setBitRate(bitRate)
+}
+
+// YieldLine slows paced responses to their minimum at once, because viewers are waiting for media.
+func (l *Limiter) YieldLine() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.line.yieldedAt = time.Now()
+	l.updateLineDownloadRate()
 }
 
 // PaceOnLine returns a writer that yields to outside viewers, for a response that crosses the line.
-// On a slow line, one newcomer's page is worth several seconds of the stream.
-func (l *Limiter) PaceOnLine(ctx context.Context, w http.ResponseWriter) http.ResponseWriter {
-	return &pacedWriter{ResponseWriter: w, ctx: ctx, downloads: l.line.downloads}
+// On a slow line, one newcomer's page is worth several seconds of the stream. A visitor's pages
+// and scripts precede those of later visitors. A download has the zero address, and yields to all.
+func (l *Limiter) PaceOnLine(ctx context.Context, w http.ResponseWriter, visitor netip.Addr) http.ResponseWriter {
+	return &pacedWriter{ResponseWriter: w, ctx: ctx, downloads: l.line.downloads, visitor: visitor}
 }

@@ -2,6 +2,8 @@ package capacity
 
 import (
 	"context"
+	"net/netip"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -136,20 +138,53 @@ func TestPagesYieldToOutsideViewers(t *testing.T) {
 		n := newTestLine(t, 0)
 		for _, step := range []struct {
 			copies   float64
+			isShort  bool
 			min, max time.Duration // for a page of 4 Mbit
 		}{
-			{0, 0, 100 * time.Millisecond},
-			{2, 2 * time.Second, 2500 * time.Millisecond},
-			{5, 7 * time.Second, 9 * time.Second},
+			{0, false, 0, 100 * time.Millisecond},
+			{2, true, 7 * time.Second, 9 * time.Second},
+			{2, false, 2 * time.Second, 2500 * time.Millisecond},
+			{5, false, 7 * time.Second, 9 * time.Second},
 		} {
 			n.carry(step.copies, 2*lineSamples)
+			if step.isShort {
+				n.YieldLine()
+			}
 			start := time.Now()
-			if _, err := n.PaceOnLine(t.Context(), fastClient{sent: &n.Sent}).Write(make([]byte, 4*mbit/8)); err != nil {
+			if _, err := n.PaceOnLine(t.Context(), fastClient{sent: &n.Sent}, netip.Addr{}).Write(make([]byte, 4*mbit/8)); err != nil {
 				t.Fatal(err)
 			}
 			if took := time.Since(start); took < step.min || took > step.max {
 				t.Errorf("beside %v copies, a page took %v, want %v to %v", step.copies, took, step.min, step.max)
 			}
 		}
+	})
+}
+
+func TestVisitorsLoadInOrderBeforeDownloads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newTestLine(t, 0)
+		n.carry(5, 2*lineSamples) // leaves 64 kB/s
+		start := time.Now()
+		var running sync.WaitGroup
+		load := func(visitor netip.Addr, files int, want time.Duration) {
+			running.Go(func() {
+				for range files {
+					w := n.PaceOnLine(t.Context(), fastClient{sent: &n.Sent}, visitor)
+					if _, err := w.Write(make([]byte, 64_000)); err != nil {
+						t.Error(err)
+					}
+				}
+				if took := time.Since(start).Round(time.Second); took != want {
+					t.Errorf("%v finished after %v, want %v", visitor, took, want)
+				}
+			})
+			time.Sleep(10 * time.Millisecond)
+		}
+		load(netip.Addr{}, 5, 21*time.Second)
+		load(netip.MustParseAddr("203.0.113.1"), 3, 3*time.Second)
+		load(netip.MustParseAddr("203.0.113.2"), 10, 16*time.Second) // loses its place after visitBytes
+		load(netip.MustParseAddr("203.0.113.3"), 3, 13*time.Second)
+		running.Wait()
 	})
 }

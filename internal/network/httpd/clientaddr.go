@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"net"
 	"net/http"
 	"net/netip"
 
@@ -19,4 +20,14 @@ func clientAddr(r *http.Request, proxies []netip.Prefix) string {
 		addr = netip.AddrPortFrom(hop, 0).String()
 	}
 	return addr
+}
+
+// client is clientAddr for the fast path.
+func (r *plainRequest) client(peer *net.TCPAddr, proxies []netip.Prefix) netip.Addr {
+	if r.forwardedFor == "" {
+		return peer.AddrPort().Addr()
+	}
+	request := http.Request{RemoteAddr: peer.String(), Header: http.Header{"X-Forwarded-For": {r.forwardedFor}}}
+	client, _ := netip.ParseAddrPort(clientAddr(&request, proxies))
+	return client.Addr()
 }

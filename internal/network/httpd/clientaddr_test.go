@@ -1,9 +1,13 @@
 package httpd
 
 import (
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
 )
 
 func TestClientAddress(t *testing.T) {
@@ -37,5 +41,30 @@ func TestClientAddress(t *testing.T) {
 				t.Errorf("%q, want %q", got, tt.want)
 			}
 		})
+	}
+}
+
+func TestBytesCountForProxiedClient(t *testing.T) {
+	want := netip.MustParseAddr("203.0.113.7")
+	proxies := []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}
+	sent := map[netip.Addr]int64{}
+	m := newMiddleware(Options{
+		Handler: http.NotFoundHandler(),
+		Metrics: prometheus.NewRegistry(),
+		Proxies: proxies,
+		OnSent:  func(to netip.Addr, bytes int64) { sent[to] += bytes },
+	})
+	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil)
+	r.Header.Set("X-Forwarded-For", want.String())
+	m.ServeHTTP(w, r)
+	if sent[want] != int64(w.Body.Len()) {
+		t.Errorf("counted %v, want %d bytes for %v", sent, w.Body.Len(), want)
+	}
+
+	head, _ := parseHead([]byte("GET / HTTP/1.1\r\nHost: x\r\nX-Forwarded-For: 203.0.113.7\r\n\r\n"), "/")
+	for peer, want := range map[string]string{"192.0.2.1": "203.0.113.7", "192.0.2.2": "192.0.2.2"} {
+		if got := head.client(&net.TCPAddr{IP: net.ParseIP(peer)}, proxies); got.String() != want {
+			t.Errorf("on the fast path, the client behind %s is %v, want %s", peer, got, want)
+		}
 	}
 }

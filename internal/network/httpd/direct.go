@@ -29,7 +29,7 @@ type Head struct {
 	Query          string
 	AcceptEncoding string
 	Range          string     // empty if the request has an If-Range header
-	From           netip.Addr // the peer, which may be a proxy
+	From           netip.Addr // the client; see Options.Proxies
 }
 
 // RawResponse is a response in wire format.

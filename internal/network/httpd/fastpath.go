@@ -170,7 +170,6 @@ func (f *fastPath) markIdle(c *fastConn) bool {
 // recordResponse records a response in the same metrics as the middleware.
 func (f *fastPath) recordResponse(route *directRoute, method string, status int, size int64) {
 	f.metrics.bytes.Add(float64(size))
-	f.metrics.sent.Add(size)
 	if method != http.MethodGet || status < 0 || status >= len(route.counters) {
 		f.metrics.requests.WithLabelValues(route.prefix, method, strconv.Itoa(status)).Inc()
 		return
@@ -296,7 +295,7 @@ func (c *fastConn) respond(r *plainRequest) (handled bool, err error) {
 	defer f.metrics.inFlight.Dec()
 	raw.Status, raw.Fields, raw.Body, raw.Size = 0, raw.Fields[:0], raw.Body[:0], 0
 	if peer, ok := c.Conn.RemoteAddr().(*net.TCPAddr); ok {
-		r.From = peer.AddrPort().Addr()
+		r.From = r.client(peer, f.metrics.proxies)
 	}
 	if !c.route.AnswerDirect(f.ctx, &r.Head, raw) {
 		clear(raw.Body)
@@ -332,6 +331,7 @@ func (c *fastConn) respond(r *plainRequest) (handled bool, err error) {
 	}
 	clear(raw.Body)
 	c.header = h
+	f.metrics.countSent(r.From, raw.Size)
 	f.recordResponse(c.route, r.Method, raw.Status, raw.Size)
 	return true, err
 }

@@ -9,7 +9,8 @@ import (
 // enough for the fast path. parseHead lists the conditions.
 type plainRequest struct {
 	Head
-	close bool // the client sent "Connection: close"
+	close        bool // the client sent "Connection: close"
+	forwardedFor string
 }
 
 // parseHead parses b, a request head including its final empty line. It returns true only for a
@@ -81,6 +82,8 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 		case len("Accept-Encoding"):
 			if strings.EqualFold(name, "Accept-Encoding") {
 				field = &r.AcceptEncoding
+			} else if strings.EqualFold(name, "X-Forwarded-For") {
+				field = &r.forwardedFor
 			}
 		case len("Transfer-Encoding"):
 			if strings.EqualFold(name, "Transfer-Encoding") {

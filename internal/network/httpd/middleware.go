@@ -34,12 +34,13 @@ type middleware struct {
 	bytes    prometheus.Counter
 	inFlight prometheus.Gauge
 	panics   prometheus.Counter
+	onSent   func(netip.Addr, int64) // may be nil
 }
 
 func newMiddleware(o Options) *middleware {
 	f := obs.Must(o.Metrics)
 	m := &middleware{
-		next: o.Handler, log: o.Log, sent: cmp.Or(o.BytesSent, new(atomic.Int64)),
+		next: o.Handler, log: o.Log, sent: cmp.Or(o.BytesSent, new(atomic.Int64)), onSent: o.OnSent,
 		writeTimeout: o.WriteTimeout, bodyTimeout: o.BodyTimeout, maxBody: o.MaxBody, isLongRequest: o.IsLongRequest, proxies: o.Proxies,
 		requests: f.CounterVec("shoal_httpd_requests_total", "HTTP requests by route, method and status.", "route", "method", "code"),
 		bytes:    f.Counter("shoal_httpd_response_bytes_total", "Bytes sent in HTTP response bodies."),
@@ -54,7 +55,7 @@ func newMiddleware(o Options) *middleware {
 
 func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	m.inFlight.Inc()
-	rw := &response{ResponseWriter: w, control: http.NewResponseController(w), timeout: m.writeTimeout, sent: m.sent}
+	rw := &response{ResponseWriter: w, control: http.NewResponseController(w), timeout: m.writeTimeout, counter: m}
 	defer func() {
 		m.inFlight.Dec()
 		mustAbort := m.handlePanic(rw, r, recover())
@@ -69,6 +70,8 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r = &clone
 		r.RemoteAddr = from
 	}
+	client, _ := netip.ParseAddrPort(r.RemoteAddr)
+	rw.client = client.Addr()
 	if r.ProtoMajor == 2 && r.ContentLength == 0 {
 		r.Body = http.NoBody // HTTP/2 gives every request a body, and limiting it costs a timer
 	}
@@ -102,6 +105,13 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// unless the connection was hijacked, which sets the timeout to 0.
 	if rw.timeout > 0 {
 		rw.extendDeadline()
+	}
+}
+
+func (m *middleware) countSent(to netip.Addr, bytes int64) {
+	m.sent.Add(bytes)
+	if m.onSent != nil {
+		m.onSent(to, bytes)
 	}
 }
 

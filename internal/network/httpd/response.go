@@ -4,8 +4,8 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"net/netip"
 	"os"
-	"sync/atomic"
 	"time"
 )
 
@@ -20,7 +20,8 @@ type response struct {
 	http.ResponseWriter
 	control *http.ResponseController
 	timeout time.Duration
-	sent    *atomic.Int64
+	counter *middleware
+	client  netip.Addr
 
 	// Owned by the handler's goroutine.
 	status        int       // 0 until the response starts
@@ -138,8 +139,8 @@ func (w *response) ReadFrom(r io.Reader) (written int64, err error) {
 
 func (w *response) count(n int64) {
 	w.bodyBytes += n
-	if w.sent != nil {
-		w.sent.Add(n)
+	if w.counter != nil {
+		w.counter.countSent(w.client, n)
 	}
 }
 

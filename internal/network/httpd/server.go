@@ -66,6 +66,8 @@ type Options struct {
 
 	// BytesSent, if set, counts the bytes of response bodies while they are written.
 	BytesSent *atomic.Int64
+	// OnSent, if set, is told which client those bytes went to. It must not block.
+	OnSent func(to netip.Addr, bytes int64)
 
 	// HTTP3Port, if set, is the UDP port for HTTP/3, which is advertised to TLS clients.
 	HTTP3Port uint16

@@ -82,7 +82,7 @@ func (a *audience) join(downlink int64) {
 
 // send writes a backlog of a second, and then ten batches a second. With video, every twentieth
 // batch has a keyframe, at the same moment for all viewers.
-func (a *audience) send(w io.Writer) {
+func (a *audience) send(w net.Conn) {
 	const interval = 100 * time.Millisecond
 	for batch := time.Since(a.started)/interval - 10; a.ctx.Err() == nil; batch++ {
 		time.Sleep(time.Until(a.started.Add(batch * interval)))
@@ -97,6 +97,7 @@ func (a *audience) send(w io.Writer) {
 		if err != nil {
 			return
 		}
+		a.Count(w.RemoteAddr().(*net.TCPAddr).AddrPort().Addr(), int64(size))
 	}
 }
 

@@ -1,5 +1,5 @@
 // Package linemeter measures a node's Internet line from the TCP connections of outside viewers. It
-// sends nothing itself.
+// sends nothing itself. Other traffic to those viewers is counted as the outputs report it.
 //
 // A slow viewer delays only its own data, but a full line delays everyone's. While data waits for
 // most viewers at once, the sum of their delivery rates is therefore the line's speed. A keyframe or
@@ -32,7 +32,8 @@ const (
 type Reading struct {
 	// Speed is what the line carries to viewers, in bit/s of TCP payload. It is 0 if it is unknown.
 	Speed int64
-	// Delivered is the total number of bytes that outside viewers have acknowledged.
+	// Delivered is the total number of bytes that outside viewers have acknowledged, or were sent
+	// without a watched connection.
 	Delivered int64
 	// Sustained is the part of Delivered that is not due to downloads or new connections.
 	Sustained int64
@@ -46,14 +47,16 @@ type Meter struct {
 	viewerBitRate atomic.Int64
 	wake          chan struct{}
 
-	mu      sync.Mutex
-	added   []*socket
-	links   map[netip.Prefix]bool // the node's own networks, as seen in accepted connections
-	reading Reading
+	mu       sync.Mutex
+	added    []*socket
+	links    map[netip.Prefix]bool // the node's own networks, as seen in accepted connections
+	reading  Reading
+	reported map[netip.Addr]int64 // bytes since the last sample
 
 	// Owned by Run.
 	sockets   []*socket
 	estimator estimator
+	ledger    ledger
 }
 
 // Locator reports whether a client is outside, if it knows the router better than the address tells.
@@ -62,9 +65,11 @@ type Locator func(netip.Addr) (outside, known bool)
 // New returns a Meter. Call Run to keep it up to date.
 func New(locate Locator) *Meter {
 	return &Meter{
-		locate: locate,
-		wake:   make(chan struct{}, 1),
-		links:  map[netip.Prefix]bool{},
+		locate:   locate,
+		wake:     make(chan struct{}, 1),
+		links:    map[netip.Prefix]bool{},
+		reported: map[netip.Addr]int64{},
+		ledger:   ledger{accounts: map[netip.Addr]*account{}},
 	}
 }
 
@@ -118,7 +123,19 @@ func (m *Meter) Watch(c *net.TCPConn) {
 		return // the connection is closed already
 	}
 	m.mu.Lock()
-	m.added = append(m.added, &socket{raw: raw, viewer: viewerOf(peer), openedAt: time.Now()})
+	m.added = append(m.added, &socket{flow: flow{openedAt: time.Now()}, raw: raw, peer: peer.Addr(), viewer: viewerOf(peer)})
+	m.mu.Unlock()
+	retry.Wake(m.wake)
+}
+
+// Count records bytes that an output has sent to a viewer, by any transport. Bytes that pass a
+// watched connection are not counted twice.
+func (m *Meter) Count(to netip.Addr, bytes int64) {
+	if !m.IsOutside(to) {
+		return
+	}
+	m.mu.Lock()
+	m.reported[to] += bytes
 	m.mu.Unlock()
 	retry.Wake(m.wake)
 }
@@ -130,10 +147,10 @@ func (m *Meter) Reading() Reading {
 	return m.reading
 }
 
-// Run samples the connections until ctx ends. It sleeps while there are none.
+// Run samples the connections until ctx ends. It sleeps while the line is unused.
 func (m *Meter) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
-		if len(m.sockets) == 0 {
+		if len(m.sockets) == 0 && len(m.ledger.accounts) == 0 {
 			select {
 			case <-m.wake:
 			case <-ctx.Done():
@@ -150,6 +167,10 @@ func (m *Meter) sample(now time.Time) {
 	m.mu.Lock()
 	m.sockets = append(m.sockets, m.added...)
 	m.added = nil
+	for addr, bytes := range m.reported {
+		m.ledger.add(addr, bytes, now)
+	}
+	clear(m.reported)
 	m.mu.Unlock()
 
 	var total, sustained int64
@@ -159,6 +180,8 @@ func (m *Meter) sample(now time.Time) {
 		if !ok {
 			return true
 		}
+		m.ledger.add(s.peer, s.written-info.written, now)
+		s.written = info.written
 		delivered, c := s.update(info, now)
 		total += delivered
 		sustained += s.sustain(delivered, m.viewerBitRate.Load(), now)
@@ -167,12 +190,14 @@ func (m *Meter) sample(now time.Time) {
 		}
 		return false
 	})
-	m.estimator.add(now, total, commonCondition(viewers))
+	unwatched, unwatchedSustained := m.ledger.settle(m.viewerBitRate.Load(), now)
+	elapsed := min(now.Sub(m.estimator.sampledAt), maxInterval)
+	m.estimator.add(now, total+m.ledger.expected(elapsed), commonCondition(viewers))
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.reading.Speed = m.estimator.speed()
 	m.reading.Congested = m.estimator.isCongested(now)
-	m.reading.Delivered += total
-	m.reading.Sustained += sustained
+	m.reading.Delivered += total + unwatched
+	m.reading.Sustained += sustained + unwatchedSustained
 }

@@ -51,7 +51,7 @@ func TestEstimator(t *testing.T) {
 func TestDownloadCountsAsOneViewer(t *testing.T) {
 	const bitRate, seconds = 1_000_000, 60
 	now := time.Now()
-	s := socket{openedAt: now, sampledAt: now}
+	s := flow{openedAt: now, sampledAt: now}
 	var total int64
 	for range seconds {
 		now = now.Add(time.Second)
@@ -72,6 +72,35 @@ func TestIsOutside(t *testing.T) {
 	} {
 		if got := m.IsOutside(netip.MustParseAddr(addr)); got != want {
 			t.Errorf("IsOutside(%s) = %t, want %t", addr, got, want)
+		}
+	}
+}
+
+func TestReportedBytesCountOnce(t *testing.T) {
+	for _, c := range []struct {
+		name, to      string
+		watched, want int64 // of 1,000 bytes a second
+	}{
+		{"UDP or a proxy", "203.0.113.7", 0, 1000},
+		{"a watched connection with TLS", "::ffff:203.0.113.7", 1050, 0},
+		{"both", "203.0.113.7", 300, 700},
+		{"the hall", "192.168.1.7", 0, 0},
+	} {
+		m := New(func(netip.Addr) (outside, known bool) { return false, false })
+		to, now := netip.MustParseAddr(c.to), time.Now()
+		for range 10 {
+			now = now.Add(time.Second)
+			m.ledger.add(to.Unmap(), -c.watched, now)
+			m.Count(to, 1000)
+			m.sample(now)
+		}
+		want := Reading{Delivered: 10 * c.want, Sustained: 7 * c.want}
+		if got := m.Reading(); got != want {
+			t.Errorf("%s: reading = %+v, want %+v", c.name, got, want)
+		}
+		m.sample(now.Add(2 * accountTimeout))
+		if len(m.ledger.accounts) > 0 {
+			t.Errorf("%s: the address is kept after its traffic has ended", c.name)
 		}
 	}
 }

@@ -50,14 +50,20 @@ type mark struct {
 	written int64
 }
 
-type socket struct {
-	raw      syscall.RawConn
-	viewer   netip.AddrPort // see viewerOf
-	openedAt time.Time
-
+// flow tells a viewer's steady traffic from pages and downloads.
+type flow struct {
+	openedAt  time.Time
 	sampledAt time.Time
 	credit    float64 // bytes that may still count as sustained
+}
 
+type socket struct {
+	flow
+	raw    syscall.RawConn
+	peer   netip.Addr
+	viewer netip.AddrPort // see viewerOf
+
+	written     int64
 	delivered   int64
 	deliveredAt time.Time
 	unacked     []mark // oldest first
@@ -93,19 +99,19 @@ func (s *socket) update(i info, now time.Time) (delivered int64, c condition) {
 
 // sustain returns the part of some delivered bytes that a viewer with the given bit rate needs. A
 // download takes whatever is free, but yields to a newcomer.
-func (s *socket) sustain(bytes, bitRate int64, now time.Time) int64 {
-	elapsed := now.Sub(s.sampledAt)
-	s.sampledAt = now
+func (f *flow) sustain(bytes, bitRate int64, now time.Time) int64 {
+	elapsed := now.Sub(f.sampledAt)
+	f.sampledAt = now
 	switch {
-	case now.Sub(s.openedAt) <= Warmup:
+	case now.Sub(f.openedAt) <= Warmup:
 		return 0
 	case bitRate == 0:
 		return bytes
 	}
 	allowedRate := allowance * float64(bitRate) / 8
-	s.credit = min(s.credit+allowedRate*elapsed.Seconds(), allowedRate*maxCredit.Seconds())
-	bytes = min(bytes, int64(s.credit))
-	s.credit -= float64(bytes)
+	f.credit = min(f.credit+allowedRate*elapsed.Seconds(), allowedRate*maxCredit.Seconds())
+	bytes = min(bytes, int64(f.credit))
+	f.credit -= float64(bytes)
 	return bytes
 }
 

@@ -32,6 +32,9 @@ const (
 	pullLead   = 400 * time.Millisecond
 	pushGrace  = 300 * time.Millisecond // a parent may push this long after the fetch time
 	maxStrikes = 3                      // consecutive parts that a parent may fail to push
+	// maxExcusedStrikes applies on a short line, if the parent has reported the part as late. The
+	// line is then the likely cause, and negotiating a new link would load it further.
+	maxExcusedStrikes = 12
 
 	retentionPeriod = 4 * time.Second
 	connectTimeout  = 8 * time.Second
@@ -71,6 +74,7 @@ type Scheduler struct {
 	route         wire.Route
 	hasRoute      bool
 	joiningUntil  time.Duration // see AwaitParents
+	isLineShort   bool          // see AwaitParents
 	banned        map[wire.PeerID]wire.Reason
 	upload        upload
 	receivedBytes int
@@ -101,8 +105,11 @@ func (s *Scheduler) AllowUpload(allow bool) { s.upload.allowed = allow }
 
 // AwaitParents makes a new peer skip the parts that are announced before the links to its parents are
 // open, instead of fetching them from the node. The peer starts later, but its arrival costs the
-// node no media. The wait ends after joinTimeout.
-func (s *Scheduler) AwaitParents(now time.Duration) { s.joiningUntil = now + joinTimeout }
+// node no media. The wait ends after joinTimeout. Such a peer is also more patient with late parents.
+func (s *Scheduler) AwaitParents(now time.Duration) {
+	s.joiningUntil = now + joinTimeout
+	s.isLineShort = true
+}
 
 // hasParents reports whether the peer has a route, and an open link to each parent in it.
 func (s *Scheduler) hasParents() bool {
@@ -314,9 +321,13 @@ func (s *Scheduler) checkParent(now time.Duration, p *part) {
 	if !l.open || l.id != s.position(p).Parent {
 		return
 	}
+	limit := maxStrikes
+	if s.isLineShort && p.promised {
+		limit = maxExcusedStrikes
+	}
 	if t := l.transfer(p.Seq); t.complete || t.sent {
 		l.strikes = 0
-	} else if l.strikes++; l.strikes >= maxStrikes {
+	} else if l.strikes++; l.strikes >= limit {
 		s.drop(l, wire.Stalled)
 	}
 }

@@ -14,6 +14,8 @@ export interface Options {
   load(): Promise<Channels>;
   /** Called several times a second. */
   changed(): void;
+  /** Whether the listener is admitted even by a full server. */
+  isExempt?: boolean;
   /** Set if the audio accompanies a video. */
   video?: {
     /** Returns the video's distance from the live edge, in s. */
@@ -141,6 +143,7 @@ export class Receiver {
     const { video } = this.options;
     const url = new URL(video?.url(transport.path) ?? transport.path, location.href);
     if (video) url.searchParams.set("heartbeat", "1"); // the player already reports this viewer
+    if (this.options.isExempt) url.searchParams.set("resume", "1");
     const connection: Connection = transport.connect(url, {
       audio: this.audio,
       delay: () => video?.delay() ?? 0,

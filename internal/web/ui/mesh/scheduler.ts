@@ -14,6 +14,7 @@ const lastFetchDelay = 1650;
 const pullLead = 400;
 const pushGrace = 300;
 const maxStrikes = 3;
+const maxExcusedStrikes = 12;
 const retention = 4000;
 const connectTimeout = 8000;
 const joinTimeout = 4000;
@@ -55,6 +56,7 @@ interface PartState extends Part {
 export class Scheduler {
   /** The last part was skipped; see awaitParents. */
   joining = false;
+  private isLineShort = false;
   private route: Position[] = [];
   private readonly links = new Map<number, Link>();
   private readonly parts = new Map<number, PartState>();
@@ -82,6 +84,7 @@ export class Scheduler {
   /** Skips the parts that are announced before the links to the parents are open, instead of fetching them. */
   awaitParents(): void {
     this.joining = true;
+    this.isLineShort = true;
   }
 
   private hasParents(): boolean {
@@ -258,8 +261,9 @@ export class Scheduler {
     part.parent = undefined;
     if (!link.open || link.id !== this.position(part).parent) return;
     const transfer = link.transfer(part.seq);
+    const limit = this.isLineShort && part.promised ? maxExcusedStrikes : maxStrikes;
     if (transfer.complete || transfer.sentAt !== undefined) link.strikes = 0;
-    else if (++link.strikes >= maxStrikes) this.drop(link, "stalled");
+    else if (++link.strikes >= limit) this.drop(link, "stalled");
   }
 
   private verify(now: number, link: Link, part: PartState): void {

@@ -1,5 +1,6 @@
 // The page on which guests in the room hear its sound or a language, without video (/hall/UUID).
 // With ?preview, the stream's managers also hear what is off the air.
+// With ?interpreter, a full server does not refuse the listener, on whom a language depends.
 import { failed, path } from "../api/call.ts";
 import { randomName, reportView } from "../audience.ts";
 import { el, find, refill } from "../dom.ts";
@@ -22,8 +23,9 @@ const reopenWindow = 300_000;
 startPage();
 const ref = part(2);
 const preview = new URLSearchParams(location.search).has("preview") || undefined;
+const isExempt = new URLSearchParams(location.search).has("interpreter");
 const { token } = new Pass(ref, new Servers(location.origin)); // from the watch page
-const receiver = new Receiver({ load: () => getChannels(ref, token, preview), changed: draw });
+const receiver = new Receiver({ load: () => getChannels(ref, token, preview), changed: draw, isExempt });
 const list = find("#channels");
 const keepAlive = new KeepAlive();
 let availableAt = 0;

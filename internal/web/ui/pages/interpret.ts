@@ -22,7 +22,7 @@ const page = new MicrophonePage<Reply<"getInterpreterStatus">>({
     isReplaced: async () => (await getStatus()).speaking,
   }),
   describe(status) {
-    find<HTMLAnchorElement>("#floor").href = path`/hall/${status.stream}`;
+    find<HTMLAnchorElement>("#floor").href = path`/hall/${status.stream}?interpreter`;
     return {
       heading: channelName(status, language()),
       details: status.streamName,

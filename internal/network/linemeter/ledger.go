@@ -1,0 +1,68 @@
+package linemeter
+
+import (
+	"net/netip"
+	"time"
+)
+
+const (
+	settleInterval = time.Second
+	// accountTimeout outlasts the pause between two segments of an HLS viewer.
+	accountTimeout = 10 * time.Second
+	// maxUnreported is how far a viewer's sockets may be ahead of the outputs, which report a write
+	// only when it has returned.
+	maxUnreported = 256 << 10
+)
+
+// ledger finds the traffic that bypasses the watched sockets: UDP, other ports and viewers behind a
+// proxy. That is whatever the outputs report for an address beyond what its sockets were given, so
+// an output need not know how its bytes travel.
+type ledger struct {
+	accounts  map[netip.Addr]*account
+	settledAt time.Time
+	recent    transfer // the sustained traffic of the last settlement
+}
+
+type account struct {
+	flow
+	balance int64 // reported bytes, less those written to watched sockets
+	usedAt  time.Time
+}
+
+// add changes an address's balance.
+func (l *ledger) add(addr netip.Addr, bytes int64, now time.Time) {
+	if bytes == 0 {
+		return
+	}
+	addr = addr.Unmap()
+	a := l.accounts[addr]
+	if a == nil {
+		a = &account{flow: flow{openedAt: now}}
+		l.accounts[addr] = a
+	}
+	a.balance += bytes
+	a.usedAt = now
+}
+
+// settle returns the unwatched bytes since the last settlement, at most once per settleInterval.
+func (l *ledger) settle(viewerBitRate int64, now time.Time) (total, sustained int64) {
+	elapsed := now.Sub(l.settledAt)
+	if elapsed < settleInterval {
+		return 0, 0
+	}
+	for addr, a := range l.accounts {
+		unwatched := max(a.balance, 0)
+		a.balance = max(a.balance-unwatched, -maxUnreported)
+		total += unwatched
+		sustained += a.sustain(unwatched, viewerBitRate, now)
+		if now.Sub(a.usedAt) > accountTimeout {
+			delete(l.accounts, addr)
+		}
+	}
+	l.settledAt = now
+	l.recent = transfer{float64(sustained), elapsed}
+	return total, sustained
+}
+
+// expected returns the unwatched bytes that cross the line in a time, at their recent rate.
+func (l *ledger) expected(d time.Duration) int64 { return int64(l.recent.rate() / 8 * d.Seconds()) }
