@@ -285,17 +285,18 @@ func (a *homeAudience) report() {
 	var waits, delays []time.Duration
 	var worst float64
 	for _, e := range a.results {
-		if len(e.delays) == 0 {
+		if e.watched == 0 {
 			a.Errorf("%s never played", e.name)
 			continue
 		}
 		watched, frozen = watched+e.watched, frozen+e.frozen
 		waits, delays = append(waits, e.wait), append(delays, e.delays...)
 		share := 100 * e.frozen.Seconds() / e.watched.Seconds()
+		slices.Sort(e.delays)
 		worst = max(worst, share)
 		if e.frozen > 0 || e.isBrowser {
 			a.Logf("%s started after %.1f s, watched %.0f s, was frozen %.2f%% and at most %.2f s behind",
-				e.name, e.wait.Seconds(), e.watched.Seconds(), share, slices.Max(e.delays).Seconds())
+				e.name, e.wait.Seconds(), e.watched.Seconds(), share, paint.Percentile(e.delays, 100).Seconds())
 		}
 	}
 	slices.Sort(waits)

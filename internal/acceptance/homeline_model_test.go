@@ -5,47 +5,65 @@ package acceptance
 import (
 	"bytes"
 	"encoding/binary"
+	"hash/crc32"
 	"slices"
 	"sync"
 	"time"
 )
 
-// chunkTime is the decode time of a CMAF chunk of a stream's first track. It identifies the chunk on
-// every transport.
-type chunkTime uint64
+// chunkID identifies a CMAF chunk on every transport, by its sequence number and first media bytes.
+// Decode times would not do, because push shifts them when a presenter takes over.
+type chunkID uint64
 
 // arrivalLog records when a viewer first received each chunk. It is safe for concurrent use.
 type arrivalLog struct {
 	track uint32 // the ID of the first track
 
 	mu    sync.Mutex
-	order []chunkTime
-	at    map[chunkTime]time.Time
+	order []chunkID
+	at    map[chunkID]time.Time
 	tail  []byte
 }
 
-// chunkHeaderSize covers the tfhd and tfdt boxes of a chunk.
-const chunkHeaderSize = 64
+const (
+	// chunkHeaderSize covers a chunk's boxes and idBytes of its media.
+	chunkHeaderSize = 512
+	idBytes         = 48
+)
+
+// identifyChunk reads the bytes that follow "mfhd". It returns zeros if they end too early.
+func identifyChunk(b []byte) (id chunkID, track uint32) {
+	const sequenceAt, trackAt = 4, 28
+	boxes, payload, found := bytes.Cut(b[:min(len(b), chunkHeaderSize)], []byte("mdat"))
+	if !found || len(boxes) < trackAt+4 {
+		return 0, 0
+	}
+	size := int(min(binary.BigEndian.Uint32(boxes[len(boxes)-4:])-8, idBytes))
+	if len(payload) < size {
+		return 0, 0
+	}
+	sequence := binary.BigEndian.Uint32(boxes[sequenceAt:])
+	return chunkID(sequence)<<32 | chunkID(crc32.ChecksumIEEE(payload[:size])), binary.BigEndian.Uint32(boxes[trackAt:])
+}
 
 // record finds the chunks in the next piece of a stream, and returns the first new one.
-func (l *arrivalLog) record(data []byte) (first chunkTime) {
+func (l *arrivalLog) record(data []byte) (first chunkID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.at == nil {
-		l.at = map[chunkTime]time.Time{}
+		l.at = map[chunkID]time.Time{}
 	}
 	rest := slices.Concat(l.tail, data)
 	l.tail = rest[max(0, len(rest)-chunkHeaderSize):]
 	for {
 		var found bool
-		if _, rest, found = bytes.Cut(rest, []byte("tfhd")); !found {
+		if _, rest, found = bytes.Cut(rest, []byte("mfhd")); !found {
 			return first
 		}
-		_, tfdt, _ := bytes.Cut(rest[:min(len(rest), chunkHeaderSize)], []byte("tfdt\x01\x00\x00\x00"))
-		if len(tfdt) < 8 || binary.BigEndian.Uint32(rest[4:]) != l.track {
+		chunk, track := identifyChunk(rest)
+		if track != l.track {
 			continue
 		}
-		chunk := chunkTime(binary.BigEndian.Uint64(tfdt))
 		if _, seen := l.at[chunk]; seen {
 			continue
 		}
@@ -75,7 +93,7 @@ type holdBackChange struct {
 // 10% faster until it is back at its hold-back. A chunk that never arrives counts as frozen.
 type playerModel struct {
 	arrivalLog
-	start     chunkTime // the keyframe at which playback begins
+	start     chunkID // the keyframe at which playback begins
 	holdBacks []holdBackChange
 }
 

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"sort"
 	"testing"
 	"time"
 
@@ -17,10 +16,7 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-const (
-	presenterTone     = 1000  // Hz
-	stationSampleRate = 44100 // of the music in startStation
-)
+const presenterTone = 1000 // Hz
 
 // TestHomeLineStation is TestHomeLineAudience for a station. Halfway through the arrivals, a presenter
 // goes on the air from behind a firewall that blocks UDP.
@@ -49,18 +45,12 @@ func TestHomeLineStation(t *testing.T) {
 	awaitVisibleText(presenter, "#status", "can hear you")
 }
 
-// clockScript samples which moment of the stream a page is playing, in seconds of the stream's own
-// timestamps.
+// clockScript samples a page's playback position, in seconds.
 const clockScript = `{
 	window.clock = [];
-	let buffer;
-	const add = MediaSource.prototype.addSourceBuffer;
-	MediaSource.prototype.addSourceBuffer = function (type) {
-		return (buffer = add.call(this, type));
-	};
 	setInterval(() => {
 		const media = document.querySelector("video");
-		if (media?.played.length > 0) clock.push([Date.now(), media.currentTime - buffer.timestampOffset]);
+		if (media?.played.length > 0) clock.push([Date.now(), media.currentTime]);
 	}, 100);
 }`
 
@@ -84,12 +74,11 @@ func (b *browserViewer) expectPresenter() {
 	})
 }
 
-// readAudio judges playback by the media clock, which stops when no decoded audio is left.
+// readAudio judges playback by the media clock, which stops when no decoded audio is left. That
+// clock's origin depends on the transport, so it gives no delays.
 func (b *browserViewer) readAudio(arrived, end time.Time) (e experience) {
 	const minFreeze = 150 * time.Millisecond
 	samples := browser.Eval[[][2]float64](b.Page, "clock")
-	b.source.mu.Lock()
-	defer b.source.mu.Unlock()
 	var movedAt time.Time
 	for i, sample := range samples {
 		at, position := time.UnixMilli(int64(sample[0])), sample[1]
@@ -104,14 +93,13 @@ func (b *browserViewer) readAudio(arrived, end time.Time) (e experience) {
 		if position == samples[i-1][1] {
 			continue
 		}
+		if progress > at.Sub(movedAt)+minFreeze {
+			progress = 0 // a jump
+		}
 		if lost := at.Sub(movedAt) - progress; lost >= minFreeze {
 			e.frozen += lost
 		}
 		movedAt = at
-		next := sort.Search(len(b.source.order), func(i int) bool { return float64(b.source.order[i]) > position*stationSampleRate })
-		if next > 0 {
-			e.delays = append(e.delays, at.Sub(b.source.at[b.source.order[next-1]]))
-		}
 	}
 	if lost := end.Sub(movedAt); e.watched > 0 && lost >= 2*minFreeze {
 		e.frozen += lost

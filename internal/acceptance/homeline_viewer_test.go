@@ -123,7 +123,7 @@ func (v *goViewer) joinMesh(ctx context.Context, prefill bool, ready func()) {
 	settings.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4})
 	settings.SetNet(boardNet{hostNet{std, v.host}, v.router.ExternalAddr.AsSlice()})
 
-	var keyframe chunkTime
+	var keyframe chunkID
 	var keyframeAt time.Time
 	var keyframeSeq uint32
 	received, started := map[uint32]bool{}, false
