@@ -1,11 +1,10 @@
 // The checks of the server, the source and the Internet line.
-import { type Problem, problemItem, problemsUrl } from "../admin/problem-item.ts";
+import type { Problem } from "../admin/problem-item.ts";
 import { call, path } from "../api/call.ts";
 import { getStudio, type Studio } from "../api/studio.ts";
 import type { Reply } from "../api/types.ts";
 import { find, refill } from "../dom.ts";
 import { explain } from "../failure.ts";
-import { findingItem } from "../findings.ts";
 import { bitRate, number, say } from "../i18n.ts";
 import "../words/room.ts";
 
@@ -43,15 +42,15 @@ export class Equipment {
 
   /** Starts the checks that take time. */
   async check(): Promise<void> {
-    if (this.admin) this.showProblems(await call<Reply<"listProblems">>("POST", `${problemsUrl}/check`));
+    if (this.admin) await this.loadProblems("POST", "/check");
     if (this.line?.connected && !this.testingLine) void this.testLine();
   }
 
   async refresh(): Promise<void> {
-    if (this.checkingServer) this.showProblems(await call<Reply<"listProblems">>("GET", problemsUrl));
+    if (this.checkingServer) await this.loadProblems("GET", "");
     if (!this.stream) return;
     [this.studio, this.line] = await Promise.all([getStudio(this.stream), call<Line>("GET", this.lineUrl)]);
-    this.showSource(this.studio);
+    await this.showSource(this.studio);
     this.showLine(this.line);
   }
 
@@ -73,7 +72,9 @@ export class Equipment {
     this.testingLine = false;
   }
 
-  private showProblems({ problems, checking }: Reply<"listProblems">): void {
+  private async loadProblems(method: string, suffix: string): Promise<void> {
+    const { problemItem, problemsUrl } = await import("../admin/problem-item.ts");
+    const { problems, checking } = await call<Reply<"listProblems">>(method, problemsUrl + suffix);
     this.checkingServer = checking;
     if (checking) {
       say(find("#server-result"), "overview.checking");
@@ -84,7 +85,8 @@ export class Equipment {
     find("#problems").replaceChildren(...problems.map((problem) => problemItem(problem)));
   }
 
-  private showSource({ bitRate: rate, findings }: Studio): void {
+  private async showSource({ bitRate: rate, findings }: Studio): Promise<void> {
+    const { findingItem } = await import("../findings.ts");
     say(find("#source-result"), rate > 0 ? "hallcheck.source.on" : "hallcheck.source.off", { rate: bitRate(rate) });
     refill(find("#findings"), findings, () => (findings ?? []).map((finding) => findingItem(finding)));
   }

@@ -14,7 +14,6 @@ import { label, say } from "../i18n.ts";
 import { type Kept, keyed } from "../keyed.ts";
 import "../words/crew.ts";
 import "../words/errors.ts";
-import "../words/studio.ts";
 import { startMyPage, whileSeen } from "./common.ts";
 
 const pollInterval = 5000; // ms

@@ -12,10 +12,8 @@ import { showEstimate } from "../hallcheck/estimate.ts";
 import { writeReport } from "../hallcheck/report.ts";
 import { spotResult } from "../hallcheck/spot.ts";
 import { bitRate, type Key, number, say } from "../i18n.ts";
-import { qrCode } from "../qr.ts";
 import { addressFor } from "../share.ts";
 import { text } from "../studio/text.ts";
-import "../words/errors.ts";
 import "../words/hallcheck.ts";
 import { isAdmin, startMyPage, whileSeen } from "./common.ts";
 
@@ -24,7 +22,7 @@ const defaultBitRate = 1e6;
 
 const admin = isAdmin(await startMyPage());
 const stream = new URLSearchParams(location.search).get("stream") ?? "";
-const guestUrl = await addressFor(stream);
+const [guestUrl, { qrCode }] = await Promise.all([addressFor(stream), import("../qr.ts")]);
 const equipment = new Equipment(stream, admin);
 const rateChoice = find<HTMLSelectElement>("#bit-rate");
 let estimate: Budget | undefined;
@@ -90,6 +88,7 @@ async function refreshCheck(): Promise<void> {
   const rate = Number(rateChoice.value);
   const check = await getCheck(rate);
   if (rate !== Number(rateChoice.value)) return;
+  if (check.onAir) await import("../words/errors.ts");
   const phones = check.limits[0]?.phones ?? 0;
   estimate = { phones, bitRate: rate };
   apply.hidden = phones === 0;
