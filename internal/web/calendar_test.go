@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"shoal/internal/app"
-	"shoal/internal/testkit/browser"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/browser"
 )
 
 // TestCalendarPanel makes a default stream weekly on a phone, with an unsynchronized clock. It then

@@ -42,10 +42,9 @@ export class WhenFields {
   private readonly automaticRow = row("calendar.title", this.automatic);
   private readonly date = el(
     "div",
-    { class: "form when-date" },
-    row("panel.schedule.start", this.start),
+    { class: "form" },
     this.automaticRow,
-    this.endRow,
+    el("div", { class: "field-pair" }, row("panel.schedule.start", this.start), this.endRow),
   );
   private readonly times = new Times();
   private readonly hint = el("p", { id: "live-start-hint", class: "hint" });

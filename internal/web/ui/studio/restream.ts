@@ -79,8 +79,7 @@ class TargetFields {
       this.suspension,
       row("panel.restream.service", this.service),
       this.hint,
-      this.urlRow,
-      this.keyRow,
+      el("div", { class: "field-pair" }, this.urlRow, this.keyRow),
       this.keepFrameRow,
       el("div", { class: "target-actions" }, row("panel.restream.enabled", this.enabled), this.remove),
     );
