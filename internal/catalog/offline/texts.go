@@ -8,9 +8,10 @@ import (
 	"shoal/internal/sys/effect"
 )
 
-// A merge refuses an edit as a whole, including what it removes from a description. The removal
-// therefore follows the edit in an entry of its own, which has no guard and so applies in every release.
-// It must add no words, so a third entry, with a guard, puts back any that the edit has added.
+// A merge refuses an edit as a whole, including what it removes from a description. Two entries therefore
+// follow an edit that shortens a text. The first has no guard, and empties the text. The second has the
+// edit's guard, and writes the shorter text again. A conflict thus leaves no text, because the board's
+// version may have words that the server has removed.
 
 // videoTexts has a video's texts. A change that shortens one is a withdrawal.
 type videoTexts struct{ description, support string }
@@ -25,25 +26,15 @@ func readTexts(q state.Querier, video string) (videoTexts, error) {
 	}, `SELECT description, support FROM video WHERE uuid = ?`, video)
 }
 
-// splitShortening returns the unchanged start and end of a text that has become shorter, and the whole
-// text if it has more. Both are nil for any other change.
-func splitShortening(old, text string) (kept, whole *string) {
-	before, after := []rune(old), []rune(text)
-	if len(after) >= len(before) {
+// splitShortening returns the values of those two entries, or nil for one that is not needed.
+func splitShortening(old, text string) (removal, rest *string) {
+	switch {
+	case len(text) >= len(old):
 		return nil, nil
+	case text == "":
+		return new(""), nil
 	}
-	start := 0
-	for start < len(after) && after[start] == before[start] {
-		start++
-	}
-	end, removed := len(after), len(before)-len(after)
-	for end > start && after[end-1] == before[end-1+removed] {
-		end--
-	}
-	if start == end {
-		return &text, nil
-	}
-	return new(string(after[:start]) + string(after[end:])), &text
+	return new(""), &text
 }
 
 // addTextRemoval adds the entries for the texts that a guarded edit has shortened, if any. The caller

@@ -134,8 +134,7 @@ func TestShortenedDescriptionOutlivesItsEdit(t *testing.T) {
 			edit, want string
 			conflict   bool
 		}{
-			{edit: "Meet at noon.", conflict: true, want: "Meet at noon."},
-			{edit: "Meet online at noon.", conflict: true, want: "Meet  at noon."},
+			{edit: "Meet at noon.", conflict: true, want: ""},
 			{edit: "Meet online at noon.", want: "Meet online at noon."},
 		} {
 			v := newEventAt(t, commandSet, true)
