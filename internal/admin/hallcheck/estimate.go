@@ -51,9 +51,16 @@ func (r *Result) networkLimit(bitRate int64) Limit {
 	}
 	// The phones' shares of airtime add up to the number of access points that they kept busy.
 	accessPoints := max(1, airtime)
-	limit := Limit{Phones: roundDown(accessPoints * inCrowd(viewers/accessPoints)), BeforeMargin: int(viewers)}
-	limit.Kind, limit.Spot = r.networkCause()
-	return limit
+	kind, spot := r.networkCause()
+	if kind == "phones" {
+		accessPoints = 1 // the phones' own speeds say nothing about airtime
+	}
+	return Limit{
+		Kind:         kind,
+		Spot:         spot,
+		Phones:       roundDown(accessPoints * inCrowd(viewers/accessPoints)),
+		BeforeMargin: int(viewers),
+	}
 }
 
 // roundDown keeps two significant digits.

@@ -23,8 +23,8 @@ func TestLimits(t *testing.T) {
 		{"two access points", spots(40, 80, 80, 80, 80), Limit{Kind: "wifi", Phones: 100, BeforeMargin: 160}},
 		{"weak spot", spots(8, 80, 80, 8), Limit{Kind: "spot", Spot: "c", Phones: 19, BeforeMargin: 24}},
 		{"slow phone", slowPhone, Limit{Kind: "phones", Spot: "a", Phones: 21, BeforeMargin: 27}},
-		{"no contention", spots(29, 30, 30), Limit{Kind: "phones", Phones: 46, BeforeMargin: 58}},
-		{"CPU", spots(300, 300, 300, 300), Limit{Kind: "cpu", Phones: 150, BeforeMargin: 300}},
+		{"no contention", spots(29, 30, 30), Limit{Kind: "phones", Phones: 42, BeforeMargin: 58}},
+		{"CPU", spots(150, 300, 300, 300, 300, 300, 300), Limit{Kind: "cpu", Phones: 150, BeforeMargin: 300}},
 	} {
 		result := Result{Spots: tt.spots, CPUViewers: 300}
 		if got := result.Limits(1e6)[0]; got != tt.want {

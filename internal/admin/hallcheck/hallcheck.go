@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -34,6 +35,8 @@ const (
 type Options struct {
 	// OnAir reports whether a broadcast is running. A rehearsal does not count.
 	OnAir func() bool
+	// IsOutside reports whether a client reaches the node over the Internet.
+	IsOutside func(netip.Addr) bool
 	// MeasureCPU returns the number of viewers that the spare CPU can serve at ReferenceBitRate,
 	// while it transcodes lower qualities of the given heights.
 	MeasureCPU func(ctx context.Context, qualities []int64) (viewers float64, err error)

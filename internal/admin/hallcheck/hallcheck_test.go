@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,15 +27,15 @@ var discard = slog.New(slog.DiscardHandler)
 // hall is a Service with an open check.
 type hall struct {
 	*Service
-	t     *testing.T
-	url   string
-	onAir atomic.Bool
+	t              *testing.T
+	url            string
+	onAir, outside atomic.Bool
 }
 
 // newHall returns a hall whose measurements last until something stops them.
 func newHall(t *testing.T) *hall {
 	h := &hall{t: t}
-	h.Service = New(Options{OnAir: h.onAir.Load, Log: discard})
+	h.Service = New(Options{OnAir: h.onAir.Load, IsOutside: func(netip.Addr) bool { return h.outside.Load() }, Log: discard})
 	h.timing.alone = time.Hour
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
@@ -97,6 +98,18 @@ func TestRefusals(t *testing.T) {
 	h.expectRefusal(h.url, closeFull)
 	h.open(author)
 	h.expectRefusal(h.url, closeEnded)
+	h.outside.Store(true)
+	h.expectRefusal(h.url, closeOutside)
+}
+
+func TestSilentPhoneFailsDownload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := new(phone)
+		time.AfterFunc(2*time.Second, func() { p.received.Store(minLeadBytes) })
+		if rate, err := New(Options{}).download(t.Context(), defaultTiming.together, p); err == nil {
+			t.Errorf("measured %d bit/s", rate)
+		}
+	})
 }
 
 func TestBroadcastStopsMeasurement(t *testing.T) {

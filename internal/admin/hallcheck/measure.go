@@ -16,6 +16,8 @@ const (
 	leadTime     = 400 * time.Millisecond
 	// busyShare is the share of a download for which a slow phone's browser does not respond.
 	busyShare = 0.5
+	// stallTimeout ends a download in which one phone holds up the others, as when its screen locks.
+	stallTimeout = 3 * time.Second
 	// serverTime is about how long Options.MeasureCPU takes.
 	serverTime = 35 * time.Second
 )
@@ -98,7 +100,7 @@ func (s *Service) measure(ctx context.Context, c *check) (*Result, error) {
 // download returns the highest rate, in bit/s, at which all the phones can receive at once. No phone
 // gets far ahead of the others, because every guest needs the same rate.
 func (s *Service) download(ctx context.Context, length time.Duration, phones ...*phone) (int64, error) {
-	d := download{phones: phones, startedAt: time.Now()}
+	d := download{phones: phones, startedAt: time.Now(), advancedAt: time.Now()}
 	for _, p := range phones {
 		d.offsets = append(d.offsets, p.received.Load())
 	}
@@ -117,6 +119,9 @@ type download struct {
 	phones    []*phone
 	offsets   []int64 // what each phone had received before
 	startedAt time.Time
+
+	least      int64 // see progress
+	advancedAt time.Time
 }
 
 // progress returns the slowest phone, the bytes that it has received, and the mean of all phones.
@@ -137,7 +142,12 @@ func (d *download) sendFor(ctx context.Context, length time.Duration) (int64, er
 	began := time.Now()
 	_, _, before := d.progress()
 	for range retry.Every(ctx, 10*time.Millisecond) {
-		_, least, mean := d.progress()
+		slowest, least, mean := d.progress()
+		if least > d.least {
+			d.least, d.advancedAt = least, time.Now()
+		} else if time.Since(d.advancedAt) > stallTimeout {
+			return 0, slowest.lost()
+		}
 		if elapsed := time.Since(began); elapsed >= length {
 			return int64(float64(mean-before) * 8 / elapsed.Seconds()), nil
 		}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"shoal/internal/api"
 )
 
 // SocketPath is where phones connect, with the query parameters key and spot.
@@ -30,6 +32,7 @@ const (
 	closeEnded = 4000 + iota // the link no longer works
 	closeFull
 	closeMeasuring // the phone may try again
+	closeOutside
 )
 
 var (
@@ -76,6 +79,10 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p := &phone{conn: conn, wake: make(chan struct{}, 1)}
 	p.spot.Name = fmt.Sprintf("%.40s", strings.TrimSpace(r.URL.Query().Get("spot")))
 	p.spot.Browser = fmt.Sprintf("%.200s", r.UserAgent())
+	if s.o.IsOutside(api.RemoteAddr(r)) {
+		p.close(closeOutside)
+		return
+	}
 	c, refusal := s.join(r.URL.Query().Get("key"), p)
 	if c == nil {
 		p.close(refusal)

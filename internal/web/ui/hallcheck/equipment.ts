@@ -42,8 +42,12 @@ export class Equipment {
 
   /** Starts the checks that take time. */
   async check(): Promise<void> {
-    if (this.admin) await this.loadProblems("POST", "/check");
+    if (this.admin) await this.checkServer();
     if (this.line?.connected && !this.testingLine) void this.testLine();
+  }
+
+  checkServer(): Promise<void> {
+    return this.loadProblems("POST", "/check");
   }
 
   async refresh(): Promise<void> {

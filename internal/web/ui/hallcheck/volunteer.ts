@@ -7,8 +7,8 @@ import "../words/hallcheck.ts";
 import type { Check, Spot } from "./api.ts";
 import { spotResult } from "./spot.ts";
 
-const closeEnded = 4000;
-const closeFull = 4001;
+/** The close codes after which the phone does not reconnect. */
+const refusals: Record<number, "ended" | "full" | "outside"> = { 4000: "ended", 4001: "full", 4003: "outside" };
 const closeMeasuring = 4002;
 
 // In ms.
@@ -55,9 +55,9 @@ function connect(key: string, spot: string, done: () => void): void {
     find("#volunteer-result").replaceChildren(el("h2", { dir: "auto" }, status.name), spotResult(status));
   });
   socket.addEventListener("close", ({ code }) => {
-    if (measured || code === closeEnded || code === closeFull) {
-      const refusal = code === closeFull ? "full" : "ended";
-      say(step, `hallcheck.volunteer.${measured ? "done" : refusal}`);
+    const outcome = measured ? "done" : refusals[code];
+    if (outcome) {
+      say(step, `hallcheck.volunteer.${outcome}`);
       done();
       return;
     }

@@ -93,8 +93,10 @@ async function refreshCheck(): Promise<void> {
   estimate = { phones, bitRate: rate };
   apply.hidden = phones === 0;
   showEstimate(check.limits, rate);
+  const hasJustEnded = wasMeasuring && check.phase === "done";
   showProgress(check);
   // The board is read after the measurement, because heat and a weak power supply show under load.
+  if (hasJustEnded) await equipment.checkServer();
   board = check.phase === "done" ? (board ?? (await getBoard(""))) : undefined;
   const report = board ? writeReport(check, rate, board, equipment) : "";
   refill(find("#report"), report, () => [new Text(report)]);
