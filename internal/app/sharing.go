@@ -152,9 +152,8 @@ func (p *linePolicy) admit(c relay.Newcomer) bool { return p.capacity.AdmitViewe
 func (p *linePolicy) access(r *http.Request, id media.LiveID, bitRate func() int64) rest.LineAccess {
 	a := rest.LineAccess{Automatic: p.isAutomatic()}
 	status := p.capacity.Status()
-	if status.UplinkBudget == 0 && !status.Line.Filling {
-		a.Full = status.Full // the video's bit rate is not needed
-		return a
+	if status.UplinkBudget == 0 && !status.Line.Filling && !status.Full {
+		return a // the video's bit rate is not needed
 	}
 	newcomer := relay.Newcomer{Video: id, BitRate: bitRate(), From: api.RemoteAddr(r)}
 	viewer := p.classify(newcomer)

@@ -84,6 +84,9 @@ type Limiter struct {
 
 // New returns a Limiter. Call Run to keep it up to date.
 func New(o Options) *Limiter {
+	if o.Hall == nil {
+		o.Hall = func() int64 { return 0 }
+	}
 	if o.InUse == nil {
 		o.InUse = (&processMemory{threshold: o.Memory / 100 * fullPercent}).inUse
 	}
@@ -212,11 +215,9 @@ func (l *Limiter) exhaustedBudget(v Viewer) string {
 
 // fitsHall reports whether the hall's budget has room for a viewer. The caller holds mu.
 func (l *Limiter) fitsHall(v Viewer) bool {
-	if l.o.Hall == nil {
-		return true
-	}
+	local := l.committedRate() - l.line.sustained.expectedRate()
 	budget := l.o.Hall()
-	return budget == 0 || l.committedRate()+v.BitRate <= budget
+	return budget == 0 || local+v.BitRate <= budget
 }
 
 // refuse counts a refused viewer or stream, and logs it at most once a minute.

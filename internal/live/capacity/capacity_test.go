@@ -260,6 +260,7 @@ func TestUplinkAdmitsWhatFits(t *testing.T) {
 func TestHallBudgetSparesOutsideViewers(t *testing.T) {
 	n := newTestNode(t, 1<<30, 0)
 	n.o.Hall = func() int64 { return 2 * mbit }
+	n.AdmitViewer(Viewer{BitRate: mbit, Outside: true})
 	for i, want := range []bool{true, true, false} {
 		if got := n.AdmitViewer(Viewer{BitRate: mbit}); got != want {
 			t.Errorf("guest %d: admitted is %v", i+1, got)

@@ -31,10 +31,17 @@ func (l *Limiter) committedRate() int64 {
 	return l.viewerRate() + min(l.downloads.meter.rate, l.downloads.bitRates.Load())
 }
 
+// downloadBudget returns the lower of the uplink's and the hall's budget, or 0 if there is neither.
+// The caller holds mu.
+func (l *Limiter) downloadBudget() int64 {
+	uplink, hall := l.status.UplinkBudget, l.o.Hall()
+	return cmp.Or(min(uplink, hall), uplink, hall)
+}
+
 // updateDownloadRate gives downloads the rest of the budget. Without viewers they are not slowed,
 // because they may be on the local network. The caller holds mu.
 func (l *Limiter) updateDownloadRate() {
-	budget, viewers := l.status.UplinkBudget, l.viewerRate()
+	budget, viewers := l.downloadBudget(), l.viewerRate()
 	var limit int64
 	if budget > 0 && viewers >= minViewerBitRate {
 		limit = max(budget-viewers, l.downloads.bitRates.Load(), minViewerBitRate)
@@ -47,7 +54,7 @@ func (l *Limiter) updateDownloadRate() {
 func (l *Limiter) PaceDownload(ctx context.Context, w http.ResponseWriter, bitRate int64) (paced http.ResponseWriter, done func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.status.UplinkBudget == 0 {
+	if l.downloadBudget() == 0 {
 		return w, func() {}
 	}
 	bitRate = cmp.Or(bitRate, live.DefaultBitRate)
