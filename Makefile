@@ -27,6 +27,10 @@ CORES = $(shell getconf _NPROCESSORS_ONLN)
 
 # docs/releasing.md describes the build settings.
 VERSION ?= $(shell cat VERSION)
+ifdef URL
+export DOWNLOAD_URL ?= $(URL:%/=%)/download
+export UPDATE_URL ?= $(DOWNLOAD_URL:%/=%)/shoal-{board}.raucb
+endif
 SOURCE_ARCHIVE = shoal-$(VERSION)-source.tar.gz
 SOURCE_URL ?= $(if $(DOWNLOAD_URL),$(DOWNLOAD_URL:%/=%)/$(SOURCE_ARCHIVE))
 export SOURCE_URL
@@ -80,7 +84,7 @@ $(DEBS): deb-%: cross-%
 container: deps-release $(PLATFORMS:%=cross-%)
 	deploy/container/build.sh build/release/shoal-container.tar $(VERSION) $(PLATFORMS)
 
-test-packages: packages deps-test-packages ## install and run the .deb and the container image, as root
+test-packages: packages deps-site deps-test-packages ## install and run the .deb and the container image, as root
 	deploy/test/run.sh
 
 BOARD := pi
@@ -100,7 +104,7 @@ image-binaries: deps-image cross-arm64
 test-image: image-binaries deps-qemu ## boot, provision and update the appliance in QEMU, as root (ARGS="boot wifi")
 	firmware/image/test/run.sh $(ARGS)
 
-.PHONY: release check-release
+.PHONY: release site check-release
 release: check-release ## build and sign everything that users download, as root (see docs/releasing.md)
 	rm -rf build/release
 	mkdir -p build/release
@@ -110,6 +114,10 @@ release: check-release ## build and sign everything that users download, as root
 	for arch in $(CROSS:cross-%=%); do cp build/shoal-linux-$$arch build/release/shoal-$(VERSION)-linux-$$arch; done
 	for board in pi pi5; do $(PROGRESS) firmware/image/build.sh $$board $(VERSION) build/release; done
 	deploy/release/finish.sh $(VERSION) build/release
+
+site: deps-site ## turn build/release into a static site in build/site (URL=https://example.org/shoal)
+	rm -rf build/site
+	deploy/site/build.sh $(VERSION) build/release build/site
 
 check-release:
 	@deploy/release/check.sh

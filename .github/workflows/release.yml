@@ -1,30 +1,30 @@
-# A tag such as v1.2.0 drafts a release. docs/releasing.md describes the secrets.
+# A tag such as v1.2.0 publishes a release. docs/releasing.md describes the secrets.
 name: Release
 on:
   push:
-    tags: ["v*"]
+    tags: ["v*", "!v*-*"] # a release candidate must not reach APT or the boards
 permissions:
   contents: read
+concurrency: release
 
 jobs:
   plan:
     runs-on: ubuntu-latest
-    outputs:
-      sections: ${{ steps.list.outputs.sections }}
     steps:
       - uses: actions/checkout@v5
       - name: Check that the tag matches VERSION
         run: test "$GITHUB_REF_NAME" = "v$(cat VERSION)"
-      - id: list
-        shell: bash
-        run: .ci/release --list | jq -Rnr '"sections=\([inputs] - ["build"])"' >>"$GITHUB_OUTPUT"
+      - name: Check that deploy/github/prepare.sh has run
+        run: test -n "$URL"
+        env:
+          URL: ${{ vars.SITE_URL }}
 
   test:
     needs: plan
     strategy:
       fail-fast: false
       matrix:
-        section: ${{ fromJSON(needs.plan.outputs.sections) }}
+        command: [.ci/run, .ci/release packages, ".ci/release image:boot", ".ci/release image:update"]
     runs-on: ubuntu-latest
     container:
       image: golang:1.26-bookworm
@@ -35,9 +35,7 @@ jobs:
           fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/release "$SECTION"
-        env:
-          SECTION: ${{ matrix.section }}
+      - run: ${{ matrix.command }}
 
   build:
     needs: test
@@ -51,13 +49,19 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: |
-          (umask 077 && printenv PEM_KEY >"$UPDATE_KEY" && printenv PEM_CERT >"$UPDATE_CERT")
-          env -u PEM_KEY .ci/release build
+          (umask 077 && printenv PEM_KEY >"$UPDATE_KEY" && printenv PEM_CERT >"$UPDATE_CERT" && printenv PGP_KEY >"$APT_KEY")
+          unset PEM_KEY PGP_KEY
+          .ci/release build
+          make site
         env:
           PEM_KEY: ${{ secrets.UPDATE_KEY }}
           PEM_CERT: ${{ secrets.UPDATE_CERT }}
+          PGP_KEY: ${{ secrets.APT_KEY }}
+          APT_KEY: /run/apt.key
           UPDATE_KEY: /run/update.key
           UPDATE_CERT: /run/update.crt
+          URL: ${{ vars.SITE_URL }}
+          # Pages holds at most 1 GB, so the site links to the files of the release.
           DOWNLOAD_URL: ${{ github.server_url }}/${{ github.repository }}/releases/download/${{ github.ref_name }}
           UPDATE_URL: ${{ github.server_url }}/${{ github.repository }}/releases/latest/download/shoal-{board}.raucb
       - uses: actions/upload-artifact@v4
@@ -65,17 +69,35 @@ jobs:
           name: release
           path: build/release
           compression-level: 0
+      - uses: actions/upload-pages-artifact@v4
+        with:
+          path: build/site
 
-  draft:
+  publish:
     needs: build
     runs-on: ubuntu-latest
     permissions:
       contents: write
+      packages: write
     steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
       - uses: actions/download-artifact@v5
         with:
           name: release
-      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." ./*
+          path: build/release
+      - run: deploy/github/publish.sh
         env:
           GH_TOKEN: ${{ github.token }}
-          GH_REPO: ${{ github.repository }}
+          URL: ${{ vars.SITE_URL }}
+
+  pages:
+    needs: publish
+    runs-on: ubuntu-latest
+    environment: github-pages
+    permissions:
+      pages: write
+      id-token: write
+    steps:
+      - uses: actions/deploy-pages@v4

@@ -28,6 +28,9 @@ install -D -m 644 -t "$root/usr/share/shoal" "$root/etc/shoal/shoal.yaml" \
 	"$top"/deploy/monitoring/{alerts.yaml,dashboard.json}
 rm -r "${root:?}/etc"
 install -D -m 644 "$top/deploy/sysctl.conf" "$root/usr/lib/sysctl.d/30-shoal.conf"
+# A downgrade removes this file, so the watchdog never kills a release that does not ping it.
+watchdog=usr/lib/systemd/system/shoal.service.d/watchdog.conf
+install -D -m 644 "$top/firmware/image/rootfs/$watchdog" "$root/${watchdog%/*}/10-watchdog.conf"
 install -D -m 644 "$top/LICENSE" "$root/usr/share/doc/shoal/copyright"
 cp -r --no-preserve=mode "$top"/{README,CHANGELOG,SECURITY,THIRD_PARTY_NOTICES}.md "$top/docs" "$root/usr/share/doc/shoal"
 install -D -m 755 -t "$root/DEBIAN" "$top"/deploy/deb/{postinst,prerm,postrm}

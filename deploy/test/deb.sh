@@ -40,6 +40,12 @@ patience=60 eventually held
 api shoal/settings/floating -X DELETE
 patience=60 eventually released
 
+step "the watchdog restarts a frozen server"
+frozen=$(systemctl show -P MainPID shoal)
+kill -STOP "$frozen"
+eventually test ! -e "/proc/$frozen"
+running /usr/bin/shoal
+
 step "upgrade"
 echo "# edited" >>$config
 dpkg --install shoal_9999.0_*.deb

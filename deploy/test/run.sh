@@ -20,8 +20,8 @@ cleanup() {
 }
 trap cleanup EXIT
 
-test_deb() {
-	local base=${XDG_CACHE_HOME:-$HOME/.cache}/shoal/trixie-$arch.tar root=$work/root
+unpack_debian() {
+	local base=${XDG_CACHE_HOME:-$HOME/.cache}/shoal/trixie-$arch.tar root=$1
 	if [ ! -e "$base" ]; then
 		step "bootstrap Debian"
 		mmdebstrap --quiet --variant=apt --include=systemd-sysv,dbus,passwd,ca-certificates,curl,jq,ffmpeg \
@@ -30,6 +30,16 @@ test_deb() {
 	fi
 	mkdir -p "$root/srv"
 	tar -C "$root" -xf "$base"
+}
+
+test_apt() {
+	unpack_debian "$work/apt"
+	unshare --net deploy/test/apt.sh "build/shoal-linux-$arch" "$work/apt"
+}
+
+test_deb() {
+	local root=$work/root
+	unpack_debian "$root"
 	cp build/release/shoal_*_"$arch.deb" "$root/srv/shoal.deb"
 	COMPRESSION=none deploy/deb/build.sh "build/shoal-linux-$arch" "$arch" 9999.0 "$root/srv"
 	cp -r --parents deploy internal/tools/install.sh "$root/srv"
@@ -59,5 +69,5 @@ test_container() {
 	[ "$(podman inspect --format '{{.State.ExitCode}}' shoal)" = 0 ] || fail "the node did not stop cleanly"
 }
 
-for name in ${1:-deb container}; do "test_$name"; done
+for name in ${1:-apt deb container}; do "test_$name"; done
 echo PASS

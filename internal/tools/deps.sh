@@ -2,7 +2,7 @@
 # Installs the prerequisites for building, testing or benchmarking Shoal on Debian and its derivatives.
 # It reports each installation, skips anything already installed, and works offline if nothing is missing.
 #
-#   deps.sh go | npm | test | linters | ci | release | test-packages | image | qemu | bench | soak
+#   deps.sh go | npm | test | linters | ci | release | site | test-packages | image | qemu | bench | soak
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
@@ -225,7 +225,7 @@ npm)
 test)
 	modules
 	optional=true packages curl ffmpeg chromium chromium-headless-shell iproute2 nftables nginx-light rauc squashfs-tools openssl xz-utils \
-		apache2-bin device-tree-compiler kmod binutils
+		apache2-bin device-tree-compiler kmod binutils gpg gpg-agent gpgv dpkg-dev
 	tools github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.0
 	;;
 linters)
@@ -243,8 +243,12 @@ ci)
 release)
 	packages mmdebstrap debian-archive-keyring buildah
 	;;
+site)
+	modules
+	packages gpg gpg-agent dpkg-dev openssl xz-utils
+	;;
 test-packages)
-	packages systemd-container podman runc procps curl jq ffmpeg
+	packages systemd-container podman runc procps curl jq ffmpeg nginx-light iproute2
 	;;
 image)
 	packages mmdebstrap debian-archive-keyring qemu-user-static kmod systemd \
@@ -281,6 +285,6 @@ soak)
 	caption_client
 	;;
 *)
-	fail "usage: deps.sh go | npm | test | linters | ci | release | test-packages | image | qemu | bench | soak"
+	fail "usage: deps.sh go | npm | test | linters | ci | release | site | test-packages | image | qemu | bench | soak"
 	;;
 esac

@@ -1,4 +1,4 @@
-name: Soak
+name: Weekly
 on:
   schedule:
     - cron: "17 2 * * 0"
@@ -17,9 +17,9 @@ jobs:
           persist-credentials: false
       - id: list
         shell: bash
-        run: make soak-sections | jq -Rnr '"sections=\([inputs])"' >>"$GITHUB_OUTPUT"
+        run: .ci/release --list | jq -Rnr '"sections=\([inputs] - ["build"])"' >>"$GITHUB_OUTPUT"
 
-  soak:
+  test:
     needs: plan
     strategy:
       fail-fast: false
@@ -40,6 +40,6 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: .ci/release "soak:$SECTION"
+      - run: .ci/release "$SECTION"
         env:
           SECTION: ${{ matrix.section }}
