@@ -7,7 +7,7 @@ import (
 	"shoal/internal/testkit/browser"
 )
 
-// TestPhoneTestPage checks the poster's advice and the studio's code, and runs the phone test. It
+// TestPhoneTestPage checks the poster's advice and the hall check's code, and runs the phone test. It
 // skips the steps that take minutes, which the soak suite follows.
 func TestPhoneTestPage(t *testing.T) {
 	t.Parallel()
@@ -19,11 +19,10 @@ func TestPhoneTestPage(t *testing.T) {
 	p.Wait(waitTimeout, `document.querySelector('#poster-offline').checkVisibility()`)
 	saveScreenshot(t, p, "poster")
 
-	p.Goto(s.URL + "/studio/" + live.uuid)
-	p.Wait(waitTimeout, `document.querySelector('#share-phone .qr + code')?.textContent.endsWith('/phone-test')`)
-	p.Click("#tab-share")
-	p.Do(`Object.assign(document.querySelector('#share-phone'), { open: true }).scrollIntoView()`)
-	saveScreenshot(t, p, "phone-test-code")
+	p.Goto(s.URL + "/my/hall-check?stream=" + live.uuid)
+	p.Wait(waitTimeout, `document.querySelector('#code .qr + code')?.textContent.endsWith('/phone-test')`)
+	p.Wait(waitTimeout, contains("#source-result", "No source")+" && "+contains("#line-result", "no public server"))
+	auditPage(t, p, "phone-test-code")
 
 	p.Goto(s.URL + "/phone-test")
 	auditPage(t, p, "phone test")

@@ -28,7 +28,6 @@ export class SharePanel {
   private readonly poster = worded("a", "share.poster", { id: "share-poster", class: "button" });
   private readonly list = el("ul", { id: "share-links", class: "share-links" });
   private readonly fields = el("div", { id: "share-fields", class: "share-more" });
-  private readonly phoneTest = el("div", { class: "share-more" });
   private readonly failure = el("div", { class: "notice", role: "alert", hidden: true });
   /** Hidden until the first reply, because the QR code above would move it under the user's finger. */
   private readonly controls = el("div", { class: "share-more", hidden: true });
@@ -59,15 +58,7 @@ export class SharePanel {
     this.access.row.hidden = this.consent.row.hidden = true;
     this.access.input.addEventListener("change", () => this.show());
     const more = el("details", { id: "share-more", class: "more" }, worded("summary", "share.more"), this.fields);
-    this.controls.append(
-      this.failure,
-      this.access.row,
-      el("p", {}, this.poster),
-      form,
-      this.list,
-      more,
-      el("details", { id: "share-phone", class: "more" }, worded("summary", "share.phone"), this.phoneTest),
-    );
+    this.controls.append(this.failure, this.access.row, el("p", {}, this.poster), form, this.list, more);
     find("#code-hint").after(this.controls);
   }
 
@@ -96,7 +87,6 @@ export class SharePanel {
     const text = el("code", { class: "field-text", tabindex: "0" }, url);
     find("#code").replaceChildren(...(origin ? [qrCode(url), text, copyButton(() => url, "copy.link")] : []));
     say(find("#code-hint"), origin ? "qr.hint" : "qr.local");
-    this.showPhoneTest(origin);
     this.access.row.hidden = access === "";
     this.consent.row.hidden = live.privacy === privacy.public;
     this.poster.href = `/poster/${live.uuid}${fragment ? "?access" : ""}`;
@@ -112,13 +102,6 @@ export class SharePanel {
         copyField("share.hls", base + hls),
         worded("p", hls.includes("?") ? "share.hls.token" : "share.hls.hint", { class: "hint" }),
       );
-  }
-
-  private showPhoneTest(origin: string | undefined): void {
-    this.phoneTest.replaceChildren(worded("p", origin ? "share.phone.hint" : "qr.local", { class: "hint" }));
-    if (!origin) return;
-    const url = `${origin}/phone-test`;
-    this.phoneTest.append(qrCode(url), el("code", { class: "field-text", tabindex: "0" }, url));
   }
 
   private row({ name, path, active }: ShortLink): HTMLElement {
