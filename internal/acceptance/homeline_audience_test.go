@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"shoal/ingest/normalize"
 	benchviewer "shoal/internal/simulate/viewer"
 	"shoal/internal/sys/proc"
 	"shoal/internal/testkit/browser/paint"
@@ -32,6 +31,9 @@ const (
 	churnInterval   = 5 * arrivalInterval     // a tenth of fifty in a minute
 	// quietViewers fit on the line without sharing.
 	quietViewers = 3
+	// These are the track IDs that a node assigns.
+	homeVideoTrack = 1
+	homeAudioTrack = 2
 )
 
 // homeAudience is an opened home line with a stream, and its viewers on the Internet.
@@ -97,7 +99,7 @@ func TestHomeLineAudience(t *testing.T) {
 
 func openHomeAudience(t *testing.T) *homeAudience {
 	a := &homeAudience{homeLine: newHomeLine(t, usualLifetime), roots: x509.NewCertPool()}
-	a.source.track = normalize.VideoTrack
+	a.source.track = homeVideoTrack
 	a.roots.AddCert(a.outside.Issuer)
 	a.startUPnP("enable_natpmp=yes")
 	a.startBoard()

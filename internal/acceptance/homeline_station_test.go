@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"shoal/ingest/normalize"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )
@@ -26,7 +25,7 @@ func TestHomeLineStation(t *testing.T) {
 	}
 	a := openHomeAudience(t)
 	a.isStation, a.pushHoldBack, a.meshHoldBack = true, 600*time.Millisecond, 2625*time.Millisecond
-	a.source.track = normalize.AudioTrack
+	a.source.track = homeAudioTrack
 	admin := logInAsRoot(t, a.board)
 	station := a.startStation()
 	var bea struct{ Password string }
