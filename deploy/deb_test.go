@@ -44,6 +44,7 @@ func TestDeb(t *testing.T) {
 	if !regexp.MustCompile(`(?m)^webrtc: .*:8189`).MatchString(config) {
 		t.Errorf("a new installation does not enable WebRTC:\n%s", config)
 	}
+	wantAll(t, run(t, "cat", root+"/usr/lib/systemd/system/shoal.service.d/10-watchdog.conf"), "Type=notify", "WatchdogSec=2min")
 	unit, err := os.ReadFile(root + "/usr/lib/systemd/system/shoal.service")
 	if err != nil || !strings.Contains(string(unit), "\nExecStart=/usr/bin/shoal serve\n") {
 		t.Errorf("the unit does not start the packaged binary: %v\n%s", err, unit)
