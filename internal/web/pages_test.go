@@ -155,6 +155,7 @@ func rootPages(c *community) []pageCase {
 		{"my-videos", "/my/videos", `document.querySelectorAll('#videos .row').length === 4`},
 		{"my-video", "/my/videos/" + c.replay, `document.querySelector('#video-name').value && document.querySelector('#trim-video').poster && document.querySelector('#trim-editor .setting-state').textContent`},
 		{"crew", "/my/crew", `!document.querySelector('#members-none').hidden`},
+		{"hall-check", "/my/hall-check", `document.querySelector("#instruction").textContent`},
 		{"monitor", "/my/monitor", `document.querySelector('.monitor-room')`},
 		{"playlists", "/my/playlists", `document.querySelector('#playlists .row')`},
 		{"my-playlist", "/w/p/" + c.playlist, `!document.querySelector('#change').hidden`},
