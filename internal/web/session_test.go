@@ -58,7 +58,7 @@ func TestLogIn(t *testing.T) {
 		p.Wait(waitTimeout, `document.querySelector('#user-menu .user-name').textContent === 'Harbour master'`)
 		p.Do(`document.querySelector('#user-menu').focus()`)
 		p.Press(kb.Enter)
-		p.Wait(waitTimeout, `document.querySelector('.menu').open && document.querySelectorAll('.menu a').length === 8`)
+		p.Wait(waitTimeout, `document.querySelector('.menu').open && document.querySelectorAll('.menu a').length === 9`)
 		p.Press(kb.Escape)
 		p.Wait(waitTimeout, `!document.querySelector('.menu').open && document.activeElement.id === 'user-menu'`)
 	})
