@@ -49,7 +49,7 @@ func (a *API) getCollections(c *call, q *collectionsQuery, _ *None) (collectionL
 		return reply, err
 	}
 	if q.ID != "" {
-		all = slices.DeleteFunc(all, func(group *collections.Collection) bool { return group.ID != q.ID })
+		all = slices.DeleteFunc(slices.Clone(all), func(group *collections.Collection) bool { return group.ID != q.ID })
 	}
 	reply.Total = len(all)
 	shown := sliceRange(all, q.Start, q.Count)

@@ -80,7 +80,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	api.UseCuts(n.controller.AwaitCut)
 	api.UseTalks(n.newGuestTalks())
 	api.UsePlans(guestPlans{Routes: n.programs, calendar: n.calendar})
-	api.UseCollections(collections.New(n.queue, n.queue.Index))
+	api.UseCollections(collections.New(n.queue))
 	api.UseGrants(n.grants)
 	api.UseLine(n.lineAccess)
 	api.UseListeners(rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: n.cfg.TLS.LocalCA})

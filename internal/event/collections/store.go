@@ -2,34 +2,61 @@ package collections
 
 import (
 	"context"
+	"fmt"
+	"strconv"
 	"time"
+
+	"golang.org/x/sync/singleflight"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/sys/memo"
 )
 
-// Store reads collections from the replicated state. It is safe for concurrent use.
+const cachedFilters = 16
+
+// Store reads collections from the replicated state, and caches them until it changes, because every
+// guest's home page lists them. It is safe for concurrent use.
 type Store struct {
 	reader  state.Reader
-	index   func() uint64
-	entries memo.Cache[struct{}, []entry] // every guest's home page needs them
+	reads   singleflight.Group
+	entries memo.Cache[struct{}, []entry]
+	lists   memo.Cache[string, []*Collection] // by filter
 }
 
-// New returns a Store. The index function returns the version of the state.
-func New(r state.Reader, index func() uint64) *Store {
-	return &Store{reader: r, index: index, entries: memo.New[struct{}, []entry](1)}
-}
-
-// List returns the collections of the local videos that match f, the most recent first.
-func (s *Store) List(ctx context.Context, f Filter) ([]*Collection, error) {
-	entries, err := memo.Load(s.entries, s.index(), struct{}{}, func() ([]entry, error) {
-		return state.Get(ctx, s.reader, func(q state.Querier) ([]entry, error) { return readEntries(ctx, q) })
-	})
-	if err != nil {
-		return nil, err
+// New returns a Store.
+func New(r state.Reader) *Store {
+	return &Store{
+		reader:  r,
+		entries: memo.New[struct{}, []entry](1),
+		lists:   memo.New[string, []*Collection](cachedFilters),
 	}
-	return group(entries, f), nil
+}
+
+// List returns the collections of the local videos that match f, the most recent first. The result is
+// shared and must not be modified.
+func (s *Store) List(ctx context.Context, f Filter) ([]*Collection, error) {
+	index := s.reader.Index()
+	return memo.Load(s.lists, index, fmt.Sprintf("%#v", f), func() ([]*Collection, error) {
+		entries, err := s.load(ctx, index)
+		if err != nil {
+			return nil, err
+		}
+		return group(entries, f), nil
+	})
+}
+
+// load returns entries that are at least as new as the index. Simultaneous callers share one query,
+// which continues if the first of them leaves.
+func (s *Store) load(ctx context.Context, index uint64) ([]entry, error) {
+	ctx = context.WithoutCancel(ctx)
+	read := func() ([]entry, error) {
+		return state.Get(ctx, s.reader, func(q state.Querier) ([]entry, error) { return readEntries(ctx, q) })
+	}
+	loaded, err, _ := s.reads.Do(strconv.FormatUint(index, 10), func() (any, error) {
+		return memo.Load(s.entries, index, struct{}{}, read)
+	})
+	return loaded.([]entry), err
 }
 
 func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
