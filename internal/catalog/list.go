@@ -451,7 +451,11 @@ func (l *lister) listMatching(listScope scope, classes []class, extra conditions
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
 	scopeCondition, _ := listScope.condition()
 	scopeCondition += l.notMutedCondition()
-	whereClause := ` WHERE v.class IN (` + sqlClassList(classes) + `)` + scopeCondition + extra.where
+	classColumn := `v.class`
+	if len(l.filter.UUIDs) > 0 {
+		classColumn = `+v.class` // otherwise SQLite scans every video of the classes, instead of looking up the UUIDs
+	}
+	whereClause := ` WHERE ` + classColumn + ` IN (` + sqlClassList(classes) + `)` + scopeCondition + extra.where
 	if extra.from == "" && listScope.kind == tallyAll && l.sort.index != "" && l.filter.Search == "" && len(l.filter.UUIDs) == 0 {
 		return l.listFiltered(classes, whereClause, extra.args)
 	}
