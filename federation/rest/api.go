@@ -35,7 +35,8 @@ type API struct {
 	cdn      *cdn.CDN // nil without Options.SiteConfig
 
 	talks       talkSource                    // nil without UseTalks
-	plans       planSource                    // nil without UsePlans
+	schedules   scheduleSource                // nil without UsePlans
+	programs    programSource                 // nil without UsePlans
 	collections *collections.Store            // nil without UseCollections
 	sessionEnds memo.Cache[string, time.Time] // by session UUID
 

@@ -7,37 +7,50 @@ import (
 
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
+	"shoal/internal/media"
 )
 
-// planSource knows the schedules and programs of local streams. Its methods return the zero time if
-// there is no answer.
-type planSource interface {
-	// PlannedEnd returns the end of the broadcast with an announced start.
-	PlannedEnd(ctx context.Context, v *catalog.Video, start time.Time) (time.Time, error)
-	// FinishedUntil returns the planned end of a program that has no talk left to start.
+// scheduleSource knows the repeating schedules of local streams.
+type scheduleSource interface {
+	// PlannedEnd returns the end of the scheduled period that includes start, or the zero time.
+	PlannedEnd(ctx context.Context, id media.LiveID, start time.Time) (time.Time, error)
+}
+
+// programSource knows the programs of local streams.
+type programSource interface {
+	// DayEnd returns the end of the day's talks for a broadcast that begins at start, or the zero time.
+	DayEnd(ctx context.Context, stream int64, start time.Time) (time.Time, error)
+	// FinishedUntil returns the planned end of a program that has no talk left to start, or the zero time.
 	FinishedUntil(ctx context.Context, stream int64) (time.Time, error)
 }
 
 // UsePlans lets announced start times follow schedules and programs. It must be called before the
 // API serves requests.
-func (a *API) UsePlans(source planSource) { a.plans = source }
+func (a *API) UsePlans(schedules scheduleSource, programs programSource) {
+	a.schedules = schedules
+	a.programs = programs
+}
 
 // plannedEnd returns when a broadcast ends in a guest's calendar.
-func (c *call) plannedEnd(v *catalog.Video, start time.Time) (end time.Time, err error) {
-	const defaultLength = time.Hour
-	if c.api.plans != nil && v.Remote == nil {
-		end, err = c.api.plans.PlannedEnd(c.Context(), v, start)
+func (c *call) plannedEnd(v *catalog.Video, start time.Time) (time.Time, error) {
+	defaultEnd := start.Add(time.Hour)
+	if c.api.schedules == nil || v.Remote != nil {
+		return defaultEnd, nil
+	}
+	end, err := c.api.schedules.PlannedEnd(c.Context(), v.LiveID(), start)
+	if err == nil && end.IsZero() {
+		end, err = c.api.programs.DayEnd(c.Context(), v.ID, start)
 	}
 	if !end.After(start) {
-		end = start.Add(defaultLength)
+		end = defaultEnd
 	}
 	return end, err
 }
 
 // nextStart is like Event.NextStart, but omits the start of a program that was broadcast early.
 func (c *call) nextStart(v *catalog.Video, e catalog.Event) (*time.Time, error) {
-	if c.api.plans != nil && e.LastBroadcast != "" && len(e.Schedules) > 0 {
-		until, err := c.api.plans.FinishedUntil(c.Context(), v.ID)
+	if c.api.programs != nil && e.LastBroadcast != "" && len(e.Schedules) > 0 {
+		until, err := c.api.programs.FinishedUntil(c.Context(), v.ID)
 		if err != nil {
 			return nil, err
 		}

@@ -79,7 +79,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	api.UseLiveCaptions(n.captions.Languages)
 	api.UseCuts(n.controller.AwaitCut)
 	api.UseTalks(n.newGuestTalks())
-	api.UsePlans(guestPlans{Routes: n.programs, calendar: n.calendar})
+	api.UsePlans(n.calendar, n.programs)
 	api.UseCollections(collections.New(n.queue))
 	api.UseGrants(n.grants)
 	api.UseLine(n.lineAccess)

@@ -31,6 +31,17 @@ func (r *Routes) Period(ctx context.Context, stream int64, after time.Time, gap 
 	return part, nil
 }
 
+// DayEnd returns the end of the day's talks for a broadcast that begins at start. It returns the zero
+// time if that day has no talk left.
+func (r *Routes) DayEnd(ctx context.Context, stream int64, start time.Time) (time.Time, error) {
+	const night = 6 * time.Hour
+	day, err := r.Period(ctx, stream, start, night)
+	if err != nil || !day.End.After(start) || day.Start.Sub(start) > night {
+		return time.Time{}, err
+	}
+	return day.End, nil
+}
+
 // FinishedUntil returns the planned end of a stream's program if the crew has started its last talk,
 // and otherwise the zero time.
 func (r *Routes) FinishedUntil(ctx context.Context, stream int64) (time.Time, error) {
