@@ -304,8 +304,13 @@ func (e endSession) createReplay(tx *state.Tx, stream Video, s Session) error {
 
 // datedName returns the default name of a replay that is a separate video.
 func datedName(name string, start time.Time) string {
-	date := " - " + start.Format("2006-01-02 15:04") + " UTC"
-	return truncateUTF16(name, maxVideoName-len(date)) + date
+	return NameWithSuffix(name, " - "+start.Format("2006-01-02 15:04")+" UTC")
+}
+
+// NameWithSuffix appends a suffix to a video's name, which it shortens to make room. Released
+// commands depend on its result.
+func NameWithSuffix(name, suffix string) string {
+	return truncateUTF16(name, maxVideoName-len(suffix)) + suffix
 }
 
 // publishReplay changes a stream's fields into those of its published replay.

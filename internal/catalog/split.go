@@ -55,7 +55,7 @@ func SplitReplay(tx *state.Tx, remaining Recording, parts []ReplayPart) error {
 func (p *ReplayPart) create(tx *state.Tx, replay Video, session string) error {
 	v, r, suffix := replay, &p.Recording, " ("+p.Label+")"
 	v.ID, v.UUID, v.Alias, v.Views, v.Access, v.Poster = 0, p.Video, "", 0, 0, 0
-	v.Name, v.Duration, v.Aspect = truncateUTF16(v.Name, maxVideoName-len(suffix))+suffix, r.Duration, r.aspect()
+	v.Name, v.Duration, v.Aspect = NameWithSuffix(v.Name, suffix), r.Duration, r.aspect()
 	v.Created, v.Updated = tx.Now(), tx.Now()
 	if p.Private {
 		v.Privacy = Private

@@ -2,13 +2,9 @@ package register
 
 import (
 	"context"
-	"strings"
-	"unicode"
-	"unicode/utf16"
-)
 
-// maxNameLength is the catalog's limit for a video's name, in UTF-16 code units.
-const maxNameLength = 120
+	"shoal/internal/catalog"
+)
 
 // ReplayName returns the name of a session's talk or show, or else its stream's name with the local
 // time. It returns "" for the catalog's default, also after an error: any name is better than no replay.
@@ -42,9 +38,5 @@ func (r *Register) localName(ctx context.Context, session string) string {
 	if err != nil || zone == nil {
 		return ""
 	}
-	date := s.Start.In(zone).Format(" - 2006-01-02 15:04")
-	units := utf16.Encode([]rune(stream.Name))
-	units = units[:min(len(units), maxNameLength-len(date))]
-	name := string(utf16.Decode(units))
-	return strings.TrimSuffix(name, string(unicode.ReplacementChar)) + date // half of a surrogate pair
+	return catalog.NameWithSuffix(stream.Name, s.Start.In(zone).Format(" - 2006-01-02 15:04"))
 }
