@@ -42,6 +42,7 @@ func TestBrowserAdmin(t *testing.T) {
 		"nodes#floating": {{"#floating-address", "10.98", "IP address"}},
 		"plugins":        nil, "federation": nil, "search": nil, "board": nil, "updates": nil,
 	} {
+		p.Goto("about:blank") // Goto waits for a load, which a change of fragment does not cause
 		p.Goto(origin + "/admin/" + name)
 		p.awaitText("main h1 ~ :not([role=alert])", "")
 		for _, in := range inputs {

@@ -69,6 +69,7 @@ func TestBrowserPurposes(t *testing.T) {
 	second.awaitText("#two-nodes", "")
 	second.Goto("about:blank")
 
+	p.Goto(first.origin + "/admin/nodes")
 	showStuckRevocation(p, secondNode)
 }
 
@@ -78,7 +79,6 @@ func showStuckRevocation(p adminTab, other lanNode) {
 	if err := os.Mkdir(obstacle, 0o700); err != nil {
 		p.t.Fatal(err)
 	}
-	p.Reload()
 	p.awaitText("#links", "Round-trip")
 	p.press("#rotate")
 	p.awaitText("#revoke-keys", "")

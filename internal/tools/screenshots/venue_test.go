@@ -15,8 +15,8 @@ func TestVenue(t *testing.T) {
 	p := s.setUp("Events", "Town Hall")
 
 	p.click("Admin", "Reach people at home", "Capacity")
-	p.fill("Uplink budget per node", "400")
-	p.save("Uplink budget per node")
+	p.fill("Uplink budget per server", "400")
+	p.save("Uplink budget per server")
 
 	p.click("Studio")
 	p.fill("Title", "Spring concert")
