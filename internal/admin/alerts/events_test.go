@@ -66,6 +66,9 @@ func TestEmailTexts(t *testing.T) {
 		if msg.subject == "[Radio] " || strings.Contains(msg.body, "{") || strings.Contains(msg.body, "\n\n\n") {
 			t.Errorf("%s: incomplete email: %+v", kind, msg)
 		}
+		if !strings.Contains(msg.body, "https://example.org/help?topic=problem."+string(kind)+"\n") {
+			t.Errorf("%s: no link to the manual: %+v", kind, msg)
+		}
 		if kind == VideosRecovered && (!strings.Contains(msg.subject, "3") || !strings.Contains(msg.body, "https://example.org/my/videos")) {
 			t.Errorf("email lacks the count or the link: %+v", msg)
 		}

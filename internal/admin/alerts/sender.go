@@ -161,6 +161,9 @@ func (m *Monitor) compose(ctx context.Context, s *Setting, problems []Problem) m
 		if page := policies[p.Kind].page; page != "" && origin != "" {
 			paragraph += "\n" + origin + page
 		}
+		if origin != "" {
+			paragraph += "\n" + origin + "/help?topic=" + key
+		}
 		paragraphs = append(paragraphs, paragraph)
 	}
 	if origin != "" {
