@@ -225,6 +225,20 @@ func TestTryAgainDoesNotUndoLaterDeletion(t *testing.T) {
 	}
 }
 
+func TestTryAgainEndsForOutdatedCopy(t *testing.T) {
+	f := newTubeFixture(t, peertube.State{})
+	talk := f.addTalk("Keynote")
+	f.settle()
+	f.trim(talk)
+	f.act("publish", talk)
+	f.expectVideos("Keynote:3")
+
+	f.tube.Do(func(s *peertube.State) { s.Videos = nil })
+	f.exec(`DELETE FROM trim`)
+	f.expectVideos()
+	f.expectStatus(talk, "removed")
+}
+
 func TestTexts(t *testing.T) {
 	f := newTubeFixture(t, peertube.State{})
 	talk := f.addTalk("❤️❤️")

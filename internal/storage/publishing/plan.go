@@ -100,6 +100,8 @@ func (it *item) nextCopyStep() step {
 		return stepReveal
 	case it.source.privacy == 0:
 		return it.nextFreedStep()
+	case it.isOutdated() && it.Retry:
+		return stepCheck
 	case it.isOutdated(): // its captions would not fit, and what was trimmed must not be revealed
 		return stepNone
 	case it.Details != it.source.details:

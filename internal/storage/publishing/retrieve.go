@@ -33,13 +33,17 @@ func (q *Queue) retrieve(ctx context.Context, it *item) (isSafe bool, err error)
 	if it.Retrieved == "" {
 		return false, q.fetchCopy(ctx, it, &original)
 	}
+	minDuration := original.Duration - durationTolerance
+	if it.isOutdated() { // the original may have grown since the upload
+		minDuration = 0
+	}
 	v, err := q.Catalog.Video(ctx, it.Retrieved)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound):
 		return false, q.fetchCopy(ctx, it, &original)
 	case err != nil, v.State == catalog.Processing:
 		return false, err
-	case v.State != catalog.Published, v.Duration < original.Duration-durationTolerance, !q.isReadable(ctx, &v):
+	case v.State != catalog.Published, v.Duration < minDuration, !q.isReadable(ctx, &v):
 		return false, fmt.Errorf("the video %q is incomplete or unreadable; delete it to try again", v.Name)
 	}
 	return true, nil

@@ -101,3 +101,12 @@ func TestFreedCopyIsRetrievedWithoutMove(t *testing.T) {
 	f.expectFiles(0, 0)
 	f.expectAlerts(0)
 }
+
+func TestOutdatedCopyMayBeShorter(t *testing.T) {
+	f := newFolderFixture(t)
+	f.unreadable = true
+	f.edit(f.talk, "duration = 3600e9") // a moved cut has added one part and removed another
+	f.trim(f.talk)
+	f.finishUpload(time.Minute)
+	f.expectFiles(0, 0)
+}

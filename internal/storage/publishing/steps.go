@@ -220,6 +220,9 @@ func (q *Queue) setPrivacy(ctx context.Context, it *item, s step) error {
 }
 
 func (q *Queue) check(ctx context.Context, it *item) error {
+	if it.to.Kind == kindWebDAV { // it cannot be asked, but a later deletion there must not be undone
+		return q.save(ctx, it, func(c *videoCopy) { c.Retry = false })
+	}
 	if err := q.account(it.to).CheckPlayable(ctx, it.Ref); err != nil {
 		return err
 	}
