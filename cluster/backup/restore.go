@@ -40,6 +40,8 @@ type Target struct {
 	// Adopt, if set, makes further changes to the state before it is used. Its last argument lists
 	// the nodes of the old cluster.
 	Adopt func(ctx context.Context, p state.Proposer, r state.Reader, removed []members.Node) error
+	// Inherit, if set, follows Adopt if the backup is of a single node. It gets the new node's ID.
+	Inherit func(ctx context.Context, p state.Proposer, r state.Reader, node string) error
 	// Staged, if set, can add files to the cluster directory in dataDir before it is moved into place.
 	Staged func(dataDir string, s Summary) error
 	Log    *slog.Logger
@@ -241,6 +243,11 @@ func (t Target) resetMembership(ctx context.Context, stage string, result Restor
 	}
 	if t.Adopt != nil {
 		if err := t.Adopt(ctx, node, node, removed); err != nil {
+			return nil, err
+		}
+	}
+	if t.Inherit != nil && len(removed) <= 1 {
+		if err := t.Inherit(ctx, node, node, result.Node); err != nil {
 			return nil, err
 		}
 	}

@@ -23,7 +23,6 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/grants"
 	"shoal/internal/network/control"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
@@ -154,19 +153,11 @@ func exerciseSourceAudio(s *grantSite) probe {
 func exerciseDevice(setting, body string) func(*grantSite) probe {
 	return func(s *grantSite) probe {
 		path := "/lives/" + s.streamWith(setting, body) + "/" + setting
-		firstNode := s.field("id", "GET", "/nodes", "")
 		return probe{use: func() error {
 			return s.soon(func() error {
 				var reply struct{ Status []api.JobStatus }
 				if err := s.call("GET", path, "", &reply); err != nil {
 					return err
-				}
-				// A restored node has a new ID, so the user must choose its device again.
-				if len(reply.Status) == 1 && reply.Status[0].State == "offline" && reply.Status[0].Reason != grants.WaitReason {
-					var nodes struct{ Self string }
-					listErr := s.call("GET", "/nodes", "", &nodes)
-					saveErr := s.call("PUT", path, strings.ReplaceAll(body, firstNode, nodes.Self), nil)
-					return errors.Join(errors.New("the device's node is offline"), listErr, saveErr)
 				}
 				if len(reply.Status) != 1 || !strings.HasPrefix(reply.Status[0].Error, "absent: "+capture.ErrNotConnected.Error()) {
 					return fmt.Errorf("the node has not looked for the device: %+v", reply.Status)

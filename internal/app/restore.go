@@ -22,6 +22,7 @@ import (
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/config"
 	"shoal/internal/storage/objects"
 	"shoal/internal/storage/replica"
@@ -47,6 +48,9 @@ func restoreTarget(cfg *config.Config, version string) backup.Target {
 	return backup.Target{
 		Data: cfg.Data, Recordings: "recordings", Pictures: "posters", Registry: reg, Adopt: prepareRestored,
 		Self: agent.WithVersions(self, reg), Log: slog.New(slog.DiscardHandler),
+		Inherit: func(ctx context.Context, p state.Proposer, r state.Reader, node string) error {
+			return streamconfig.New(p, r).MoveDevices(ctx, node)
+		},
 		Staged: func(dataDir string, s backup.Summary) error {
 			if err := stageSettings(dataDir, s.Settings); err != nil {
 				return err

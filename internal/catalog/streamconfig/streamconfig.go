@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"shoal/cluster/state"
@@ -88,6 +89,28 @@ func (s *Store) Delete(ctx context.Context, stream media.LiveID, name string) er
 func (s *Store) Assign(ctx context.Context, e Entry, node string) error {
 	_, err := s.proposer.Propose(ctx, assign{string(e.Stream), e.Name, e.Node, node})
 	return err
+}
+
+// nodeField matches the field by which a setting names the node that has its sound card or camera.
+var nodeField = regexp.MustCompile(`"node":"[^"]+"`)
+
+// MoveDevices makes all settings look for their devices on the given node. It follows a restore, which
+// gives a node a new ID. Nothing else may change settings meanwhile.
+func (s *Store) MoveDevices(ctx context.Context, node string) error {
+	all, err := s.List(ctx, "")
+	if err != nil {
+		return err
+	}
+	for _, e := range all {
+		moved := nodeField.ReplaceAllLiteralString(e.JSON, fmt.Sprintf(`"node":%q`, node))
+		if moved == e.JSON {
+			continue
+		}
+		if err := s.Set(ctx, e.Stream, e.Name, json.RawMessage(moved), e.Admin); err != nil {
+			return fmt.Errorf("move the devices of the %s setting: %w", e.Name, err)
+		}
+	}
+	return nil
 }
 
 // List returns all settings with the given name, or all settings if name is empty.

@@ -69,7 +69,7 @@ var InputGrants = &grants.Kind{
 func listInputs(s grants.Stored[setting]) (all []grants.Grant) {
 	for _, l := range s.Value.Languages {
 		if l.Input != nil {
-			g := s.Grant(l.Code, grants.Tuple(l.Input.Node, l.Input.Audio))
+			g := s.Grant(l.Code, l.Input.Audio) // without the node, whose ID changes in a restore
 			g.Label = cmp.Or(l.Name, l.Code)
 			all = append(all, g)
 		}

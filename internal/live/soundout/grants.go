@@ -12,7 +12,7 @@ var Grants = &grants.Kind{
 	Name:         "sound output",
 	ActsByItself: true,
 	List: grants.InStreams(settingName, func(s grants.Stored[storedSetting]) []grants.Grant {
-		g := s.Grant(s.Value.Node, s.Value.Device)
+		g := s.Grant("", s.Value.Device) // without the node, whose ID changes in a restore
 		g.Label = s.Value.Device
 		g.Author = s.Value.AddedBy
 		return []grants.Grant{g}
