@@ -102,6 +102,12 @@ func (c *updateVideo) Declare() effect.Declaration {
 	}}
 }
 
+func (c *updateVideoV3) Declare() effect.Declaration {
+	d := c.updateVideo.Declare()
+	d.Offline.Find = c.findWithdrawal
+	return d
+}
+
 // findWithdrawal recognizes a command that only makes a private video private.
 func (c *updateVideo) findWithdrawal(q state.Querier) (effect.Finding, error) {
 	isPrivate := c.Privacy != nil && *c.Privacy == Private

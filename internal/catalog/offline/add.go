@@ -22,15 +22,18 @@ type addition struct {
 	found  effect.Finding
 	room   int64 // in the journal
 
-	value      any        // the command's result
-	texts      videoTexts // after the command
-	restricted bool       // a user has narrowed an audience
+	value      any  // the command's result
+	restricted bool // a user has narrowed an audience
 }
 
 // add queues a command if it succeeds on this node, and returns its result once it is on the disk.
 func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (any, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	c, r, err := q.queuedForm(ctx, c, r, user)
+	if err != nil {
+		return nil, err
+	}
 	a, err := q.newAddition(ctx, c, r, user)
 	if err != nil {
 		return nil, err
@@ -46,13 +49,38 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (a
 	if a.restricted {
 		q.gate.resetAll()
 	}
-	if err := q.addTextRemoval(ctx, a, user); err != nil { // the edit is in the queue, so it must be saved
-		q.store.log.Error("failed to protect a removed description from conflicts", "video", a.Video, "error", err)
-	}
 	if err := q.save(r.priority(a.found)); err != nil {
 		return nil, err
 	}
 	return a.value, nil
+}
+
+// A rebaser is a command that waits in another form, which records what its user has seen.
+type rebaser interface {
+	// Queued returns that form for the given state, or nil if the command can wait as it is. The form
+	// must be a Newer whose Older is the command.
+	Queued(state.Querier) (state.Command, error)
+}
+
+// queuedForm returns the command and the rule with which a change waits. The caller must hold q.mu.
+func (q *Queue) queuedForm(ctx context.Context, c state.Command, r rule, user int64) (state.Command, rule, error) {
+	edit, ok := c.(rebaser)
+	if !ok || user == 0 {
+		return c, r, nil
+	}
+	var form state.Command
+	err := q.readCurrent(ctx, func(db state.Querier) (err error) {
+		form, err = edit.Queued(db)
+		return err
+	})
+	switch {
+	case err != nil, form == nil:
+		return c, r, err
+	case !q.isActive(form):
+		return c, r.standFor(form.(Newer)), nil
+	}
+	r, _ = ruleOf(form)
+	return form, r, nil
 }
 
 // newAddition returns a command's entry for the current state. The caller must hold q.mu.
@@ -124,11 +152,7 @@ func (a *addition) readAfter(ctx context.Context, db state.Querier) (err error) 
 	if err != nil {
 		return err
 	}
-	a.texts, err = readTexts(db, a.Video)
-	if err != nil {
-		return err
-	}
-	if a.restricted && a.narrows(a.rule, a.before) || a.texts.total() < a.before.texts.total() {
+	if a.restricted && a.narrows(a.rule, a.before) {
 		a.found = effect.Withdrawn
 	}
 	return a.prepare()

@@ -17,6 +17,7 @@ const eventCommandSet = state.CommandSet050
 // Register adds the commands that commit a queue. catalog.RegisterEvents must be called first.
 func Register(reg *state.Registry) {
 	catalog.RegisterAbandoned(reg)
+	catalog.RegisterQueuedEdits(reg)
 	reg.AddSchema(state.Schema{Package: "offline", Steps: []string{`
 CREATE TABLE offline_queue (
 	id TEXT PRIMARY KEY,

@@ -12,7 +12,6 @@ import (
 // snapshot is the state of an entry's video before its command.
 type snapshot struct {
 	owner     int64
-	texts     videoTexts
 	audiences []catalog.Audience
 }
 
@@ -23,11 +22,7 @@ func readOwner(q state.Querier, video string) (int64, error) {
 // takeSnapshot reads the audiences that an entry's command can change.
 func (e *entry) takeSnapshot(q state.Querier, r rule) (s snapshot, err error) {
 	s.owner, err = readOwner(q, e.Video)
-	if err != nil || s.owner == 0 {
-		return s, err
-	}
-	s.texts, err = readTexts(q, e.Video)
-	if err != nil || e.Basis == nil {
+	if err != nil || s.owner == 0 || e.Basis == nil {
 		return s, err
 	}
 	s.audiences, err = sessionAudiences(q, e.Video)

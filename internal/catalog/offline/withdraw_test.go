@@ -128,28 +128,64 @@ func TestWithdrawalReachesOlderServer(t *testing.T) {
 	wantRestream("on the server", v.remote(), switches{"a": false, "c": true})
 }
 
+// editDescription edits a description on the board and on the server, and returns the merged one.
+func (v *venue) editDescription(board string, server catalog.VideoChange) string {
+	v.t.Helper()
+	v.quorum = false
+	v.edit(v.majority, v.stream.UUID, catalog.VideoChange{Description: new("Meet at noon. Come to Mill Lane.\nCall Ann.")})
+	v.edit(v.Catalog, v.stream.UUID, catalog.VideoChange{Description: &board})
+	v.edit(v.majority, v.stream.UUID, server)
+	v.reconnect()
+	got, err := v.majority.Video(v.t.Context(), v.stream.UUID)
+	v.must(err)
+	return got.Description
+}
+
 func TestShortenedDescriptionOutlivesItsEdit(t *testing.T) {
-	for _, commandSet := range []int{state.CommandSet040, state.CommandSet050} {
-		for _, tt := range []struct {
-			edit, want string
-			conflict   bool
-		}{
-			{edit: "Meet at noon.", conflict: true, want: ""},
-			{edit: "Meet online at noon.", want: "Meet online at noon."},
+	const board = "Meet at noon. Online.\nCall Ann."
+	for _, commandSet := range []int{state.CommandSet040, state.CommandSet050, state.CommandSet060} {
+		for want, server := range map[string]catalog.VideoChange{
+			board:                     {Name: new("No conflict")},
+			"Meet at noon. Call Ann.": {Privacy: new(catalog.Unlisted)},
+			"Meet at noon.":           {Privacy: new(catalog.Unlisted), Description: new("Meet at noon. Come to Mill Lane.")},
 		} {
-			v := newEventAt(t, commandSet, true)
-			v.edit(v.majority, v.stream.UUID, catalog.VideoChange{Description: new("Meet in our café at noon.")})
-			v.edit(v.Catalog, v.stream.UUID, catalog.VideoChange{Description: &tt.edit})
-			if tt.conflict {
-				v.must(v.setPrivacy(v.majority, catalog.Unlisted))
-			}
-			v.reconnect()
-			got, err := v.majority.Video(t.Context(), v.stream.UUID)
-			if err != nil || got.Description != tt.want {
-				t.Errorf("command set %d, %+v: got %q, %v", commandSet, tt, got.Description, err)
+			if got := newEventAt(t, commandSet, true).editDescription(board, server); got != want {
+				t.Errorf("command set %d: got %q, want %q", commandSet, got, want)
 			}
 		}
 	}
+}
+
+func TestEditRestoresNoRemovedText(t *testing.T) {
+	for _, tt := range []struct {
+		name, board, server, want string
+		dropped                   int
+	}{
+		{name: "emptied", board: "Meet at twelve. Come to Mill Lane.\nCall Ann.", dropped: 1},
+		{name: "shortened", board: "Meet at twelve. Come to Mill Lane.\nCall Ann.", server: "Meet at noon.", want: "Meet at noon.", dropped: 1},
+		{name: "both shortened", board: "Meet at noon. Come to Mill Lane.", server: "Meet at noon.\nCall Ann.", want: "Meet at noon.", dropped: 1},
+		{name: "extended", board: "Meet online.", server: "Meet at noon. Come to Mill Lane.\nCall Ann. Or Bob.", want: "Meet online."},
+		{name: "only the reply was lost", board: "Meet online.", server: "Meet online.", want: "Meet online."},
+	} {
+		v := newEvent(t, true)
+		got := v.editDescription(tt.board, catalog.VideoChange{Description: &tt.server})
+		dropped, err := DroppedSince(t.Context(), v.db, time.Time{})
+		if got != tt.want || len(dropped) != tt.dropped {
+			t.Errorf("%s: got %q, want %q; the owner is told %+v (%v)", tt.name, got, tt.want, dropped, err)
+		}
+	}
+}
+
+func TestTextCorpus(t *testing.T) {
+	script := fsmtest.Script{Name: "texts-10", Run: func(t *testing.T, db *fsmtest.State) {
+		v := newEventOn(t, db, true)
+		v.editDescription("Meet at noon. Come to Mill Lane.", catalog.VideoChange{Description: new("Meet at noon.\nCall Ann.")})
+		v.quorum = false
+		v.edit(v.Catalog, v.stream.UUID, catalog.VideoChange{Support: new("Donate")})
+		_, err := db.Propose(t.Context(), v.queue.entries()[0].command)
+		v.must(err)
+	}}
+	fsmtest.CorpusOf(t, "testdata/texts", *update, registerEvent, catalog.RegisterQueuedEdits, script)
 }
 
 func TestDeletedRoomKeepsOfflineReplays(t *testing.T) {

@@ -1,0 +1,142 @@
+package catalog
+
+import (
+	"context"
+	"strings"
+
+	"shoal/cluster/state"
+	"shoal/internal/sys/effect"
+)
+
+var errTextChanged = &state.Refusal{Code: "constraint", Text: "The description or the support text was changed on another server."}
+
+// RegisterQueuedEdits adds the command with which an edit of a video's texts waits for quorum.
+func RegisterQueuedEdits(reg *state.Registry) { reg.AddSince(state.CommandSet060, updateVideoV3{}) }
+
+// updateVideoV3 is an update that was made offline, with the texts on which it was based. Shortening
+// a text is a withdrawal, and neither side of a merge may bring back what the other has removed.
+type updateVideoV3 struct {
+	updateVideoV2
+	OldDescription string `json:"oldDescription,omitempty"`
+	OldSupport     string `json:"oldSupport,omitempty"`
+	// Session is the video's recording, if any. The cluster may know that replay by another UUID.
+	Session string `json:"session,omitempty"`
+}
+
+func (updateVideoV3) Kind() string { return "catalog.video.update/3" }
+
+// Queued implements the offline queue's interface for a command that waits in another form.
+func (u updateVideoV2) Queued(q state.Querier) (state.Command, error) {
+	if u.Description == nil && u.Support == nil {
+		return nil, nil
+	}
+	v, err := videoByUUID(context.Background(), q, u.UUID)
+	if err != nil {
+		return nil, IgnoreNotFound(err)
+	}
+	queued := updateVideoV3{updateVideoV2: u}
+	if u.Description != nil {
+		queued.OldDescription = v.Description
+	}
+	if u.Support != nil {
+		queued.OldSupport = v.Support
+	}
+	if len(v.Recordings) > 0 {
+		queued.Session = v.Recordings[0].Session
+	}
+	return queued, nil
+}
+
+// Older implements offline.Newer.
+func (u updateVideoV3) Older() state.Command { return u.updateVideoV2 }
+
+func (u updateVideoV3) description() textEdit {
+	return textEdit{old: u.OldDescription, text: u.Description}
+}
+
+func (u updateVideoV3) support() textEdit { return textEdit{old: u.OldSupport, text: u.Support} }
+
+func (u updateVideoV3) Apply(tx *state.Tx) (any, error) {
+	v, err := localVideo(tx, u.UUID)
+	if err != nil {
+		return nil, err
+	}
+	if u.description().undoesRemoval(v.Description) || u.support().undoesRemoval(v.Support) {
+		return nil, errTextChanged
+	}
+	return u.updateVideoV2.Apply(tx)
+}
+
+func (u *updateVideoV3) findWithdrawal(q state.Querier) (effect.Finding, error) {
+	if u.description().shortens() || u.support().shortens() {
+		return effect.Withdrawn, nil
+	}
+	return u.updateVideo.findWithdrawal(q)
+}
+
+// Restrict implements effect.Restrictor.
+func (u updateVideoV3) Restrict(tx *state.Tx) error {
+	restriction, err := u.Restriction(tx)
+	if err == nil && restriction != nil {
+		_, err = restriction.Apply(tx)
+	}
+	return err
+}
+
+// Restriction implements offline.Newer.
+func (u updateVideoV3) Restriction(q state.Querier) (state.Command, error) {
+	ctx := context.Background()
+	current, err := ReadAudience(ctx, q, u.UUID, u.Session)
+	if err != nil || current.Video == "" || current.Deleted {
+		return nil, err
+	}
+	v, err := videoByUUID(ctx, q, current.Video)
+	if err != nil {
+		return nil, err
+	}
+	rest := updateVideo{
+		UUID:        v.UUID,
+		Description: u.description().restrict(v.Description),
+		Support:     u.support().restrict(v.Support),
+	}
+	if rest.Description == nil && rest.Support == nil {
+		return nil, nil
+	}
+	return updateVideoV2{rest}, nil
+}
+
+// textEdit is the change of one text. Its methods are steps of a Raft command, so they must never change.
+type textEdit struct {
+	old  string
+	text *string // nil if it is not edited
+}
+
+func (e textEdit) shortens() bool { return e.text != nil && len(*e.text) < len(e.old) }
+
+// undoesRemoval reports whether the edited text may have words that were removed from the current one.
+func (e textEdit) undoesRemoval(current string) bool {
+	if e.text == nil || *e.text == "" || *e.text == current {
+		return false
+	}
+	return !strings.Contains(current, e.old)
+}
+
+// restrict returns the sentences of the current text that a shortening edit also has, or nil if nothing
+// changes. It adds no words, because the edit was refused.
+func (e textEdit) restrict(current string) *string {
+	if !e.shortens() {
+		return nil
+	}
+	var kept strings.Builder
+	for line := range strings.Lines(current) {
+		for sentence := range strings.SplitAfterSeq(line, ". ") {
+			if strings.Contains(*e.text, strings.TrimSpace(sentence)) {
+				kept.WriteString(sentence)
+			}
+		}
+	}
+	if kept.Len() == len(current) {
+		return nil
+	}
+	return new(strings.TrimSpace(kept.String()))
+}
