@@ -132,8 +132,8 @@ type hallGuests struct {
 	counters [3]simulated.Counters
 }
 
-// hallBitRate is what a guest receives of the stream, in bit/s.
-const hallBitRate = 950e3
+// minHallBitRate is 95% of what a guest receives of the stream, in bit/s.
+const minHallBitRate = 0.95 * 950e3
 
 func (h *checkedHall) goLive() *hallGuests {
 	noise, err := recipe{length: "4", rate: "25", gop: 50, video: "-vf noise=alls=60:allf=t -crf 1 -maxrate 850k -bufsize 300k"}.encode()
@@ -176,20 +176,20 @@ func (p hallPlayback) String() string {
 	return fmt.Sprintf("%d guests receive %.0f kbit/s and stall %.1f%%", p.guests, p.bitRate/1000, 100*p.stalled)
 }
 
-// watch measures one loop of the clip.
-func (g *hallGuests) watch() hallPlayback {
-	const loop = 4 * time.Second
+// watch measures a number of loops of the clip, which lasts 4 s.
+func (g *hallGuests) watch(loops int) hallPlayback {
+	length := time.Duration(loops) * 4 * time.Second
 	g.hall.sleep(2 * time.Second)
 	for i := range g.counters {
 		g.counters[i].On()
 	}
-	g.hall.sleep(loop)
+	g.hall.sleep(length)
 	p := hallPlayback{bitRate: 1e9}
 	for i := range g.counters {
 		c := &g.counters[i]
 		c.Off()
 		guests := g.watching[i].Load()
-		seconds := loop.Seconds() * float64(guests)
+		seconds := length.Seconds() * float64(guests)
 		p.guests += int(guests)
 		p.bitRate = min(p.bitRate, float64(c.Bytes.Swap(0))*8/seconds)
 		p.stalled = max(p.stalled, time.Duration(c.StallTime.Swap(0)).Seconds()/seconds)
@@ -223,18 +223,12 @@ func TestHallCheck(t *testing.T) {
 
 			guests := h.goLive()
 			h.expectStatus(h.Account, http.StatusConflict, http.MethodPost, "/api/v1/shoal/hall-check/measure", map[string]any{})
-			guests.arrive(2 * limit.Phones)
-			admitted := guests.watch()
-			t.Logf("with a budget of %d: %v", limit.Phones, admitted)
-			if admitted.guests < limit.Phones/2 || admitted.guests > limit.Phones*3/2 {
-				t.Error("the audience is far from the budget")
-			}
+			admitted := guests.rush(limit.Phones)
 			if !testenv.Bench() {
 				return
 			}
-			if admitted.stalled > 0 {
-				t.Error("the admitted guests freeze")
-			}
+			// The first rush's reservations have expired by now.
+			admitted = guests.rush(limit.Phones)
 
 			h.mustCall(http.MethodDelete, "/api/v1/shoal/hall-check/budget", nil, nil)
 			playing := guests.fillHall(admitted.guests)
@@ -246,13 +240,32 @@ func TestHallCheck(t *testing.T) {
 	}
 }
 
+// rush sends twice as many guests as the budget allows. The bench suite then watches them for 20 s.
+func (g *hallGuests) rush(budget int) hallPlayback {
+	loops := 1
+	if testenv.Bench() {
+		loops = 5
+	}
+	g.arrive(2 * budget)
+	admitted := g.watch(loops)
+	g.hall.Logf("with a budget of %d: %v", budget, admitted)
+	if admitted.guests < budget/2 || admitted.guests > budget {
+		g.hall.Error("the audience does not match the budget")
+	}
+	// A stall is counted when it ends, so one that lasts shows only in the bit rate.
+	if testenv.Bench() && (admitted.stalled > 0 || admitted.bitRate < minHallBitRate) {
+		g.hall.Error("the admitted guests freeze")
+	}
+	return admitted
+}
+
 // fillHall adds a tenth more guests until playback suffers, and returns how many played well.
 func (g *hallGuests) fillHall(playing int) int {
 	for {
 		g.arrive(playing/10 + 1)
-		p := g.watch()
+		p := g.watch(1)
 		g.hall.Log(p)
-		if p.guests <= playing || p.stalled > 0.01 || p.bitRate < 0.95*hallBitRate {
+		if p.guests <= playing || p.stalled > 0.01 || p.bitRate < minHallBitRate {
 			return playing
 		}
 		playing = p.guests

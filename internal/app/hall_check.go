@@ -1,6 +1,10 @@
 package app
 
-import "shoal/internal/admin/hallcheck"
+import (
+	"time"
+
+	"shoal/internal/admin/hallcheck"
+)
 
 // attachHallCheck adds the check of how many phones the hall can carry.
 func (n *streams) attachHallCheck() *hallcheck.Service {
@@ -16,6 +20,11 @@ func (n *streams) attachHallCheck() *hallcheck.Service {
 	n.mux.Handle(hallcheck.SocketPath, service)
 	n.serve(untilCanceled("hall check", service.Run))
 	return service
+}
+
+// hallViewers implements capacity.Options.HallViewers.
+func (n *streams) hallViewers() (limit, watching int) {
+	return n.hallBudget.Phones(), n.audience.Local(time.Now())
 }
 
 func (n *streams) isOnAir() bool {

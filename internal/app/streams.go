@@ -163,11 +163,12 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 // built together because n.lives depends on all three, and each of them calls n.lives at run time.
 func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	n.line = n.newLinePolicy()
+	n.audience.IsOutside = n.line.meter.IsOutside
 	n.hallBudget = hallcheck.OpenBudget(n.cfg.Data, n.log)
 	n.capacity = capacity.New(capacity.Options{
 		Memory: n.cfg.Limits.MemoryBytes(), Uplink: capacity.UplinkBudget(n.cfg.Limits.Uplink, n.siteConfig),
 		Line: n.line.sample,
-		Hall: n.hallBudget.BitRate,
+		Hall: n.hallBudget.BitRate, HallViewers: n.hallViewers,
 		Shed: func(id media.LiveID) bool { return n.lives.Shed(id) },
 		Hub:  n.hub, Window: n.cfg.Live, Log: n.log, Metrics: n.metrics,
 	})

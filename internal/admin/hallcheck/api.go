@@ -75,7 +75,7 @@ func (s *Service) Operations() []api.Operation {
 		}),
 		api.Handle(api.Operation{
 			ID: "setHallBudget", Method: "PUT", Path: "/hall-check/budget", Access: api.Admin,
-			Summary: "Limit this node's local viewers to the traffic of a number of phones.",
+			Summary: "Limit this node's local viewers to a number of phones, and to their traffic.",
 		}, func(_ *api.Call, _ *api.None, budget *Budget) (api.None, error) {
 			return api.None{}, s.o.Budget.set(budget)
 		}),

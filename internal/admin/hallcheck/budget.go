@@ -51,6 +51,14 @@ func (f *BudgetFile) BitRate() int64 {
 	return 0
 }
 
+// Phones returns how many viewers the hall may have, or 0 if there is no budget.
+func (f *BudgetFile) Phones() int {
+	if b := f.budget.Load(); b != nil {
+		return int(b.Phones)
+	}
+	return 0
+}
+
 // set stores a budget, or none if it is nil.
 func (f *BudgetFile) set(budget *Budget) error {
 	data, err := json.Marshal(budget)

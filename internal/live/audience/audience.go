@@ -16,6 +16,11 @@ import (
 // See Audience.Address.
 type Address uint64
 
+// outsideBit is set in the Address of a viewer on the Internet.
+const outsideBit Address = 1
+
+func (a Address) isLocal() bool { return a&outsideBit == 0 }
+
 // Heartbeat reports that a viewer is still watching. A player sends one every HeartbeatInterval.
 type Heartbeat struct {
 	Video    string        // UUID; the caller has checked that the video exists
@@ -35,6 +40,9 @@ type Heartbeat struct {
 
 // Audience counts viewers and views. It is safe for concurrent use.
 type Audience struct {
+	// IsOutside reports whether a viewer is on the Internet. If it is nil, none is. Set it before use.
+	IsOutside func(netip.Addr) bool
+
 	cfg     Config
 	seed    maphash.Seed
 	refused prometheus.Counter
@@ -67,12 +75,16 @@ func New(cfg Config, reg prometheus.Registerer) *Audience {
 // Address hashes an IP address for use in a heartbeat (Heartbeat.From). An IPv6 address is reduced
 // to its /64 prefix, because one viewer may control the whole prefix.
 func (a *Audience) Address(ip netip.Addr) Address {
+	var location Address
+	if a.IsOutside != nil && a.IsOutside(ip) {
+		location = outsideBit
+	}
 	ip = ip.Unmap().WithZone("")
 	if ip.Is6() {
 		p, _ := ip.Prefix(64) // cannot fail
 		ip = p.Addr()
 	}
-	return Address(maphash.Comparable(a.seed, ip))
+	return Address(maphash.Comparable(a.seed, ip))&^outsideBit | location
 }
 
 // Watch records a heartbeat and reports whether it is from a new viewer. A heartbeat that exceeds a
@@ -89,12 +101,12 @@ func (a *Audience) Watch(heartbeat Heartbeat, at time.Time) (isNewViewer bool) {
 		return false
 	}
 	if v == nil {
-		a.viewers.add(&viewer{key: key, video: heartbeat.Video, lastHeartbeat: at, position: heartbeat.Position, transport: heartbeat.Transport, freezing: heartbeat.Freezing, counted: heartbeat.Counted || a.counted.has(key)})
+		a.viewers.add(&viewer{key: key, video: heartbeat.Video, lastHeartbeat: at, position: heartbeat.Position, transport: heartbeat.Transport, freezing: heartbeat.Freezing, local: heartbeat.From.isLocal(), counted: heartbeat.Counted || a.counted.has(key)})
 		return true
 	}
 	v.addWatchTime(heartbeat.Position, at)
 	a.viewers.renew(v, at)
-	a.viewers.setPlayback(v, heartbeat.Transport, heartbeat.Freezing)
+	a.viewers.setPlayback(v, heartbeat)
 	if !v.counted && v.countsAsView(heartbeat.Duration) {
 		v.counted = true
 		a.counted.add(key, at, a.cfg.MaxViewers)
@@ -135,6 +147,14 @@ func (a *Audience) Total(at time.Time) int {
 	defer a.mu.Unlock()
 	a.advance(at)
 	return a.viewers.len()
+}
+
+// Local is like Total, but leaves out the viewers on the Internet.
+func (a *Audience) Local(at time.Time) int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.advance(at)
+	return a.viewers.local
 }
 
 // TakeViews returns the views counted since the last call, by video, or nil if there are none. A

@@ -73,6 +73,9 @@ func (l *viewerList) countPlayback(v *viewer, delta int) {
 	if l.perTransport[key] += delta; l.perTransport[key] == 0 {
 		delete(l.perTransport, key)
 	}
+	if v.local {
+		l.local += delta
+	}
 	if v.freezing {
 		l.freezing[v.video] += delta
 		if l.freezing[v.video] == 0 {
@@ -81,10 +84,10 @@ func (l *viewerList) countPlayback(v *viewer, delta int) {
 	}
 }
 
-func (l *viewerList) setPlayback(v *viewer, t Transport, freezing bool) {
-	if v.transport != t || v.freezing != freezing {
+func (l *viewerList) setPlayback(v *viewer, h Heartbeat) {
+	if v.transport != h.Transport || v.freezing != h.Freezing || v.local != h.From.isLocal() {
 		l.countPlayback(v, -1)
-		v.transport, v.freezing = t, freezing
+		v.transport, v.freezing, v.local = h.Transport, h.Freezing, h.From.isLocal()
 		l.countPlayback(v, 1)
 	}
 }

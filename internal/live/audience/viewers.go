@@ -13,6 +13,7 @@ type viewer struct {
 
 	transport Transport
 	freezing  bool
+	local     bool
 
 	older, newer *viewer
 }
@@ -41,6 +42,7 @@ type viewerList struct {
 	perVideo       map[string]int // number of viewers, by video
 	perTransport   map[videoTransport]int
 	freezing       map[string]int // number of freezing viewers, by video
+	local          int            // number of viewers who are not on the Internet
 	oldest, newest *viewer
 	peak           int // peak size since the maps were allocated
 }

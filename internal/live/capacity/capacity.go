@@ -36,6 +36,9 @@ type Options struct {
 	Line func(ctx context.Context, viewerBitRate int64) LineSample
 	// Hall, if set, is like Uplink, but refuses only viewers on the local network. It must not block.
 	Hall func() int64
+	// HallViewers, if set, returns the most viewers that the local network may have, or 0 for no limit,
+	// and how many it has. It is called once a second.
+	HallViewers func() (limit, watching int)
 	// InUse returns the bytes of memory in use. The default measures the process.
 	InUse func() int64
 	// Shed disconnects a stream's source, or returns false if the stream has no source on this
@@ -76,6 +79,7 @@ type Limiter struct {
 	maxBitRate int64 // highest bit rate among the live streams
 	uplink     rateMeter
 	line       line
+	hall       hallPlaces
 	cpu        cpuBudget
 	starting   map[media.LiveID]time.Time // admitted streams, which may not be in the hub yet
 
@@ -86,6 +90,9 @@ type Limiter struct {
 func New(o Options) *Limiter {
 	if o.Hall == nil {
 		o.Hall = func() int64 { return 0 }
+	}
+	if o.HallViewers == nil {
+		o.HallViewers = func() (int, int) { return 0, 0 }
 	}
 	if o.InUse == nil {
 		o.InUse = (&processMemory{threshold: o.Memory / 100 * fullPercent}).inUse
@@ -123,6 +130,7 @@ func (l *Limiter) sample(ctx context.Context) {
 	l.shrinkUnused(overBudget)
 	l.o.Hub.LimitWindows(window)
 	line := l.readLine(ctx)
+	hallLimit, inHall := l.o.HallViewers()
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -134,6 +142,7 @@ func (l *Limiter) sample(ctx context.Context) {
 	l.uplink.sample(l.Sent.Load(), now)
 	l.downloads.meter.sample(l.downloads.sent.Load(), now)
 	l.cpu.sample(ProcessCPU(), now)
+	l.hall.sample(hallLimit, inHall, now)
 	l.status.MemoryUsed, l.status.Window = used, window
 	l.status.UplinkBudget, l.status.UplinkUsed = uplink, l.uplink.rate
 	l.updateDownloadRate()
@@ -189,6 +198,7 @@ func (l *Limiter) AdmitViewer(v Viewer) bool {
 // reserve sets a viewer's bandwidth aside until it shows in the meters. The caller holds mu.
 func (l *Limiter) reserve(v Viewer) {
 	l.uplink.reserve(v.cost())
+	l.hall.reserve(v)
 	if v.Outside {
 		l.line.sustained.reserve(v.cost())
 		l.line.bitRate = v.BitRate
@@ -217,7 +227,7 @@ func (l *Limiter) exhaustedBudget(v Viewer) string {
 func (l *Limiter) fitsHall(v Viewer) bool {
 	local := l.committedRate() - l.line.sustained.expectedRate()
 	budget := l.o.Hall()
-	return budget == 0 || local+v.BitRate <= budget
+	return l.hall.fits(v) && (budget == 0 || local+v.BitRate <= budget)
 }
 
 // refuse counts a refused viewer or stream, and logs it at most once a minute.
