@@ -10,9 +10,9 @@ const ReferenceBitRate = 2_000_000
 
 // The margins. docs/design/hall-check.md has their source.
 const (
-	// An access point's throughput falls from 200 to 65 Mbit/s between 5 and 100 clients.
+	// An access point's download throughput falls from 300 to 100 Mbit/s between 5 and 100 clients.
 	fewPhones    = 5
-	lossPerPhone = (1 - 65.0/200) / (100 - fewPhones)
+	lossPerPhone = (1 - 100.0/300) / (100 - fewPhones)
 	// maxPhonesPerAccessPoint is the most at which all clients played video well.
 	maxPhonesPerAccessPoint = 75
 	// maxNetworkShare leaves room for keyframes and for arriving guests.

@@ -18,7 +18,7 @@ func TestLimits(t *testing.T) {
 		want  Limit
 	}{
 		{"slow access point", spots(7, 21, 21, 21), Limit{Kind: "wifi", Phones: 16, BeforeMargin: 21}},
-		{"a crowd costs airtime", spots(20, 80, 80, 80, 80), Limit{Kind: "wifi", Phones: 52, BeforeMargin: 80}},
+		{"a crowd costs airtime", spots(20, 80, 80, 80, 80), Limit{Kind: "wifi", Phones: 53, BeforeMargin: 80}},
 		{"fast access point", spots(100, 300, 300, 300), Limit{Kind: "wifi", Phones: 75, BeforeMargin: 300}},
 		{"two access points", spots(40, 80, 80, 80, 80), Limit{Kind: "wifi", Phones: 100, BeforeMargin: 160}},
 		{"weak spot", spots(8, 80, 80, 8), Limit{Kind: "spot", Spot: "c", Phones: 19, BeforeMargin: 24}},

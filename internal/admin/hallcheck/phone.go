@@ -155,6 +155,7 @@ func (p *phone) read() {
 func (s *Service) write(ctx context.Context, c *check, p *phone) {
 	var shown phoneStatus
 	for err := error(nil); err == nil; {
+		hasEnded := ctx.Err() != nil // read first, so that the last status is always sent
 		s.mu.Lock()
 		status := phoneStatus{Phase: c.phase, Spot: p.spot}
 		s.mu.Unlock()
@@ -163,7 +164,7 @@ func (s *Service) write(ctx context.Context, c *check, p *phone) {
 		case status != shown:
 			shown = status
 			err = p.conn.WriteJSON(status)
-		case ctx.Err() != nil:
+		case hasEnded:
 			return
 		case p.sent.Load() < p.allowed.Load():
 			p.sent.Add(blockSize)
