@@ -20,6 +20,13 @@ function asset(source, content) {
   return { path: `assets/${name}-${hash}${ext}`, content, id: `docs/${source}`, gzip: ext === ".png" };
 }
 
+/** Gives each cell its column's heading, which a phone shows beside it. */
+function labelCells(table, header) {
+  const labels = header.map((cell) => plainText(cell.tokens).replaceAll('"', "&quot;"));
+  let cell = 0;
+  return table.replace(/<td\b/g, () => `<td data-label="${labels[cell++ % labels.length]}"`);
+}
+
 /** Returns a page's title, URL and HTML, and adds its images and topics to the manual. */
 function renderPage(file, { files, images, topics, pageURL, root }) {
   const slugger = new Slugger();
@@ -53,8 +60,14 @@ function renderPage(file, { files, images, topics, pageURL, root }) {
       return "";
     },
     table(token) {
+      let table = Renderer.prototype.table.call(this, token);
+      let classes = "manual-table";
+      if (token.header.length > 2) {
+        table = labelCells(table, token.header);
+        classes += " many-columns";
+      }
       // The keyboard can scroll a table that is wider than the screen.
-      return `<div class="manual-table" tabindex="0">${Renderer.prototype.table.call(this, token)}</div>\n`;
+      return `<div class="${classes}" tabindex="0">${table}</div>\n`;
     },
   };
 

@@ -65,7 +65,11 @@ results.addEventListener("click", ({ target }) => {
 });
 
 const contents = find<HTMLDetailsElement>("#manual-contents");
-contents.open = matchMedia("(min-width: 56rem)").matches;
+const wide = matchMedia("(min-width: 56rem)");
+contents.open = wide.matches;
+wide.addEventListener("change", () => {
+  contents.open = wide.matches;
+});
 for (const link of contents.querySelectorAll("a")) {
   if (link.pathname === location.pathname) link.setAttribute("aria-current", "page");
 }
