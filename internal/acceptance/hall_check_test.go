@@ -82,6 +82,7 @@ func (h *checkedHall) check(wantAnswer string, cores float64) hallcheck.Limit {
 		phone.Press(spot + "\r")
 		organizer.awaitText("#spots", spot)
 	}
+	organizer.awaitText("#cancel", "Cancel")
 	organizer.checkLayout("hall-check-waiting")
 	organizer.Click("#measure")
 	if cores > 0 {

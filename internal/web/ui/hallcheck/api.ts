@@ -1,4 +1,4 @@
-import { call, query } from "../api/call.ts";
+import { call, Failure, query } from "../api/call.ts";
 import type { Body, Reply } from "../api/types.ts";
 
 export type Check = Reply<"getHallCheck">;
@@ -8,6 +8,15 @@ export type Budget = Body<"setHallBudget">;
 
 export const checkUrl = "/api/v1/shoal/hall-check";
 export const budgetUrl = `${checkUrl}/budget`;
+
+/** Sends a request that changes only this node. It works without quorum, although the audit log may not. */
+export async function command(method: string, url: string, json?: object): Promise<void> {
+  try {
+    await call(method, url, { json });
+  } catch (error) {
+    if (!(error instanceof Failure && error.code === "moderation_log_failed")) throw error;
+  }
+}
 
 export function getCheck(bitRate: number): Promise<Check> {
   return call("GET", checkUrl + query({ bitRate }));

@@ -7,6 +7,7 @@ import { find, refill } from "../dom.ts";
 import { explain } from "../failure.ts";
 import { bitRate, number, say } from "../i18n.ts";
 import "../words/room.ts";
+import { command } from "./api.ts";
 
 export type Line = Reply<"getLine">;
 
@@ -46,12 +47,13 @@ export class Equipment {
     if (this.line?.connected && !this.testingLine) void this.testLine();
   }
 
-  checkServer(): Promise<void> {
-    return this.loadProblems("POST", "/check");
+  async checkServer(): Promise<void> {
+    await command("POST", "/api/v1/shoal/problems/check");
+    await this.loadProblems();
   }
 
   async refresh(): Promise<void> {
-    if (this.checkingServer) await this.loadProblems("GET", "");
+    if (this.checkingServer) await this.loadProblems();
     if (!this.stream) return;
     [this.studio, this.line] = await Promise.all([getStudio(this.stream), call<Line>("GET", this.lineUrl)]);
     await this.showSource(this.studio);
@@ -76,9 +78,9 @@ export class Equipment {
     this.testingLine = false;
   }
 
-  private async loadProblems(method: string, suffix: string): Promise<void> {
+  private async loadProblems(): Promise<void> {
     const { problemItem, problemsUrl } = await import("../admin/problem-item.ts");
-    const { problems, checking } = await call<Reply<"listProblems">>(method, problemsUrl + suffix);
+    const { problems, checking } = await call<Reply<"listProblems">>("GET", problemsUrl);
     this.checkingServer = checking;
     if (checking) {
       say(find("#server-result"), "overview.checking");

@@ -18,6 +18,8 @@ const reconnectDelay = 2000;
 /** A timer that is this late means that the phone is overloaded. */
 const busyDelay = 100;
 
+const result = el("div", { id: "volunteer-result" });
+
 /** Reports the received bytes until the socket closes. */
 function acknowledge(socket: WebSocket): void {
   let received = 0;
@@ -52,7 +54,8 @@ function connect(key: string, spot: string, done: () => void): void {
     const status: Spot & Pick<Check, "phase"> = JSON.parse(data);
     measured = status.phase === "done";
     say(step, status.phase === "waiting" ? "hallcheck.volunteer.waiting" : "hallcheck.volunteer.measuring");
-    find("#volunteer-result").replaceChildren(el("h2", { dir: "auto" }, status.name), spotResult(status));
+    result.replaceChildren(el("h2", { dir: "auto" }, status.name), spotResult(status));
+    step.before(result);
   });
   socket.addEventListener("close", ({ code }) => {
     const outcome = measured ? "done" : refusals[code];
@@ -72,6 +75,7 @@ export function volunteer(key: string): void {
   const screen = new ScreenKeeper();
   say(find("h1"), "hallcheck.title");
   find("#intro").hidden = true;
+  find("#intro-heading").hidden = false;
   find("#volunteer").hidden = false;
   onSubmit(form, {
     send: async () => {

@@ -1,12 +1,12 @@
 // "Check this hall" (/my/hall-check?stream=ID). Only an administrator can load the server and the
 // Wi-Fi. Others check the source and the line, and get the code of the phone test.
 import { type Board, getBoard } from "../api/board.ts";
-import { call, path } from "../api/call.ts";
-import { button, outcome } from "../buttons.ts";
+import { path } from "../api/call.ts";
+import { button } from "../buttons.ts";
 import { copyButton } from "../clipboard.ts";
 import { el, find, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
-import { type Budget, budgetUrl, type Check, checkUrl, getBudget, getCheck } from "../hallcheck/api.ts";
+import { type Budget, budgetUrl, type Check, checkUrl, command, getBudget, getCheck } from "../hallcheck/api.ts";
 import { Equipment } from "../hallcheck/equipment.ts";
 import { showEstimate } from "../hallcheck/estimate.ts";
 import { writeReport } from "../hallcheck/report.ts";
@@ -14,6 +14,7 @@ import { spotResult } from "../hallcheck/spot.ts";
 import { bitRate, type Key, number, say } from "../i18n.ts";
 import { addressFor } from "../share.ts";
 import { text } from "../studio/text.ts";
+import "../words/form.ts";
 import "../words/hallcheck.ts";
 import { isAdmin, startMyPage, whileSeen } from "./common.ts";
 
@@ -31,29 +32,29 @@ let wasMeasuring = false;
 
 /** Adds a button that refreshes the page after its action. */
 function addAction(place: string, id: string, key: Key, kind: string, act: () => Promise<unknown>): HTMLElement {
-  const failure = outcome();
+  const failure = find(`${place} > .outcome`);
   const node = button(key, kind, failure, async () => {
     await act();
     await refresh();
-    if (!node.offsetParent) find("#wifi-heading").focus();
+    if (!node.offsetParent) find(id === "apply-budget" ? "#budget-text" : "#wifi-heading").focus();
   });
   node.id = id;
-  find(place).append(node, failure);
+  failure.before(node);
   return node;
 }
 
 const start = addAction("#actions", "start", "hallcheck.start", "strong", async () => {
-  if (admin) await call("POST", checkUrl);
+  if (admin) await command("POST", checkUrl);
   await equipment.check();
 });
 const measure = addAction("#actions", "measure", "hallcheck.measure", "strong", async () => {
-  await call("POST", `${checkUrl}/measure`, { json: { qualities: await equipment.qualities() } });
+  await command("POST", `${checkUrl}/measure`, { qualities: await equipment.qualities() });
 });
-const cancel = addAction("#actions", "cancel", "form.cancel", "", () => call("DELETE", checkUrl));
+const cancel = addAction("#actions", "cancel", "form.cancel", "", () => command("DELETE", checkUrl));
 const apply = addAction("#apply", "apply-budget", "hallcheck.apply", "strong", () =>
-  call("PUT", budgetUrl, { json: estimate }),
+  command("PUT", budgetUrl, estimate),
 );
-if (admin) addAction("#budget", "remove-budget", "hallcheck.remove", "slim", () => call("DELETE", budgetUrl));
+if (admin) addAction("#budget", "remove-budget", "hallcheck.remove", "slim", () => command("DELETE", budgetUrl));
 
 /** Shows the QR code of the phones' page, or nothing if the fragment is undefined. */
 function showCode(fragment: string | undefined): void {
@@ -67,12 +68,13 @@ function showCode(fragment: string | undefined): void {
 
 function showProgress({ phase, key, onAir, spots, progress, failure }: Check): void {
   const measuring = key !== "" && phase !== "waiting";
-  find("#on-air").hidden = !onAir;
+  find("#broadcast-running").hidden = !onAir;
+  find("#instruction").hidden = onAir && phase === "waiting";
   say(find("#instruction"), `hallcheck.phase.${phase}`);
   find("#stopped").hidden = !failure;
   if (failure) say(find("#stopped"), `hallcheck.stopped.${failure.reason}`, { name: failure.spot });
   Object.assign(find("#progress"), { hidden: !measuring, value: progress });
-  showCode(phase === "waiting" ? `#${key}` : undefined);
+  showCode(phase === "waiting" && !onAir ? `#${key}` : undefined);
   refill(find("#spots"), spots, () =>
     spots.map((spot) => el("li", {}, el("strong", { dir: "auto" }, spot.name), spotResult(spot))),
   );
@@ -84,14 +86,14 @@ function showProgress({ phase, key, onAir, spots, progress, failure }: Check): v
   wasMeasuring = measuring;
 }
 
-async function refreshCheck(): Promise<void> {
+async function refreshCheck(budget: Budget | null): Promise<void> {
   const rate = Number(rateChoice.value);
   const check = await getCheck(rate);
   if (rate !== Number(rateChoice.value)) return;
   if (check.onAir) await import("../words/errors.ts");
   const phones = check.limits[0]?.phones ?? 0;
   estimate = { phones, bitRate: rate };
-  apply.hidden = phones === 0;
+  apply.hidden = phones === 0 || (budget?.phones === phones && budget.bitRate === rate);
   showEstimate(check.limits, rate);
   const hasJustEnded = wasMeasuring && check.phase === "done";
   showProgress(check);
@@ -108,7 +110,7 @@ async function refresh(): Promise<void> {
     find("#budget").hidden = !budget;
     if (budget)
       say(find("#budget-text"), "hallcheck.budget", { n: number(budget.phones), rate: bitRate(budget.bitRate) });
-    if (admin) await refreshCheck();
+    if (admin) await refreshCheck(budget);
     else start.hidden = !equipment.line?.connected;
     showFailure(find("#failure"), undefined);
   } catch (error) {
