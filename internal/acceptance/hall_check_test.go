@@ -232,6 +232,7 @@ func TestHallCheck(t *testing.T) {
 			admitted = guests.rush(limit.Phones)
 
 			h.mustCall(http.MethodDelete, "/api/v1/shoal/hall-check/budget", nil, nil)
+			h.sleep(2 * time.Second) // the limiter reads the budget once a second
 			playing := guests.fillHall(admitted.guests)
 			t.Logf("estimated %d before the margin; %d play", limit.BeforeMargin, playing)
 			if ratio := float64(limit.BeforeMargin) / float64(playing); ratio < 0.8 || ratio > 1.2 {
