@@ -100,5 +100,6 @@ func TestNewStation(t *testing.T) {
 	guest.Wait(waitTimeout, contains(".radio-title", "Late jazz")+" && "+contains(".radio-artist", "Night desk")+" && "+contains(".radio-recent", "Sinewave"))
 	guest.Wait(waitTimeout, visible(".radio-artwork svg")+" && "+visible("#program circle")+" && "+visible("#past-shows a"))
 	auditPage(t, guest, "new-station-presenter")
+	p.Wait(waitTimeout, contains("#playing-title", "Late jazz"))
 	expectNoPageErrors(t, guest)
 }

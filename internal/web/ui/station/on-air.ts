@@ -83,14 +83,15 @@ function nowPlaying(command: Command) {
       text("span", `room.onair.${onAir.source}`, { class: off ? "badge" : "badge live" }, { name: onAir.name }),
     ]);
     count(listeners, "listeners", onAir.listeners);
-    const name = onAir.current?.show ? onAir.current.name : studio.live.name;
+    const showName = onAir.current?.show ? onAir.current.name : undefined;
+    const name = showName || studio.live.name;
     const { poster } = studio.live;
     refill(artwork, [off, name, poster, track?.video, track?.cover], () => {
       if (off) return [icon("silent")];
       if (track?.cover) return [libraryCover(track.video, track.cover)];
       return [isPoster(poster) ? cover(poster) : art(name)];
     });
-    title.textContent = off ? studio.live.name : track?.title || onAir.title || t("room.onair.untitled");
+    title.textContent = off ? studio.live.name : track?.title || onAir.title || showName || t("room.onair.untitled");
     const details = track
       ? [track.artist, track.album]
       : [onAir.relay && t("station.relay"), !off && since && t("station.since", { time: time(new Date(since)) })];
