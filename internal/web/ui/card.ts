@@ -57,9 +57,10 @@ export function picture(live: Pick<Live, "uuid" | "poster"> & { name?: string })
   return img;
 }
 
-/** CSS draws the title, because the text beside the card repeats it. */
+/** CSS draws the title, because the text beside the card repeats it. A replay's date would be cut off. */
 function titleCard({ uuid, name }: { uuid: string; name?: string }): HTMLElement {
-  return el("span", { class: "title-card", "data-title": name, "aria-hidden": "true" }, school(uuid));
+  const title = name?.replace(/ - \d{4}-\d\d-\d\d \d\d:\d\d( UTC)?$/, "");
+  return el("span", { class: "title-card", "data-title": title, "aria-hidden": "true" }, school(uuid));
 }
 
 export function badge(live: Pick<Live, "state"> & Partial<Live>): HTMLElement {

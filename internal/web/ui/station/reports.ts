@@ -83,5 +83,5 @@ export async function showReports({ api }: Station): Promise<Node[]> {
     api,
     reports[0].months.map(({ month }) => month),
   );
-  return [el("div", { class: "station-columns narrow-first" }, hours, el("div", {}, charts, log))];
+  return [el("div", { class: "station-columns" }, el("div", {}, hours, charts), log)];
 }
