@@ -21,7 +21,7 @@ put usr/lib/sysctl.d/60-shoal.conf <deploy/sysctl.conf
 
 tar -C firmware/image/rootfs --owner=0 --group=0 --mode=go-w,go+rX -c . | tar -C "$root" --keep-directory-symlink -x
 sed -i "s/@BOARD@/$board/" "$root/etc/rauc/system.conf"
-put etc/rauc/keyring.pem <"$certificate"
+sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$certificate" | put etc/rauc/keyring.pem # the file may hold the key too
 printf 'IMAGE_ID=shoal-%s\nIMAGE_VERSION=%s\n' "$board" "$version" | cat "$root/usr/lib/os-release" - >"$root/os-release"
 mv "$root/os-release" "$root/usr/lib"
 echo shoal | put etc/hostname
