@@ -49,6 +49,7 @@ func TestReleaseSettings(t *testing.T) {
 }
 
 func TestFinishRelease(t *testing.T) {
+	testenv.Program(t, "node")
 	useNewKey(t)
 	t.Setenv("DOWNLOAD_URL", "https://example.org/1.0/")
 	t.Setenv("UPDATE_URL", "https://example.org/latest/shoal-{board}.raucb")
@@ -71,7 +72,7 @@ func TestFinishRelease(t *testing.T) {
 	t.Chdir(dir)
 	verified := run(t, "bash", "-ec", `openssl dgst -sha256 -verify <(openssl x509 -in update.crt -pubkey -noout) -signature SHA256SUMS.sig SHA256SUMS
 		sha256sum --check --ignore-missing SHA256SUMS`)
-	for _, name := range []string{"os_list.json", "shoal.svg", "shoal-pi-1.0.img.xz", "shoal-pi5.raucb"} {
+	for _, name := range []string{"os_list.json", "shoal.svg", "shoal-pi-1.0.img.xz", "shoal-pi5.raucb", "update.json"} {
 		if !strings.Contains(verified, "\n"+name+": OK\n") {
 			t.Errorf("%s is not verified:\n%s", name, verified)
 		}

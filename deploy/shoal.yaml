@@ -214,7 +214,7 @@ federation:
 # The appliance image sets this through the environment. Leave it empty on other installations.
 appliance:
   helper: "" # socket of shoal-helper, which performs root operations for the admin pages
-  update_url: "" # bundle that Admin > System > Updates downloads on request, if not the build's own; {board} is the board's name
+  update_url: "" # bundle that Admin > System > Updates downloads, if not the build's own; {board} is the board's name, and update.json is beside it
 
 # Predefined live streams. You can also create streams in the web UI.
 #

@@ -28,6 +28,7 @@ func TestSite(t *testing.T) {
 	t.Setenv("WORK", t.TempDir())
 	t.Setenv("DEB", buildDeb(t, "/bin/true", "0.5.0"))
 	t.Setenv("URL", "https://example.org/shoal/")
+	t.Setenv("UPDATE_URL", "https://example.org/shoal/download/shoal-{board}.raucb")
 	out := run(t, "bash", "-ec", `release/keys.sh "$WORK"
 		export APT_KEY=$WORK/apt.key GNUPGHOME=$WORK
 		release=$(dirname "$DEB")
@@ -43,10 +44,11 @@ func TestSite(t *testing.T) {
 		gpgv --keyring ../public.gpg apt/InRelease
 		grep "$(sha256sum apt/Packages | cut -c -64)" apt/InRelease
 		grep "$(sha256sum "$DEB" | cut -c -64)" apt/Packages
-		openssl dgst -sha256 -prverify "$UPDATE_KEY" -signature update.json.sig update.json
-		cat os_list.json update.json ../small/update.json`)
+		openssl dgst -sha256 -prverify "$UPDATE_KEY" -signature download/update.json.sig download/update.json
+		grep "$(sha256sum download/shoal-pi5.raucb | cut -c -64)" download/update.json
+		cat os_list.json download/update.json ../small/os_list.json`)
 	wantAll(t, out, "https://example.org/shoal/download/shoal-pi-0.5.0.img.xz",
-		"https://example.org/shoal/download/shoal-pi5-0.5.0.raucb", "https://files.example.org/shoal-pi-0.5.0.raucb")
+		`"pi5": {`, "https://files.example.org/shoal-pi-0.5.0.img.xz")
 	if strings.Contains(out, `"changelog": ""`) {
 		t.Error("the manifest has no changelog")
 	}

@@ -38,6 +38,7 @@ func newNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node,
 	o.Version, o.SourceURL, o.Doctor = version, sourceURL, doctor.Findings
 	o.MeasureCost = doctor.MeasureCost
 	cfg.Appliance.UpdateURL = cmp.Or(cfg.Appliance.UpdateURL, updateURL)
+	o.UpdateKeyring = updateKeyring(cfg)
 	return app.New(ctx, cfg, o)
 }
 

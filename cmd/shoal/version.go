@@ -2,8 +2,10 @@ package main
 
 import (
 	"cmp"
+	"os"
 
 	tree "shoal"
+	"shoal/internal/config"
 )
 
 // Build settings, which internal/tools/build.sh sets with the linker's -X flag.
@@ -14,6 +16,18 @@ var (
 	sourceURL string
 	// updateURL is used if appliance.update_url is empty.
 	updateURL string
+	// updateCertificate verifies the update manifest, except on an appliance. It is DER in base64.
+	updateCertificate string
 )
 
 func init() { version = cmp.Or(version, tree.Version()) }
+
+// updateKeyring returns the value of app.Options.UpdateKeyring. An appliance trusts the same keys for
+// the manifest as for bundles.
+func updateKeyring(cfg *config.Config) []byte {
+	if cfg.Appliance.Helper != "" {
+		keyring, _ := os.ReadFile("/etc/rauc/keyring.pem") // without it, the check is not offered
+		return keyring
+	}
+	return []byte("-----BEGIN CERTIFICATE-----\n" + updateCertificate + "\n-----END CERTIFICATE-----\n")
+}

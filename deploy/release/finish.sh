@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Completes a release whose programs and images are in DIRECTORY: adds the licenses and the OS list,
-# and signs the checksums of all files with UPDATE_KEY.
+# Completes a release whose programs and images are in DIRECTORY: adds the licenses, the OS list
+# and the update manifest, and signs the checksums of all files with UPDATE_KEY.
 set -euo pipefail
 [ $# -eq 2 ] || {
 	echo "usage: finish.sh VERSION DIRECTORY" >&2
@@ -14,6 +14,7 @@ cp "$top"/{LICENSE,THIRD_PARTY_NOTICES.md} "$out"
 cp "$top/internal/web/ui/style/icon.svg" "$out/shoal.svg"
 openssl x509 -in "$UPDATE_CERT" -out "$out/update.crt" # the file may hold the key too
 "$top/deploy/release/os-list.sh" "$version" "$out" >"$out/os_list.json"
+"$top/deploy/release/manifest.sh" "$version" "$out"
 # A URL that outlives this release needs file names without a version.
 if [ -n "${UPDATE_URL:-}" ]; then
 	for board in pi pi5; do ln -f "$out/shoal-$board-$version.raucb" "$out/shoal-$board.raucb"; done

@@ -28,4 +28,3 @@ fi
 "$here/../release/os-list.sh" "$version" "$release" >"$out/os_list.json"
 node "$here/../../internal/web/manual-site.mjs" "$out/manual"
 node "$here/index.mjs" "$version" "$release" "$out"
-openssl dgst -sha256 -sign "$UPDATE_KEY" -out "$out/update.json.sig" "$out/update.json"

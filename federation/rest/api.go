@@ -43,6 +43,7 @@ type API struct {
 	listeners    Listeners
 	certified    certifiedNames
 	liveCaptions captionLanguages // nil without UseLiveCaptions
+	updateCheck  bool             // see UseUpdateCheck
 	grants       *grants.Registry // has no kinds without UseGrants
 	awaitCut     cutFinder        // nil without UseCuts
 	line         LineFunc         // nil without UseLine

@@ -52,6 +52,9 @@ func (c *call) startSession(tokens auth.TokenPair) (shape.Me, error) {
 
 func (a *API) getSession(c *call, _ *None, _ *None) (shape.Me, error) { return c.me() }
 
+// UseUpdateCheck sets whether administrators are offered the check for updates.
+func (a *API) UseUpdateCheck(isAvailable bool) { a.updateCheck = isAvailable }
+
 // me returns the current user's details.
 func (c *call) me() (shape.Me, error) {
 	u := c.User
@@ -68,6 +71,7 @@ func (c *call) me() (shape.Me, error) {
 		Appliance:          c.api.BoardControl != nil && auth.CanAdminister(c.Caller()),
 	}
 	m.ReviewPending = c.api.grants != nil && len(c.api.grants.Review.Waiting(c.Context())) > 0
+	m.UpdateCheck = c.api.updateCheck && auth.CanAdminister(c.Caller())
 	m.Stations = c.myStations()
 	m.Sections = c.sectionsInUse()
 	channels, err := c.channelsOf(u)

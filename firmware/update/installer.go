@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -134,6 +135,7 @@ func (in *Installer) statusLocked() Status {
 	s := Status{Board: in.system.board, Version: in.system.version, Slot: in.system.slot, Trial: in.onTrial, Bundle: in.bundle}
 	if in.last != nil {
 		s.Last = &in.last.Attempt
+		s.RolledBack = strings.Join(in.last.rollbacks(), " ")
 	}
 	return s
 }
@@ -155,7 +157,7 @@ func (in *Installer) startInstall(r installRequest) error {
 	default:
 		in.last = &record{
 			Attempt: Attempt{ID: r.ID, Version: in.bundle.Version, Previous: in.system.version, State: Installing, Time: time.Now()},
-			Slot:    in.system.slot, Boot: in.system.bootID, Network: network,
+			Slot:    in.system.slot, Boot: in.system.bootID, Network: network, EarlierRollbacks: in.last.rollbacks(),
 		}
 		in.reserved, in.bundle = true, nil
 	}

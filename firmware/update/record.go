@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"shoal/firmware/helper"
@@ -22,6 +23,21 @@ type record struct {
 	Boot string `json:"boot"` // ID of the boot during which State was entered
 	// Network is the board's connectivity when the installation began.
 	Network connectivity `json:"network,omitempty"`
+	// EarlierRollbacks holds the versions that were rolled back before this attempt.
+	EarlierRollbacks []string `json:"earlierRollbacks,omitempty"`
+}
+
+// rollbacks returns the versions of the latest rollbacks, including this attempt's. r may be nil.
+func (r *record) rollbacks() []string {
+	const limit = 20
+	if r == nil {
+		return nil
+	}
+	all := slices.Clone(r.EarlierRollbacks)
+	if r.State == RolledBack && !slices.Contains(all, r.Version) {
+		all = append(all, r.Version)
+	}
+	return all[max(0, len(all)-limit):]
 }
 
 func (in *Installer) lastRecord() *record {
@@ -85,7 +101,7 @@ func (in *Installer) recoverAttempt() {
 	case sys.onTrial:
 		if in.last == nil || last.Slot == sys.slot || !last.State.Active() && last.Version != sys.version {
 			// The slot was installed without the helper, for example with rauc over SSH.
-			in.last = &record{Attempt: Attempt{Version: sys.version}}
+			in.last = &record{Attempt: Attempt{Version: sys.version}, EarlierRollbacks: in.last.rollbacks()}
 		}
 		in.setState(Trial, nil)
 	case !last.State.Active(): // the attempt has already ended

@@ -11,6 +11,8 @@ package update
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"shoal/firmware/helper"
@@ -99,6 +101,13 @@ type Status struct {
 	Trial  bool     `json:"trial"`
 	Bundle *Bundle  `json:"bundle,omitempty"` // stored and ready to install
 	Last   *Attempt `json:"last,omitempty"`
+	// RolledBack lists the versions that the board has rolled back, separated by spaces.
+	RolledBack string `json:"rolledBack,omitempty"`
+}
+
+// HasRolledBack reports whether the board has rolled a version back.
+func (s Status) HasRolledBack(version string) bool {
+	return slices.Contains(strings.Fields(s.RolledBack), version)
 }
 
 // Busy reports whether the board is being updated.

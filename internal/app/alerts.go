@@ -21,7 +21,7 @@ func (n *features) attachAlerts(deadAir *deadair.Monitor) {
 		NetworkFailures: n.networkFailures, Catalog: n.catalog, DataDir: n.cfg.Data, ACME: n.acme, Internet: n.internet, Backup: n.backups.Err,
 		PublicServer: n.monitor.PublicServer, Retention: n.retention, Mistakes: &n.mistakes, Trims: n.trims,
 		Publishing: n.publications(), BucketFailing: n.replicas.BucketFailing, Calendar: n.calendar, Queue: n.queue,
-		Review: n.review, Captions: n.captions,
+		Review: n.review, Captions: n.captions, Updates: n.updateCheck.Problems,
 	}
 	o := alerts.Options{
 		Self: n.agent.ID(), NodeName: n.agent.Name, Open: n.agent.Open, Detect: detector.Detect, Review: n.review, Log: n.log,

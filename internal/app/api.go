@@ -82,6 +82,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	api.UsePlans(n.calendar, n.programs)
 	api.UseCollections(collections.New(n.queue))
 	api.UseGrants(n.grants)
+	api.UseUpdateCheck(n.updateCheck.IsAvailable())
 	api.UseLine(n.lineAccess)
 	api.UseListeners(rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: n.cfg.TLS.LocalCA})
 	for _, prefix := range rest.Prefixes {

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"context"
 	"net/http"
 	"slices"
 )
@@ -21,3 +22,6 @@ func (n *Node) Handler() http.Handler { return n.handler() }
 
 // ClusterID returns the node's ID in its cluster.
 func (n *Node) ClusterID() string { return n.agent.ID() }
+
+// MayInstallUpdate reports whether the node may now update itself.
+func (n *Node) MayInstallUpdate(ctx context.Context) bool { return n.updateCheck.MayInstall(ctx) }

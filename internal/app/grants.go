@@ -13,6 +13,7 @@ import (
 	"shoal/internal/admin/alerts"
 	"shoal/internal/admin/bucketconfig"
 	"shoal/internal/admin/heartbeat"
+	"shoal/internal/admin/updatecheck"
 	"shoal/internal/api/cdn"
 	"shoal/internal/catalog/apitokens"
 	"shoal/internal/catalog/grants"
@@ -76,6 +77,7 @@ func (n *services) grantKinds() []*grants.Kind {
 		subscriptions.FeedGrants,
 		webhooks.Grants,
 		heartbeat.Grants,
+		updatecheck.Grants,
 		alerts.RecipientGrants,
 		alerts.ServerGrants,
 		bucket.Grants(),

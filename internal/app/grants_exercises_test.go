@@ -61,6 +61,7 @@ var exercises = map[string]func(*grantSite) probe{
 	"feed":               exerciseFeed,
 	"webhook":            exerciseWebhook,
 	"heartbeat":          exerciseHeartbeat,
+	"update check":       exerciseUpdateCheck,
 	"alert recipient":    func(s *grantSite) probe { return probe{name: "author@example.org", use: s.emails("author@")} },
 	"mail server":        func(s *grantSite) probe { return probe{use: s.emails("root@")} },
 	"bucket":             exerciseBucket,
@@ -299,6 +300,11 @@ func exerciseHeartbeat(s *grantSite) probe {
 		}
 		return errors.Join(fmt.Errorf("the heartbeat is %s", reply.State), err)
 	}}
+}
+
+func exerciseUpdateCheck(s *grantSite) probe {
+	s.author.must("PUT", "/settings/updates", `{"mode":"install","timeZone":"UTC"}`, nil)
+	return probe{use: grows(s.Context(), &s.releases.requests, func() error { return s.call("POST", "/update-check", "", nil) })}
 }
 
 // setUpEmail lets the author enter the server and one recipient, and root another recipient.

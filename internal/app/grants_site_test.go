@@ -122,13 +122,16 @@ type grantSite struct {
 	problem  atomic.Pointer[alerts.Problem] // the node reports it, if set
 
 	ordinary, disruptive []usedGrant
+	releases             *receiver // the site with the update manifest
 }
 
 func startGrantSite(t *testing.T, remote remoteSite) *grantSite {
 	s := &grantSite{restoredSite: &restoredSite{adminClient: adminClient{T: t}}, remote: remote}
+	s.releases = s.newReceiver(http.NotFoundHandler())
 	s.flags = []string{
 		"--http", foreign.FreeAddress(t), "--rtmp", foreign.FreeAddress(t), "--cluster.listen", foreign.FreeAddress(t),
 		"--broadcast.grace", "1s", "--federation.private", "[127.0.0.1/32]",
+		"--appliance.update-url", s.releases.URL + "/shoal.raucb",
 	}
 	s.start(apptest.Config(t, s.flags...))
 	s.must("PUT", "/setup", `{"instanceName":"Old Mill","replays":true}`, nil)
@@ -142,7 +145,9 @@ func startGrantSite(t *testing.T, remote remoteSite) *grantSite {
 
 func (s *grantSite) start(cfg *config.Config) {
 	s.cfg, s.disk = cfg, filepath.Join(cfg.Data, "recordings")
-	s.node = apptest.StartWithOptions(s.T, cfg, app.Options{IsClockCorrect: func() bool { return true }, AdjustAlerts: s.adjustAlerts})
+	s.node = apptest.StartWithOptions(s.T, cfg, app.Options{
+		IsClockCorrect: func() bool { return true }, AdjustAlerts: s.adjustAlerts, UpdateKeyring: anyKeyring(),
+	})
 	s.logIn()
 }
 

@@ -43,7 +43,9 @@ type Options struct {
 	Version string
 	// SourceURL is where users can get this build's source code (AGPL-3.0, section 13).
 	SourceURL string
-	Log       *slog.Logger
+	// UpdateKeyring holds the PEM certificates that verify the update manifest. It may be empty.
+	UpdateKeyring []byte
+	Log           *slog.Logger
 	// OnRootCreated, if set, receives the password generated for root on the first start. The
 	// password cannot be retrieved later, so this is called even if New then fails.
 	OnRootCreated func(http net.Addr, password string)

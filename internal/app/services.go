@@ -2,20 +2,19 @@ package app
 
 import (
 	"context"
-	"net"
 	"os"
 	"time"
 
 	"shoal/cluster/admin"
 	"shoal/cluster/agent"
 	"shoal/cluster/floating"
-	"shoal/cluster/transport"
 	"shoal/federation"
 	"shoal/firmware/board/metrics"
 	"shoal/firmware/firstboot"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/admin/hallcheck"
 	"shoal/internal/admin/recovery"
+	"shoal/internal/admin/updatecheck"
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/grants/access"
 	"shoal/internal/media"
@@ -41,6 +40,7 @@ type services struct {
 	backups    *recovery.Scheduler
 	firstBoot  *firstboot.Service // nil unless this is an appliance
 
+	updateCheck   *updatecheck.Service
 	pullsUnlisted <-chan struct{} // see attachPullUnlisting
 }
 
@@ -65,12 +65,7 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 		Ready: n.mayRecover, ReplayName: n.register.ReplayName, OnVideo: n.replaySaved, Provisional: n.queue.ChangesVideos,
 		Uncommitted: func(session string) bool { return n.lives.IsUncommitted(session) || n.uploads.HasFile(session) },
 	}
-	// Every cluster node runs the update service, even if it is not an appliance. It must be able
-	// to report that to its peers, and to serve the update page for the nodes that are appliances.
-	if n.helper != nil || !n.agent.Standalone() {
-		n.updates = n.newUpdates()
-		n.agent.Handle(rollout.PeerService, n.updates.Handle)
-	}
+	n.attachUpdates()
 	n.hallCheck = n.attachHallCheck()
 	n.grants = n.newGrants()
 	if err := n.review.Attach(ctx, n.grants); err != nil {
@@ -143,32 +138,4 @@ func (n *services) admin() *admin.Service {
 		Settings:   n.exportSettings,
 		FloatingIP: floating.API{Manager: n.floating, Board: n.statusBoard}.ControlStatus,
 	}
-}
-
-// newUpdates builds the service that installs system updates on the cluster's appliances.
-func (n *streams) newUpdates() *rollout.Service {
-	return rollout.New(rollout.Options{
-		Self: n.agent.ID(), Helper: n.helper, URL: n.cfg.Appliance.UpdateURL, State: n.cluster,
-		Members: n.rolloutMembers, Alive: n.agent.Alive, CheckReady: n.agent.CheckReady,
-		Open: func(ctx context.Context, node string) (net.Conn, error) {
-			return n.agent.Open(ctx, node, rollout.PeerService)
-		},
-		ErrNoService: transport.ErrService,
-		Streaming:    func() bool { return len(n.lives.Running()) > 0 },
-		Log:          n.log, Metrics: n.metrics,
-	})
-}
-
-// rolloutMembers lists the nodes that take part in an update. If the list of members is empty, as
-// on a single node, it returns only this node.
-func (n *database) rolloutMembers(ctx context.Context) ([]rollout.Member, error) {
-	members, err := n.agent.Members(ctx)
-	if len(members) == 0 {
-		return []rollout.Member{{ID: n.agent.ID(), Name: n.agent.Name()}}, err
-	}
-	all := make([]rollout.Member, len(members))
-	for i, m := range members {
-		all[i] = rollout.Member{ID: m.ID, Name: m.Name}
-	}
-	return all, nil
 }

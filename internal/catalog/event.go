@@ -149,6 +149,17 @@ func (c *Catalog) Event(ctx context.Context, uuid string) (Event, error) {
 	})
 }
 
+// HasStartBetween reports whether a local stream has an announced start between two times.
+func (c *Catalog) HasStartBetween(ctx context.Context, from, to time.Time) (bool, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
+		if ok, err := hasEvents(ctx, q); err != nil || !ok {
+			return false, err
+		}
+		return state.Value[bool](ctx, q, "start times", `SELECT EXISTS (
+			SELECT 1 FROM live_schedule JOIN live USING (video_id) WHERE start_at BETWEEN ? AND ?)`, from.UnixMilli(), to.UnixMilli())
+	})
+}
+
 func ignoreNotFound(err error) error {
 	if isNotFound(err) {
 		return nil

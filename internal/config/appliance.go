@@ -13,7 +13,7 @@ type Appliance struct {
 	// Helper is the path of shoal-helper's socket, or "" if this is not an appliance.
 	Helper string `yaml:"helper"`
 	// UpdateURL is the URL of the update bundle, which the node downloads at an admin's request.
-	// "{board}" stands for the board's name.
+	// "{board}" stands for the board's name. The update manifest is in the same directory.
 	UpdateURL string `yaml:"update_url"`
 }
 

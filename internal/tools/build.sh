@@ -3,7 +3,7 @@
 #
 #   build.sh here|amd64|arm64|armv7|armv6 FILE
 #
-# COMMAND=shoal-helper builds that program. docs/releasing.md describes VERSION, SOURCE_URL and UPDATE_URL.
+# COMMAND=shoal-helper builds that program. docs/releasing.md describes VERSION, SOURCE_URL, UPDATE_URL and UPDATE_CERT.
 set -euo pipefail
 [ $# -eq 2 ] || {
 	echo "usage: build.sh here|amd64|arm64|armv7|armv6 FILE" >&2
@@ -30,5 +30,9 @@ for name in SOURCE_URL UPDATE_URL; do
 	}
 done
 settings="-X main.version=${VERSION:-} -X main.sourceURL=${SOURCE_URL:-} -X main.updateURL=${UPDATE_URL:-}"
+if [ -n "${UPDATE_CERT:-}" ]; then
+	certificate=$(openssl x509 -in "$UPDATE_CERT" -outform DER | base64 -w 0)
+	settings+=" -X main.updateCertificate=$certificate"
+fi
 
 go build -trimpath -ldflags "-s -w $settings" -o "$file" "./cmd/${COMMAND:-shoal}"

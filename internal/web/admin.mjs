@@ -6,7 +6,7 @@ const sections = JSON.parse(await readFile(new URL("ui/admin/sections.json", imp
 /** The names of the admin pages' files in ui/html and ui/pages. */
 export const adminPages = sections.flatMap((section) => section.pages.map((page) => page.name));
 
-/** The page's script shows these elements on an appliance. */
+/** The page's script shows these elements on an appliance, and where updates can be checked for. */
 const condition = (page) => (page.appliance ? ' class="appliance-only" hidden' : "");
 
 function sectionLink({ label, icon, pages }, current) {

@@ -1,14 +1,13 @@
 package web_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/base64"
 	"net/http"
 	"net/http/httptest"
 	"testing"
-	"time"
 
+	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/browser"
@@ -39,17 +38,31 @@ func TestUpdatesPage(t *testing.T) {
 		return nil
 	}
 	board.Boot()
-	releases := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(third))
-	}))
+	published := t.TempDir()
+	signer.Publish(published, "3.0", "- **Break** starts at once, even with <b>markup</b>.\n- A [restore](docs/storage.md) keeps published copies.", third)
+	releases := httptest.NewServer(http.FileServer(http.Dir(published)))
 	defer releases.Close()
 	cfg := apptest.Config(t, "--appliance.helper", board.Socket, "--appliance.update-url", releases.URL+"/shoal-{board}.raucb",
 		"--lives", "[{name: node, key: "+nodeKey+"}]")
-	n := node{apptest.Start(t, cfg)}
+	options := app.Options{Version: "1.0", UpdateKeyring: signer.Keyring()}
+	n := node{apptest.StartWithOptions(t, cfg, options)}
 	cfg.HTTP = n.Addr("http").String()
 	p := n.logIn(t, browser.Emulation{Width: 1280, Height: max(900, *height)})
 	p.Goto(n.URL + "/admin/updates")
 	p.Wait(waitTimeout, visible("#bundle-form")+` && `+visible(`.tabs a[href="/admin/updates"]`))
+
+	// With the owner's consent, the board finds the release.
+	p.Wait(waitTimeout, visible("#mode-install")+` && document.querySelector('#mode-off').checked && !`+visible("#release"))
+	auditPage(t, p, "updates-consent-desk-en")
+	p.Click("#mode-install")
+	submit(p, "#check-form")
+	p.Wait(waitTimeout, contains("#release-heading", "Version 3.0 is available")+` && `+contains("#check .setting-state", "install at night"))
+	p.Click("#release-changes summary")
+	p.Wait(waitTimeout, contains("#changelog", "Break starts at once, even with <b>markup</b>"))
+	p.Goto(n.URL + "/admin")
+	p.Wait(waitTimeout, contains("[data-problem=update_available]", "Shoal 3.0 is available"))
+	p.Click("[data-problem=update_available] a")
+	p.Wait(waitTimeout, visible("#release")+` && `+visible("#bundle-form"))
 
 	// The server refuses the first file long before the browser has sent it.
 	uploadBundle(p, `new Uint8Array(20e6)`)
@@ -82,7 +95,7 @@ func TestUpdatesPage(t *testing.T) {
 	n.Stop()
 	p.Wait(waitTimeout, contains("#status", "reconnects automatically"))
 	board.Boot()
-	n = node{apptest.Start(t, cfg)}
+	n = node{apptest.StartWithOptions(t, cfg, options)}
 	p.Wait(waitTimeout, contains("#status", "The update is complete")+` && `+contains("#nodes dd", "2.0<b>"))
 
 	// The next version is downloaded, and does not boot.
@@ -98,9 +111,23 @@ func TestUpdatesPage(t *testing.T) {
 	board.BootWithoutHelper()
 	board.BootWithoutHelper()
 	board.Boot()
-	apptest.Start(t, cfg)
+	apptest.StartWithOptions(t, cfg, options)
 	p.Wait(waitTimeout, contains("#status", "a échoué")+` && `+contains("#nodes .notice", "n’a pas démarré"))
 	auditPage(t, p, "updates-rolled-back-phone-fr")
+
+	// A server that is not an appliance is referred to APT.
+	n = node{apptest.StartWithOptions(t, apptest.Config(t, "--appliance.update-url", cfg.Appliance.UpdateURL), options)}
+	p = n.logIn(t, browser.Emulation{Width: 390, Height: max(1100, *height)})
+	p.Goto(n.URL + "/admin/updates")
+	p.Wait(waitTimeout, visible("#mode-notify")+` && !`+visible("#mode-install")+` && `+visible(`.tabs a[href="/admin/updates"]`))
+	p.Click("#mode-notify")
+	submit(p, "#check-form")
+	p.Wait(waitTimeout, visible("#release-command")+` && `+contains("#release-command", "apt install shoal"))
+	p.Click("#release-changes summary")
+	auditPage(t, p, "updates-package-phone-en")
+	p.Click("#mode-off")
+	submit(p, "#check-form")
+	p.Wait(waitTimeout, `!`+visible("#release"))
 }
 
 func TestUpdatesPageWithoutAppliance(t *testing.T) {
@@ -108,5 +135,5 @@ func TestUpdatesPageWithoutAppliance(t *testing.T) {
 	s := sharedSite(t)
 	p := s.openAs(s.root, browser.Emulation{})
 	p.Goto(s.URL + "/admin/updates")
-	p.Wait(waitTimeout, visible("#none")+` && !`+visible("#bundle-form")+` && !`+visible(`.tabs a[href="/admin/updates"]`))
+	p.Wait(waitTimeout, visible("#none")+` && !`+visible("#check")+` && !`+visible("#bundle-form")+` && !`+visible(`.tabs a[href="/admin/updates"]`))
 }

@@ -207,6 +207,7 @@ type Me struct {
 
 	UnsynchronizedTime *time.Time `json:"unsynchronizedTime,omitempty" doc:"The system clock. Present only for administrators of an appliance that has no time server."`
 	Appliance          bool       `json:"appliance,omitempty" doc:"Whether the node runs the appliance image. Present only for administrators."`
+	UpdateCheck        bool       `json:"updateCheck,omitempty" doc:"Whether the node can check for updates. Present only for administrators."`
 	ReviewPending      bool       `json:"reviewPending,omitempty" doc:"Whether parts of a restored backup wait for an administrator's review."`
 	NoQuorum           bool       `json:"noQuorum,omitempty" doc:"Whether the node is cut off from its cluster, so that most changes fail."`
 	QueuesChanges      bool       `json:"queuesChanges,omitempty" doc:"Whether the node accepts new streams and their settings while it is cut off."`

@@ -167,10 +167,16 @@ func (d *driver) copyBundle(ctx context.Context) error {
 
 // runIfUnblocked runs an action with callTimeout. It skips the action if any node is offline, if
 // this one would fail its trial, or if the plan has changed since it was read. Unless the rollout is
-// forced, it also skips the action while a stream is live.
+// forced, it also skips the action while a stream is live. An automatic rollout that may no longer
+// run is canceled, so that no installed slot is left to start after a power cut.
 func (d *driver) runIfUnblocked(ctx context.Context, action func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
+	if d.plan.Automatic && (d.opts.MayInstall == nil || !d.opts.MayInstall(ctx)) {
+		canceled := d.plan
+		canceled.State = Canceled
+		return d.storePlan(ctx, canceled)
+	}
 	members, err := d.opts.Members(ctx)
 	switch {
 	case err != nil:

@@ -39,6 +39,8 @@ type Plan struct {
 	Force   bool          `json:"force"` // do not wait for streams
 	Started time.Time     `json:"started"`
 	Steps   []Step        `json:"steps"`
+	// Automatic is set if no administrator has started the rollout; see Request.
+	Automatic bool `json:"automatic,omitempty"`
 
 	revision int64 // revision of the stored plan that this value replaces; 0 if there is none
 }

@@ -76,6 +76,8 @@ type Options struct {
 	ErrNoService error
 	// Streaming reports whether any node has a broadcast.
 	Streaming func() bool
+	// MayInstall reports whether an automatic rollout may continue on this node. It may be nil.
+	MayInstall func(context.Context) bool
 	// CheckReady returns why this node would fail a trial now, whatever its version. It may be nil.
 	CheckReady func(context.Context) error
 	Log        *slog.Logger
@@ -139,6 +141,13 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// Status returns this node's status.
+func (s *Service) Status(ctx context.Context) Node {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return s.status(ctx)
 }
 
 // Overview asks every node for its status.
@@ -214,6 +223,9 @@ type Request struct {
 	SHA256    string // checksum of a bundle that some node stores
 	Force     bool   // do not wait for streams
 	Reinstall bool   // include the nodes that already run the bundle's version
+	// Automatic updates only nodes with an older version, and cancels the rollout as soon as
+	// Options.MayInstall returns false.
+	Automatic bool
 }
 
 // Start starts a rollout on every node whose board matches the bundle.
@@ -274,7 +286,7 @@ func (s *Service) problem(ctx context.Context) string {
 
 // newPlan returns a plan with a step for each node, or an error if a rollout cannot start now.
 func newPlan(nodes []Node, req Request) (Plan, error) {
-	p := Plan{ID: rand.Text(), State: Running, Force: req.Force, Started: time.Now()}
+	p := Plan{ID: rand.Text(), State: Running, Force: req.Force, Automatic: req.Automatic, Started: time.Now()}
 	for _, n := range nodes {
 		switch b := n.System.Bundle; {
 		case n.System.Busy(), n.Transfer != nil && n.Transfer.Active:
@@ -295,6 +307,8 @@ func newPlan(nodes []Node, req Request) (Plan, error) {
 		case n.System.Board != p.Bundle.Board:
 			step.State = OtherBoard
 		case n.System.Version == p.Bundle.Version && !req.Reinstall:
+			step.State = UpToDate
+		case req.Automatic && !update.IsNewer(p.Bundle.Version, n.System.Version):
 			step.State = UpToDate
 		}
 		if n.ID == p.Source {

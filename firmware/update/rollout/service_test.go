@@ -368,3 +368,15 @@ func TestTrialHoldsMigrations(t *testing.T) {
 		t.Errorf("the plan is %+v", plan)
 	}
 }
+
+func TestAutomaticPlanNeverDowngrades(t *testing.T) {
+	bundle := &update.Bundle{Version: "2", Board: "pi", SHA256: "00"}
+	plan, err := newPlan([]Node{
+		{Member: Member{ID: "older"}, Status: Ready, System: update.Status{Board: "pi", Version: "1", Bundle: bundle}},
+		{Member: Member{ID: "newer"}, Status: Ready, System: update.Status{Board: "pi", Version: "3"}},
+	}, Request{SHA256: bundle.SHA256, Automatic: true})
+	want := []Step{{Node: "newer", State: UpToDate}, {Node: "older", State: Pending}}
+	if err != nil || !plan.Automatic || !slices.Equal(plan.Steps, want) {
+		t.Errorf("got %+v and %v", plan, err)
+	}
+}

@@ -62,6 +62,8 @@ type Detector struct {
 	BucketFailing func() bool
 	// Publishing holds the accounts and copies on other servers.
 	Publishing *publishing.Store
+	// Updates reports a newer release.
+	Updates func(context.Context) []Problem
 	// PublicServer returns the ID of the node at the other end of this one's uplink, or "".
 	PublicServer func() string
 
@@ -73,7 +75,7 @@ type Detector struct {
 
 // Detect returns what is wrong now with the node's streams, its machine and its cluster.
 func (d *Detector) Detect(ctx context.Context) []Problem {
-	return slices.Concat(d.streamProblems(), d.calendarProblems(ctx), d.encoderMistakes(), d.machineProblems(), d.storageProblems(), d.certificateProblems(), d.clusterProblems(ctx), d.publishingProblems(ctx), d.pendingReview(ctx), d.events(ctx))
+	return slices.Concat(d.streamProblems(), d.calendarProblems(ctx), d.encoderMistakes(), d.machineProblems(), d.storageProblems(), d.certificateProblems(), d.clusterProblems(ctx), d.publishingProblems(ctx), d.pendingReview(ctx), d.Updates(ctx), d.events(ctx))
 }
 
 // pendingReview reports that grants from a restored backup wait for an administrator.

@@ -66,6 +66,9 @@ const (
 	CaptionsWaiting Kind = "captions_waiting" // a replay's captions do not fit in its owner's space
 
 	ReviewPending Kind = "review_pending" // grants from a restored backup wait for an administrator
+
+	UpdateAvailable Kind = "update_available" // a newer release has been published
+	UpdateFailed    Kind = "update_failed"    // a board has failed to install it
 )
 
 // kindSet is the version of the set of kinds that this release sends by email. Increase it in a
@@ -145,6 +148,9 @@ var policies = map[Kind]policy{
 	QueueFilling: {sendsEmail: true, kindSet: 3, studio: allUsers},
 	OnlyCopy:     {sendsEmail: true, kindSet: 3, studio: owners, delay: time.Minute, page: "/my/publishing"},
 	NodeRejected: {sendsEmail: true, kindSet: 3, studio: admins, delay: time.Minute, localViewOnly: true},
+
+	UpdateAvailable: {sendsEmail: true, kindSet: 3, isEvent: true, page: "/admin/updates"},
+	UpdateFailed:    {sendsEmail: true, kindSet: 3, isEvent: true, page: "/admin/updates"},
 }
 
 // Problem is something that needs attention.

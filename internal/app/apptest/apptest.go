@@ -2,6 +2,7 @@
 package apptest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -52,10 +53,10 @@ func StartWithClock(tb testing.TB, cfg *config.Config, now func() time.Time) *No
 	return StartWithOptions(tb, cfg, app.Options{Now: now})
 }
 
-// StartWithOptions is like Start, but takes the node's options. It overrides o.Version and o.Log.
+// StartWithOptions is like Start, but takes the node's options. It overrides o.Log.
 func StartWithOptions(tb testing.TB, cfg *config.Config, o app.Options) *Node {
 	tb.Helper()
-	o.Version, o.Log = "test", slog.New(slog.NewTextHandler(tb.Output(), nil))
+	o.Version, o.Log = cmp.Or(o.Version, "test"), slog.New(slog.NewTextHandler(tb.Output(), nil))
 	node, err := app.New(tb.Context(), cfg, o)
 	if err != nil {
 		tb.Fatal(err)

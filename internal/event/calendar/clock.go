@@ -35,6 +35,12 @@ func (c *Clock) ConfirmAt(checked time.Time) bool {
 	return confirmed
 }
 
+// Read returns the time, and whether it is confirmed. It may read a device.
+func (c *Clock) Read() (now time.Time, confirmed bool) {
+	c.check()
+	return c.read()
+}
+
 // check confirms the clock if it can. It may read a device, so the media path does not call it.
 func (c *Clock) check() {
 	if _, confirmed := c.read(); !confirmed && c.IsCorrect() {

@@ -66,6 +66,14 @@ func (s *Store) Get(ctx context.Context, stream int64) (Program, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) (Program, error) { return readProgram(ctx, q, stream) })
 }
 
+// HasTalkBetween reports whether any program has a talk between two times.
+func (s *Store) HasTalkBetween(ctx context.Context, from, to time.Time) (bool, error) {
+	return state.Get(ctx, s.reader, func(q state.Querier) (bool, error) {
+		return state.Value[bool](ctx, q, "talks", `SELECT EXISTS (SELECT 1 FROM talk_program p, json_each(p.talks) e
+			WHERE unixepoch(e.value ->> 'end') >= ? AND unixepoch(e.value ->> 'start') <= ?)`, from.Unix(), to.Unix())
+	})
+}
+
 func readProgram(ctx context.Context, q state.Querier, stream int64) (p Program, err error) {
 	var text []byte
 	if err := q.QueryRowContext(ctx, `SELECT revision, talks FROM talk_program WHERE video_id = ?`, stream).Scan(&p.Revision, &text); err != nil {

@@ -40,6 +40,8 @@ function pageOf(p: Problem): string | undefined {
     queue_filling: "/admin/nodes",
     node_rejected: "/setup#join",
     review_pending: "/admin/access",
+    update_available: "/admin/updates",
+    update_failed: "/admin/updates",
     login_expired: "/my/publishing",
     only_copy: "/my/publishing",
     videos_recovered: "/my/videos",

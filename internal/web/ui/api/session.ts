@@ -35,6 +35,7 @@ export interface Me {
   appliance?: boolean;
   /** Set while the node is cut off from its cluster. */
   noQuorum?: boolean;
+  updateCheck?: boolean;
   reviewPending?: boolean;
   queuesChanges?: boolean;
   /** Absent if the user has no radio station. */

@@ -70,7 +70,7 @@ export async function startMyPage(allowed: (me: Me) => boolean = () => true): Pr
       for (const tab of document.querySelectorAll<HTMLElement>(".tabs li[data-section]")) {
         tab.hidden = !me.sections?.includes(tab.dataset["section"] ?? "") && !tab.querySelector("[aria-current]");
       }
-      for (const link of document.querySelectorAll<HTMLElement>(".appliance-only")) link.hidden = !me.appliance;
+      for (const link of document.querySelectorAll<HTMLElement>(".appliance-only")) link.hidden = !me.appliance && !me.updateCheck;
       if (me.stations) document.querySelector(".station-only")?.closest(".tabs")?.classList.add("with-station");
       markTabs();
       find("#content").hidden = false;

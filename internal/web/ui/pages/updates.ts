@@ -18,6 +18,7 @@ import { showFailure } from "../failure.ts";
 import { bytes, t } from "../i18n.ts";
 import { type Kept, keyed } from "../keyed.ts";
 import { nodeCard } from "../updates/card.ts";
+import { startCheck } from "../updates/check.ts";
 import { currentNode, isUpdating, stageOf } from "../updates/stage.ts";
 import { errorText, nodeName, setText, toFailure } from "../updates/text.ts";
 import { startTransfers } from "../updates/transfer.ts";
@@ -26,14 +27,16 @@ import { isAdmin, startMyPage, whileSeen } from "./common.ts";
 const refreshInterval = 1500; // ms
 const duringStream: Question = { title: "updates.force.title", text: "updates.force.text", yes: "updates.force.yes" };
 
-await startMyPage(isAdmin);
+const me = await startMyPage(isAdmin);
 let updates: Updates = { self: "", streaming: false, maxSize: 0, nodes: [], rollout: null };
 let requests = 0;
+let reloadRelease: (() => Promise<unknown>) | undefined;
 const result = find("#result");
 const busy = () => updates.rollout?.state === "running" || updates.nodes.some(isUpdating);
 
 async function refresh(): Promise<void> {
   const request = ++requests;
+  const rolloutBefore = updates.rollout?.state;
   try {
     const latest = await getUpdates();
     if (request !== requests) return; // a later request has the newer status
@@ -46,6 +49,10 @@ async function refresh(): Promise<void> {
   }
   showFailure(find("#failure"), undefined);
   show();
+  if (rolloutBefore === "running" && updates.rollout?.state !== "running") {
+    // The next refresh reports a server that does not respond.
+    await reloadRelease?.().catch(() => undefined);
+  }
 }
 
 function rolloutStatus(rollout: Rollout): string {
@@ -110,7 +117,8 @@ function show(): void {
   const { nodes, rollout } = updates;
   const focused = document.activeElement;
   const appliances = nodes.some((n) => n.status !== "not_appliance");
-  find("#none").hidden = appliances;
+  if (me.updateCheck) reloadRelease ??= startCheck(me.appliance === true, appliances);
+  find("#none").hidden = appliances || me.updateCheck === true;
   find("#updates").hidden = !appliances;
 
   find("#rollout-heading").hidden = !rollout;

@@ -1,0 +1,20 @@
+package updatecheck
+
+import "shoal/internal/catalog/grants"
+
+var keep = grants.Keep("it gives nobody access, and only signed releases are installed")
+
+// Grants declares the consent to check for updates, and to install them.
+var Grants = &grants.Kind{
+	Name:         "update check",
+	ActsByItself: true,
+	List: grants.InSite(SettingName, func(s Setting) []grants.Grant {
+		return []grants.Grant{{Version: s.Mode}}
+	}),
+	Revoke: grants.DeleteSiteSetting,
+
+	CrewLeft:  grants.NotForCrew,
+	AdminLeft: keep,
+	Theft:     keep,
+	Restore:   grants.Revoke,
+}

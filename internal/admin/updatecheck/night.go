@@ -1,0 +1,97 @@
+package updatecheck
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"shoal/firmware/update"
+	"shoal/firmware/update/rollout"
+	"shoal/internal/sys/recurrence"
+)
+
+const (
+	// The night is from nightStartHour until nightEndHour, in the setting's time zone.
+	nightStartHour, nightEndHour = 2, 5
+	// margin is the least time between an installation and a broadcast. It covers a failed trial and
+	// its rollback.
+	margin = 2 * time.Hour
+	// attemptInterval allows one download and one rollout each night.
+	attemptInterval = 12 * time.Hour
+)
+
+// noteActivity starts the margin again if something is on the air.
+func (s *Service) noteActivity() {
+	if !s.opts.Streaming() {
+		return
+	}
+	now, _ := s.opts.Clock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lastBusy = now
+}
+
+// MayInstall reports whether this node may now install an update and reboot without being asked.
+func (s *Service) MayInstall(ctx context.Context) bool {
+	setting := s.consent(ctx)
+	now, isConfirmed := s.opts.Clock()
+	if setting == nil || setting.Mode != modeInstall || !isConfirmed || !s.opts.Upgraded() {
+		return false
+	}
+	zone, err := recurrence.Zone(setting.TimeZone)
+	if hour := now.In(zone).Hour(); err != nil || hour < nightStartHour || hour >= nightEndHour {
+		return false
+	}
+	s.noteActivity()
+	if s.idleTime(now) < margin {
+		return false
+	}
+	isPlanned, err := s.opts.IsPlanned(ctx, now.Add(-margin), now.Add(margin))
+	return err == nil && !isPlanned
+}
+
+func (s *Service) idleTime(now time.Time) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return now.Sub(s.lastBusy)
+}
+
+// install takes the next step towards the latest release, if there is one: it downloads the bundle,
+// or starts a rollout. The rollout then asks MayInstall before each installation and each reboot.
+func (s *Service) install(ctx context.Context) error {
+	last, system := s.snapshot()
+	if last.manifest == nil {
+		return nil
+	}
+	version := last.manifest.Version
+	bundle, hasBundle := last.manifest.Bundles[system.Board]
+	if !hasBundle || !update.IsNewer(version, system.Version) || system.Busy() || !s.MayInstall(ctx) {
+		return nil
+	}
+	overview, err := s.opts.Rollouts.Overview(ctx)
+	if err != nil {
+		return err
+	}
+	failedOn := func(n rollout.Node) bool { return hasFailed(n.System, version) }
+	if slices.ContainsFunc(overview.Nodes, failedOn) || wasTriedTonight(overview.Plan) {
+		return nil
+	}
+	hasIt := func(n rollout.Node) bool { return n.System.Bundle != nil && n.System.Bundle.SHA256 == bundle.SHA256 }
+	if slices.ContainsFunc(overview.Nodes, hasIt) {
+		return s.opts.Rollouts.Start(ctx, rollout.Request{SHA256: bundle.SHA256, Automatic: true})
+	}
+	isReceiving := func(n rollout.Node) bool { return n.Transfer != nil && n.Transfer.Active }
+	if slices.ContainsFunc(overview.Nodes, isReceiving) || time.Since(s.lastDownload) < attemptInterval {
+		return nil
+	}
+	s.lastDownload = time.Now()
+	return s.opts.Rollouts.Download(ctx, "")
+}
+
+// wasTriedTonight reports whether the latest rollout is running, or has recently failed or been canceled.
+func wasTriedTonight(p *rollout.Plan) bool {
+	if p == nil || p.State == rollout.Succeeded {
+		return false
+	}
+	return p.State == rollout.Running || time.Since(p.Started) < attemptInterval
+}

@@ -1,0 +1,74 @@
+package app
+
+import (
+	"context"
+	"net"
+
+	"shoal/cluster/state"
+	"shoal/cluster/transport"
+	"shoal/firmware/update/rollout"
+	"shoal/internal/admin/updatecheck"
+	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/event/talks"
+)
+
+// attachUpdates builds the services that find updates, and install them on the cluster's appliances.
+func (n *services) attachUpdates() {
+	plans := updatecheck.Plans{Catalog: n.catalog, Settings: n.settings, Talks: talks.New(n.cluster, n.cluster)}
+	o := updatecheck.Options{
+		Version:   n.opts.Version,
+		Setting:   siteconfig.Cached[updatecheck.Setting](n.siteConfig, updatecheck.SettingName),
+		Review:    n.review,
+		Clock:     n.calendarClock.Read,
+		Streaming: n.isStreaming,
+		IsPlanned: plans.HasAny,
+		Upgraded:  n.upgradedTo(state.CommandSet060),
+		Log:       n.log,
+	}
+	if source := updatecheck.NewSource(n.cfg.Appliance.UpdateURL, n.opts.UpdateKeyring); source != nil {
+		o.Host, o.Fetch = source.Host(), source.Fetch
+	}
+	// Every cluster node runs the update service, even if it is not an appliance. It must be able
+	// to report that to its peers, and to serve the update page for the nodes that are appliances.
+	if n.helper != nil || !n.agent.Standalone() {
+		n.updates = n.newRollouts()
+		n.agent.Handle(rollout.PeerService, n.updates.Handle)
+		o.Rollouts = n.updates
+	}
+	n.updateCheck = updatecheck.New(o)
+	n.mount(n.updateCheck)
+	if n.updateCheck.IsAvailable() {
+		n.serve(task("update check", n.updateCheck.Run))
+	}
+}
+
+func (n *services) newRollouts() *rollout.Service {
+	return rollout.New(rollout.Options{
+		Self: n.agent.ID(), Helper: n.helper, URL: n.cfg.Appliance.UpdateURL, State: n.cluster,
+		Members: n.rolloutMembers, Alive: n.agent.Alive, CheckReady: n.agent.CheckReady,
+		Open: func(ctx context.Context, node string) (net.Conn, error) {
+			return n.agent.Open(ctx, node, rollout.PeerService)
+		},
+		ErrNoService: transport.ErrService,
+		Streaming:    n.isStreaming,
+		MayInstall:   func(ctx context.Context) bool { return n.updateCheck.MayInstall(ctx) },
+		Log:          n.log, Metrics: n.metrics,
+	})
+}
+
+// isStreaming reports whether any node has a broadcast or a rehearsal.
+func (n *streams) isStreaming() bool { return len(n.lives.Running()) > 0 }
+
+// rolloutMembers lists the nodes that take part in an update. If the list of members is empty, as
+// on a single node, it returns only this node.
+func (n *database) rolloutMembers(ctx context.Context) ([]rollout.Member, error) {
+	members, err := n.agent.Members(ctx)
+	if len(members) == 0 {
+		return []rollout.Member{{ID: n.agent.ID(), Name: n.agent.Name()}}, err
+	}
+	all := make([]rollout.Member, len(members))
+	for i, m := range members {
+		all[i] = rollout.Member{ID: m.ID, Name: m.Name}
+	}
+	return all, nil
+}
