@@ -255,7 +255,7 @@ image)
 		u-boot-tools device-tree-compiler fdisk dosfstools mtools e2fsprogs rauc squashfs-tools openssl xz-utils
 	;;
 qemu)
-	packages qemu-system-arm curl jq ffmpeg openssh-client iproute2
+	packages qemu-system-arm curl jq ffmpeg openssh-client iproute2 nginx-light
 	link_cache
 	pi_qemu
 	;;

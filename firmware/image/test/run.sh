@@ -5,7 +5,7 @@
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
-sections=(boot recovery usbdisk wifi capture playback update rollback backstop powercut cluster loader pi pi4 previous oldcard pi5 boottime idle)
+sections=(boot recovery usbdisk wifi capture playback update site rollback backstop powercut cluster loader pi pi4 previous oldcard pi5 boottime idle)
 previous=a41441e81 # the last release
 oldcard=9f09750f  # the first release with an image; its cards keep their boot script
 [ $# -gt 0 ] || set -- "${sections[@]}"
@@ -55,7 +55,7 @@ if [ -z "${ISOLATED:-}" ]; then
 fi
 ip link set lo up
 
-for file in machine boot wifi capture playback update cluster pi figures; do source "firmware/image/test/$file.sh"; done
+for file in machine boot wifi capture playback update site cluster pi figures; do source "firmware/image/test/$file.sh"; done
 step() { printf '==> [%4d s] %s\n' $SECONDS "$*"; }
 trap '[ $? -eq 0 ] || diagnose; power_off' EXIT
 

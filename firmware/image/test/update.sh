@@ -24,12 +24,12 @@ bundle() {
 		debugfs -R "rdump /boot $work/boot-only" "$work/shoal-$board-1.0.root" 2>/dev/null
 		mke2fs -q -t ext4 -d "$work/boot-only" "$root" 100M >/dev/null
 		;;
-	good | unhealthy | helperless)
+	good | 2.0 | unhealthy | helperless)
 		cp "$work/shoal-$board-1.0.root" "$root"
 		release=$(root_read "$root" /usr/lib/os-release)
 		root_write "$root" /usr/lib/os-release <<<"${release/IMAGE_VERSION=1.0/IMAGE_VERSION=$1}"
 		;;&
-	good)
+	good | 2.0)
 		root_append "$root" $units/shoal-helper.service '[Service]' Environment=SHOAL_TRIAL_SETTLE=10s
 		# An emulated Pi has no network.
 		[ "$board" != pi ] || root_append "$root" $units/shoal-helper.service Environment=SHOAL_TRIAL_OFFLINE=1
