@@ -39,7 +39,9 @@ func (l *Limiter) updateLineDownloadRate() {
 	}
 	bitRate := status.Speed / minDownloadDivisor
 	if time.Since(l.line.yieldedAt) >= yieldPeriod {
-		bitRate = max(bitRate, l.spareLine(status)/3*2)
+		// Viewers who were just admitted do not show in the meters yet.
+		reserved := l.line.sustained.expectedRate() - l.line.sustained.rate
+		bitRate = max(bitRate, (l.spareLine(status)-reserved)/3*2)
 	}
 	pacer.setBitRate(bitRate)
 }

@@ -139,14 +139,20 @@ func TestPagesYieldToOutsideViewers(t *testing.T) {
 		for _, step := range []struct {
 			copies   float64
 			isShort  bool
+			admits   bool
 			min, max time.Duration // for a page of 4 Mbit
 		}{
-			{0, false, 0, 100 * time.Millisecond},
-			{2, true, 7 * time.Second, 9 * time.Second},
-			{2, false, 2 * time.Second, 2500 * time.Millisecond},
-			{5, false, 7 * time.Second, 9 * time.Second},
+			{0, false, false, 0, 100 * time.Millisecond},
+			{2, true, false, 7 * time.Second, 9 * time.Second},
+			{2, false, false, 2 * time.Second, 2500 * time.Millisecond},
+			{2, false, true, 3500 * time.Millisecond, 4 * time.Second},
+			{5, false, false, 7 * time.Second, 9 * time.Second},
 		} {
 			n.carry(step.copies, 2*lineSamples)
+			if step.admits {
+				n.AdmitViewer(pushViewer)
+				n.carry(step.copies, 1)
+			}
 			if step.isShort {
 				n.YieldLine()
 			}
