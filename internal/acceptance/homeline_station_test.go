@@ -5,12 +5,14 @@
 package acceptance
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"net/http"
 	"testing"
 	"time"
 
+	"shoal/internal/live/capacity"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )
@@ -42,6 +44,21 @@ func TestHomeLineStation(t *testing.T) {
 
 	a.run(chooseAudience(), station.uuid, func() {})
 	awaitVisibleText(presenter, "#status", "can hear you")
+}
+
+// fillLine starts a station that the line is too slow for, and returns its UUID once a listener was refused.
+func (h *homeLine) fillLine() string {
+	station := h.startStation()
+	station.mustCall(http.MethodPut, "/api/v1/shoal/settings/uplink", capacity.Uplink{BitRate: 100_000, InternetOnly: true}, nil)
+	h.expect(h.visitor(), homePublicOrigin+"/static/streaming-playlists/hls/"+station.uuid+"/master.m3u8", http.StatusServiceUnavailable)
+	return station.uuid
+}
+
+// offerOutside returns what a guest on the Internet is told about sharing a stream.
+func (h *homeLine) offerOutside(stream string) (offer lineOffer) {
+	status := h.expect(h.visitor(), homePublicOrigin+"/api/v1/shoal/lives/"+stream, http.StatusOK)
+	fatalIf(h.T, json.Unmarshal([]byte(status), &offer))
+	return offer
 }
 
 // clockScript samples a page's playback position, in seconds.

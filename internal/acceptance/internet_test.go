@@ -195,9 +195,19 @@ func TestInternetSecondPort(t *testing.T) {
 	p.awaitUses("seen", "unseen", "off")
 	h.awaitMappings(1)
 	p.checkLayout("internet-second-port")
+	stream := h.fillLine()
+	if offer := h.offerOutside(stream); offer.Mesh != nil || offer.Line != "" {
+		t.Errorf("viewers are asked to share while STUN is unreachable: %+v", offer)
+	}
 	p.press("#udp-open")
 	p.awaitText("#port-state", "forwards UDP port 8189")
 	h.awaitMappings(2)
+	h.eventually("viewers are asked to share", func() error {
+		if offer := h.offerOutside(stream); offer.Mesh == nil || !offer.Mesh.Ask {
+			return fmt.Errorf("the offer is %+v", offer)
+		}
+		return nil
+	})
 }
 
 // TestInternetRouterRestart uses UPnP alone, and opens the public link in a browser outside.
