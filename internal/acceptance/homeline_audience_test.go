@@ -143,7 +143,7 @@ func (a *homeAudience) run(size audienceSize, stream string, start func()) {
 		arrive(i)
 		time.Sleep(arrivalInterval)
 	}
-	time.Sleep(testenv.Scale(2*time.Second, 20*time.Second))
+	a.Logf("the first viewers cost %d kbit/s each", a.lineRate(testenv.Scale(2*time.Second, 20*time.Second))/quietViewers/1000)
 	if packets := bytesSent(a.network, a.hosts, a.hosts) + a.network.NATDrops(); packets > 0 {
 		a.Errorf("%d viewers have sent each other packets", quietViewers)
 	}
@@ -168,6 +168,7 @@ func (a *homeAudience) run(size audienceSize, stream string, start func()) {
 		a.logLine(oneCopy)
 	}
 	a.awaitAudience(oneCopy)
+	a.Logf("the page has loaded %d kB", a.firstBrowser.loadedBytes()/1000)
 	a.Logf("at the end, the line carries %.1f copies", float64(a.lineRate(churnInterval))/float64(oneCopy))
 	for _, b := range browsers {
 		if a.isStation && b.hasPlayed() {
@@ -184,13 +185,21 @@ func (a *homeAudience) run(size audienceSize, stream string, start func()) {
 
 // logLine describes the next arrivalInterval.
 func (a *homeAudience) logLine(oneCopy int64) {
-	sampler := proc.Start(os.Getpid())
+	sampler, lostBefore := proc.Start(os.Getpid()), a.lostPackets()
 	copies := float64(a.lineRate(arrivalInterval)) / float64(oneCopy)
 	var status struct{ Line json.RawMessage }
 	fatalIf(a.T, a.root.Call(waitContext(a.T), http.MethodGet, "/api/v1/shoal/capacity", nil, &status))
 	usage := sampler.Stop()
-	a.Logf("%d viewers: %.1f copies, %s, %.1f busy cores; the board reports %s",
-		len(a.present), copies, a.counts.take(), usage.Cores()+usage.OtherCPU, status.Line)
+	a.Logf("%d viewers: %.1f copies, %d lost packets, %s, %.1f busy cores; the board reports %s",
+		len(a.present), copies, a.lostPackets()-lostBefore, a.counts.take(), usage.Cores()+usage.OtherCPU, status.Line)
+}
+
+// lostPackets counts the packets to viewers that the line has dropped.
+func (a *homeAudience) lostPackets() (total int64) {
+	for _, m := range a.present {
+		total += a.network.Traffic(a.router.Host, m.host).Lost
+	}
+	return total
 }
 
 // awaitAudience waits until everyone has played, or nobody has started for a while. The report names

@@ -76,11 +76,19 @@ func (b *browserViewer) loadedFiles() []string {
 	var paths []string
 	for _, url := range urls {
 		path, ok := strings.CutPrefix(url, homePublicOrigin)
-		if ok && !strings.HasPrefix(path, "/api/") && !strings.HasPrefix(path, b.playlists) {
+		isPolled := strings.HasPrefix(path, "/api/") || path == b.titlesPath()
+		if ok && !isPolled && !strings.HasPrefix(path, b.playlists) {
 			paths = append(paths, path)
 		}
 	}
 	return paths
+}
+
+// loadedBytes returns the transferred size of the page and its assets.
+func (b *browserViewer) loadedBytes() int {
+	return browser.Eval[int](b.Page, `performance.getEntries()
+		.filter((e) => e.entryType === "navigation" || e.name.includes("/assets/"))
+		.reduce((sum, e) => sum + e.transferSize, 0)`)
 }
 
 // readVideo judges playback by the frames that the page has displayed.

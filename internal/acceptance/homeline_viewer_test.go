@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -52,6 +53,13 @@ func (v *goViewer) watch(ctx context.Context, files []string) {
 	for _, path := range files {
 		v.get(ctx, path, io.Discard)
 	}
+	var polling sync.WaitGroup
+	defer polling.Wait()
+	polling.Go(func() { v.poll(ctx, "/api/v1/shoal/lives/"+v.stream, statusInterval) })
+	if v.isStation {
+		polling.Go(func() { v.poll(ctx, v.titlesPath(), titlesInterval) })
+		v.get(ctx, "/api/v1/shoal/lives/"+v.stream+"/program", io.Discard)
+	}
 	for range retry.Poll(ctx, 2*time.Second) {
 		status := v.status(ctx)
 		switch {
@@ -62,6 +70,15 @@ func (v *goViewer) watch(ctx context.Context, files []string) {
 		}
 	}
 }
+
+// poll repeats a request that the page makes while it plays.
+func (v *goViewer) poll(ctx context.Context, path string, interval time.Duration) {
+	for range retry.Poll(ctx, interval) {
+		v.get(ctx, path, io.Discard)
+	}
+}
+
+func (a *homeAudience) titlesPath() string { return "/listen/" + a.stream + ".json" }
 
 // push plays by push until the viewer is asked to share and has a buffer from the mesh.
 func (v *goViewer) push(ctx context.Context) {
@@ -153,13 +170,14 @@ func (v *goViewer) joinMesh(ctx context.Context, prefill bool, ready func()) {
 	counter := &countingHost{counts: &v.counts}
 	defer counter.setSlots(0)
 	err := meshpeer.Run(ctx, meshpeer.Options{
-		Playlist:  "http://" + dnshost.Domain + v.playlists + "main.m3u8",
-		Upload:    v.upload,
-		SpareNode: prefill,
-		Intercept: func(h scheduler.Host) scheduler.Host { counter.Host = h; return counter },
-		OnPart:    onPart,
-		Dial:      v.dialer("http/1.1"),
-		WebRTC:    webrtc.NewAPI(webrtc.WithSettingEngine(settings), webrtc.WithMediaEngine(&webrtc.MediaEngine{})),
+		Playlist:   "http://" + dnshost.Domain + v.playlists + "main.m3u8",
+		Upload:     v.upload,
+		SpareNode:  prefill,
+		NoPlaylist: prefill && v.isStation,
+		Intercept:  func(h scheduler.Host) scheduler.Host { counter.Host = h; return counter },
+		OnPart:     onPart,
+		Dial:       v.dialer("http/1.1"),
+		WebRTC:     webrtc.NewAPI(webrtc.WithSettingEngine(settings), webrtc.WithMediaEngine(&webrtc.MediaEngine{})),
 	})
 	if ctx.Err() == nil {
 		v.Logf("%s left the mesh: %v", v.host.Name, err)
@@ -214,6 +232,9 @@ const (
 	meshBufferTime = 2 * time.Second
 	// prefillTimeout is the longest that it stays on push meanwhile.
 	prefillTimeout = 8 * time.Second
+	// The page polls at these intervals while the line is filling.
+	statusInterval = 30 * time.Second
+	titlesInterval = 20 * time.Second
 )
 
 func (v *goViewer) status(ctx context.Context) viewerStatus {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"path"
 	"testing"
 	"time"
 
@@ -36,6 +37,19 @@ type fillingLine struct {
 }
 
 func newFillingLine(t *testing.T) *fillingLine {
+	l := newEmptyLine(t)
+	v, ingest := l.createLive("Assembly", nil)
+	publishFrom(t, l.server, ingest.address(), clip(t, "25 small"))
+	l.awaitStream(v.UUID)
+	return l
+}
+
+func (l *fillingLine) awaitStream(uuid string) {
+	l.stream = uuid
+	l.waitFor("the stream has a bit rate", func() bool { return l.status(l.server, l.stream).Bitrate > 0 })
+}
+
+func newEmptyLine(t *testing.T) *fillingLine {
 	l := &fillingLine{network: testnet.NewInternet(t, 1)}
 	l.server = l.network.Host(t, "node")
 	at := l.server.Addr.String() + ":0"
@@ -43,10 +57,6 @@ func newFillingLine(t *testing.T) *fillingLine {
 	var n *node.Node
 	fatalIf(t, l.server.Do(func() { n = node.Start(t, o) }))
 	l.site = logInAsRoot(t, n)
-	v, ingest := l.createLive("Assembly", nil)
-	l.stream = v.UUID
-	publishFrom(t, l.server, ingest.address(), clip(t, "25 small"))
-	l.waitFor("the stream has a bit rate", func() bool { return l.status(l.server, l.stream).Bitrate > 0 })
 	return l
 }
 
@@ -186,4 +196,39 @@ func TestFillingLine(t *testing.T) {
 	studio.Goto("about:blank")
 	second.Goto("about:blank")
 	first.Wait(time.Minute, playsOver("WebSocket")+" || "+playsOver("WebRTC")) // it has no peer any more
+}
+
+// TestListenersShareWithoutHLS lets two listeners share a station's line, which is too slow for hls.js.
+func TestListenersShareWithoutHLS(t *testing.T) {
+	parallel(t, 30*time.Second)
+	l := newEmptyLine(t)
+	l.awaitStream(path.Base(l.startStation()))
+	home := l.newHome()
+	b := browser.StartInNamespace(t, home.Namespace(), "no-proxy-server", browser.WithoutMDNS)
+	first := l.watch(b)
+	first.Wait(waitTimeout, isPlayingNow)
+	speed := 2 * int64(l.status(home, l.stream).Bitrate)
+	l.mustCall(http.MethodPut, "/api/v1/shoal/settings/uplink", capacity.Uplink{BitRate: speed, InternetOnly: true}, nil)
+	l.waitFor("the entered speed applies", func() bool { return l.line().Speed == speed })
+	l.waitFor("a newcomer is refused", func() bool {
+		c := l.push(home)
+		if c != nil {
+			c.Close()
+		}
+		return c == nil
+	})
+
+	second := l.watch(b)
+	for _, p := range []adminTab{first, second} {
+		p.Wait(waitTimeout, `document.querySelector("#share-agree")?.checkVisibility()`)
+		p.Click("#share-agree")
+	}
+	for _, p := range []adminTab{first, second} {
+		p.Wait(waitTimeout, hasJoined+" && "+isPlayingNow)
+		awaitSharing(p.Page, true)
+		awaitProgress(p.Page, 3)
+		if browser.Eval[bool](p.Page, `performance.getEntriesByType("resource").some((r) => r.decodedBodySize > 300e3 || /\.mp4/.test(r.name) && !r.name.includes("/assets/"))`) {
+			t.Error("a listener has loaded hls.js, or media over HTTP")
+		}
+	}
 }

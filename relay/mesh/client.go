@@ -34,6 +34,8 @@ type client struct {
 	ctx     context.Context
 	stop    context.CancelCauseFunc
 
+	omitsPlaylist bool // see wire.NoPlaylist
+
 	// The remaining fields are owned by the swarm's goroutine.
 	push      wire.Push // the parts that the peer wants over its socket
 	id        wire.PeerID

@@ -20,6 +20,10 @@ type feed struct {
 	announcedBytes int64  // total size of all announced parts
 
 	announced []*media.Part // the parts announced in the latest update
+	// init belongs to the last announced part, and withInits has the latest update's parts for peers
+	// without a playlist.
+	init      *media.Init
+	withInits []wire.Part
 }
 
 // advance moves the feed to a new window, and returns the update that describes the change to
@@ -33,6 +37,8 @@ func (f *feed) advance(window *live.Window) wire.Update {
 	u := wire.Update{Playlist: wire.Diff(f.playlist, lines)}
 	if f.window != nil {
 		u.Parts = f.announce(window)
+	} else {
+		f.init = window.Last().Init
 	}
 	f.window, f.playlist = window, lines
 	return u
@@ -41,7 +47,7 @@ func (f *feed) advance(window *live.Window) wire.Update {
 // announce returns the new parts that can be shared. Players load all other parts over HTTP.
 func (f *feed) announce(window *live.Window) (parts []wire.Part) {
 	last := f.window.Last()
-	f.announced = nil
+	f.announced, f.withInits = nil, nil
 	for _, segment := range window.Segments {
 		for i, p := range segment.Parts {
 			alreadyAnnounced := segment.Number < last.Number || segment.Number == last.Number && i < len(last.Parts)
@@ -53,11 +59,25 @@ func (f *feed) announce(window *live.Window) (parts []wire.Part) {
 				chunks = append(chunks, c.Data)
 			}
 			name := m3u8.Name{Sort: m3u8.PartFile, Rendition: window.Rendition, Epoch: segment.Init.Epoch, Number: p.Segment, Part: p.Number}
-			parts = append(parts, wire.Part{Seq: f.seq, Name: name.String(), Hash: wire.Hash(chunks...)})
+			part := wire.Part{Seq: f.seq, Name: name.String(), Hash: wire.Hash(chunks...)}
+			parts = append(parts, part)
+			if segment.Init != f.init {
+				f.init = segment.Init
+				part.Init = f.describeInit(window)
+			}
+			f.withInits = append(f.withInits, part)
 			f.announced = append(f.announced, p)
 			f.seq++
 			f.announcedBytes += int64(p.Size)
 		}
 	}
 	return parts
+}
+
+func (f *feed) describeInit(window *live.Window) *wire.Init {
+	return &wire.Init{
+		Codecs:     f.init.Codecs(window.Rendition),
+		Data:       f.init.Data[window.Rendition],
+		PartTarget: window.PartTarget.Milliseconds(),
+	}
 }

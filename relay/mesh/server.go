@@ -114,6 +114,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := newClient(swarm, newWebSocket(conn), loc, s.opts.STUN(r))
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
 	c.addr = from.Addr()
+	c.omitsPlaylist = r.URL.Query().Has(wire.NoPlaylist)
 	go func() {
 		defer s.release(swarm)
 		c.run()

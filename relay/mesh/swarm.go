@@ -103,7 +103,7 @@ func (sw *swarm) refresh() {
 		update := sw.feed.advance(window)
 		sw.push(update.Parts)
 		sw.remember(update.Parts)
-		sw.announce(encode(update))
+		sw.announce(update)
 	}
 }
 
@@ -148,7 +148,13 @@ func (sw *swarm) join(c *client) {
 		c.lastUsedAt, welcome.MaxSlots = time.Now(), wire.MaxSwarmSlots
 		sw.planners[c.network].SetRelay(c.id)
 	}
-	c.send(encode(wire.Update{Welcome: welcome, Playlist: wire.Diff(nil, sw.feed.playlist)}))
+	update := wire.Update{Welcome: welcome}
+	if c.omitsPlaylist {
+		welcome.Init = sw.feed.describeInit(sw.feed.window)
+	} else {
+		update.Playlist = wire.Diff(nil, sw.feed.playlist)
+	}
+	c.send(encode(update))
 }
 
 func (sw *swarm) removeClient(c *client) {
@@ -182,6 +188,8 @@ func (sw *swarm) handle(c *client, r wire.Request) {
 		sw.server.metrics.saved.Add(float64(saved))
 	case r.Push != nil && !c.isRelay:
 		c.push = *r.Push
+	case r.Fetch != nil && r.Fetch.Cancel:
+		sw.fetcher.queue.Remove(c.id, r.Fetch.Seq)
 	case r.Fetch != nil && !c.isRelay:
 		sw.fetch(c, r.Fetch.Seq)
 	case r.Drop != nil:

@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -29,6 +30,8 @@ import (
 const (
 	nodeTimeout = 5 * time.Second
 	maxUpdate   = 1 << 20 // bytes
+	// maxFetching is more than the number of parts that a node keeps for fetching.
+	maxFetching = 32
 )
 
 // Options configures a peer.
@@ -40,6 +43,8 @@ type Options struct {
 	// SpareNode is for a node with a short line. The peer skips the parts that are announced before
 	// its parents can supply them, and lets the node ration the parts that it fetches.
 	SpareNode bool
+	// NoPlaylist asks the node to leave out the playlist, which this peer never reads.
+	NoPlaylist bool
 	// OnPart receives each verified part once, not necessarily in order. The sender's ID is zero if
 	// the part came from the node. OnPart must not block or modify data.
 	OnPart func(part wire.Part, data []byte, from wire.PeerID)
@@ -77,6 +82,7 @@ type peer struct {
 	welcome   wire.Welcome
 	links     map[wire.PeerID]*link
 	started   time.Time
+	fetching  []uint32 // the latest parts that were requested over the socket
 
 	ctx     context.Context
 	stop    context.CancelCauseFunc
@@ -91,7 +97,11 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("parse playlist URL: %w", err)
 	}
 	dialer := websocket.Dialer{NetDialContext: o.Dial, Subprotocols: []string{wire.Subprotocol}}
-	socket, _, err := dialer.DialContext(ctx, socketURL(playlist), nil)
+	address := socketURL(playlist)
+	if o.NoPlaylist {
+		address += "?" + wire.NoPlaylist
+	}
+	socket, _, err := dialer.DialContext(ctx, address, nil)
 	if err != nil {
 		return fmt.Errorf("join mesh: %w", err)
 	}
@@ -208,12 +218,16 @@ func (p *peer) Request(r wire.Request) {
 
 // Deliver implements scheduler.Host.
 func (p *peer) Deliver(part wire.Part, data []byte, from wire.PeerID) {
+	if from != 0 && slices.Contains(p.fetching, part.Seq) {
+		p.Request(wire.Request{Fetch: &wire.Fetch{Seq: part.Seq, Cancel: true}})
+	}
 	p.opts.OnPart(part, data, from)
 }
 
 // Fetch implements scheduler.Host. After a failure, the part can still arrive from a peer.
 func (p *peer) Fetch(part wire.Part) {
 	if p.opts.SpareNode && p.welcome.Fetch {
+		p.fetching = append(p.fetching[max(0, len(p.fetching)-maxFetching):], part.Seq)
 		p.Request(wire.Request{Fetch: &wire.Fetch{Seq: part.Seq}})
 		return
 	}

@@ -28,6 +28,10 @@ const MaxRelaySlots = 64 * Trees
 // MaxSwarmSlots lets one relay serve all the peers that a node accepts.
 const MaxSwarmSlots = 5000 * Trees
 
+// NoPlaylist is a query parameter of the WebSocket's URL, for a peer that plays parts in the order of
+// their announcement. The node then sends an Init in place of the playlist.
+const NoPlaylist = "noplaylist"
+
 // PeerID identifies a peer within its swarm. Zero stands for the node.
 type PeerID uint32
 
@@ -48,6 +52,15 @@ type Welcome struct {
 	Fetch bool   `json:"fetch,omitempty"` // the node accepts Fetch requests from this peer
 	// MaxSlots, if set, is the most slots that a relay may report.
 	MaxSlots int `json:"maxSlots,omitempty"`
+	// Init applies to the next parts. See NoPlaylist.
+	Init *Init `json:"init,omitempty"`
+}
+
+// Init describes how to play parts.
+type Init struct {
+	Codecs     string `json:"codecs"`     // RFC 6381
+	Data       []byte `json:"data"`       // the init segment
+	PartTarget int64  `json:"partTarget"` // in ms
 }
 
 // Part announces an LL-HLS part.
@@ -55,6 +68,7 @@ type Part struct {
 	Seq  uint32 `json:"seq"`  // consecutive within a swarm
 	Name string `json:"name"` // URI in the playlist
 	Hash string `json:"hash"`
+	Init *Init  `json:"init,omitempty"` // set if it changes with this part; see NoPlaylist
 }
 
 // Hash returns the first 144 bits of the SHA-256 of the concatenated pieces, in base64.
@@ -109,6 +123,8 @@ type Request struct {
 // serves more important requests first, and may never answer.
 type Fetch struct {
 	Seq uint32 `json:"seq"`
+	// Cancel withdraws the request, because the part has arrived from a peer.
+	Cancel bool `json:"cancel,omitempty"`
 }
 
 // Push asks the node to send the parts of some trees over the WebSocket, up to sequence number

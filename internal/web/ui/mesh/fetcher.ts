@@ -21,6 +21,13 @@ export class Fetcher {
     return new Promise((resolve) => this.pending.set(seq, resolve));
   }
 
+  /** Withdraws the request for a part that has arrived from a peer. */
+  cancel(seq: number): void {
+    if (!this.pending.has(seq)) return;
+    this.request({ fetch: { seq, cancel: true } });
+    this.settle(seq, undefined);
+  }
+
   /** Takes a binary message: a zero, the part's seq and its data. */
   receive(message: ArrayBuffer): void {
     if (message.byteLength > 5) this.settle(new DataView(message).getUint32(1), new Uint8Array(message, 5));

@@ -5,6 +5,7 @@ import { Fetcher } from "./fetcher.ts";
 import type { Pace } from "./pace.ts";
 import { Playlist } from "./playlist.ts";
 import { Push } from "./push.ts";
+import { PartQueue } from "./queue.ts";
 import { type Host, Scheduler, tickInterval } from "./scheduler.ts";
 import { mayUpload, type Traffic } from "./sharing.ts";
 import { type Entry, PartStore } from "./store.ts";
@@ -17,6 +18,8 @@ export class Session implements Host {
   readonly arrivals = new Arrivals();
   readonly playlist = new Playlist();
   readonly parts = new PartStore((entry) => this.downloaded(entry));
+  /** Stays empty if the node sends a playlist. */
+  readonly queue = new PartQueue(this.parts);
   readonly scheduler = new Scheduler(this);
   closed = false;
   private clock = 0;
@@ -99,6 +102,7 @@ export class Session implements Host {
     const entry = this.parts.entry(part.name);
     entry.data = data;
     entry.fromPeer = from !== 0 && !entry.download;
+    if (from !== 0) this.fetcher?.cancel(part.seq);
     this.arrivals.add(this.now(), data.length);
     this.changed();
   }
@@ -114,6 +118,7 @@ export class Session implements Host {
 
   private welcomed(welcome: Welcome): void {
     this.welcome = welcome;
+    this.queue.init = welcome.init;
     if (!this.sparesNode || !welcome.fetch || this.fetcher) return;
     const fetcher = new Fetcher((request) => this.request(request));
     this.fetcher = fetcher;
@@ -130,6 +135,7 @@ export class Session implements Host {
       const pushed = this.push.take(now, part);
       if (pushed) Object.assign(entry, { data: pushed, download: "ended" });
       this.pace.announced();
+      this.queue.add(performance.now() / 1000, part);
       this.fetcher?.announced(now, part.seq);
       this.scheduler.announce(now, part);
       if (this.scheduler.joining) entry.expected = false;

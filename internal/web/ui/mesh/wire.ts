@@ -16,6 +16,17 @@ export interface Part {
   seq: number;
   name: string;
   hash: string;
+  /** Without a playlist, it is set if it changes with this part. */
+  init?: Init;
+}
+
+/** Describes how to play parts without a playlist. */
+export interface Init {
+  codecs: string;
+  /** The init segment, in base64. */
+  data: string;
+  /** In ms. */
+  partTarget: number;
 }
 
 /** A place in one tree. A root has no parent. */
@@ -40,6 +51,8 @@ export interface Welcome {
   push?: boolean;
   /** The node accepts a request to fetch a part. */
   fetch?: boolean;
+  /** Without a playlist, it applies to the next parts. */
+  init?: Init;
 }
 
 /** Asks for the parts of some trees, up to but not including the seq until. */
@@ -63,7 +76,7 @@ export type Request =
   | { drop: { peer: number; reason: Reason } }
   | { signal: Signal }
   | { push: PushRequest }
-  | { fetch: { seq: number } };
+  | { fetch: { seq: number; cancel?: true } };
 
 export const kinds = { data: 1, ack: 2, pull: 3, miss: 4 } as const;
 export type ControlKind = (typeof kinds)["ack" | "pull" | "miss"];

@@ -37,7 +37,7 @@ export class TrackBuffer {
   }
 
   /** Makes the following frames those of a track. */
-  change({ type, init }: Track): void {
+  change({ type, init }: Pick<Track, "type" | "init">): void {
     this.runs.push({ type, queue: [init], time: -Infinity });
   }
 

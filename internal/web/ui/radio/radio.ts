@@ -16,6 +16,8 @@ import { nowPlaying } from "./now-playing.ts";
 
 /** In ms. */
 const pollInterval = 5000;
+/** While the server's line is filling. Fifty listeners' polls would otherwise cost as much as the stream. In ms. */
+const slowPollInterval = 20_000;
 /** In px. */
 const artworkWidth = 600;
 
@@ -47,9 +49,13 @@ export class Radio {
     player.video.addEventListener("resize", () => this.show());
     document.addEventListener("shoal:language", () => this.show());
     document.addEventListener("visibilitychange", () => void this.poll());
-    setInterval(() => void this.poll(), pollInterval);
     this.show();
+    this.keepPolling();
+  }
+
+  private keepPolling(): void {
     void this.poll();
+    setTimeout(() => this.keepPolling(), this.player.live?.mesh?.ask ? slowPollInterval : pollInterval);
   }
 
   /** Returns the stream if it is on air on this instance. */

@@ -43,6 +43,11 @@ func (q *Queue) Add(r Request) {
 	q.waiting = slices.Insert(q.waiting, i, r)
 }
 
+// Remove withdraws a request if it is still waiting.
+func (q *Queue) Remove(peer wire.PeerID, seq uint32) {
+	q.waiting = slices.DeleteFunc(q.waiting, func(r Request) bool { return r.Peer == peer && r.Seq == seq })
+}
+
 // Len returns the number of waiting requests.
 func (q *Queue) Len() int { return len(q.waiting) }
 

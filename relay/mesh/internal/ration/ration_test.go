@@ -17,10 +17,13 @@ func TestQueue(t *testing.T) {
 		{Peer: 9, Audience: 20},
 		{Peer: 2, Audience: 1}, // repeated
 		{Peer: 3, Audience: 1},
+		{Peer: 7, Audience: 5}, // withdrawn
 	} {
 		r.Size, r.Deadline = 1000, 2500*time.Millisecond
 		q.Add(r)
 	}
+	q.Remove(7, 0)
+	q.Remove(9, 1) // another part
 	var order []wire.PeerID
 	var times []time.Duration
 	for now := time.Duration(0); ; {

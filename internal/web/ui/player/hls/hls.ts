@@ -192,6 +192,10 @@ export class HlsSource implements Source {
     return this.hls.latestLevelDetails?.partTarget ? "lowLatency" : "classic";
   }
 
+  get mediaInterval(): number {
+    return 2 * Math.max(0, (this.hls.latestLevelDetails?.partTarget ?? 0) - partDuration);
+  }
+
   get bridged(): boolean {
     return !!this.bridge;
   }

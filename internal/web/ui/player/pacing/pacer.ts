@@ -51,7 +51,7 @@ export class Pacer {
     margin.played(stepInterval / 1000);
     const { learned } = margin;
     // Other sources say nothing about the link to this server.
-    const direct = source?.pushed || (source?.way === "lowLatency" && !live?.host);
+    const direct = (source?.pushed && source.way !== "mesh") || (source?.way === "lowLatency" && !live?.host);
     if (!direct || learned === undefined || Math.abs(learned - this.savedMargin) < 0.05) return;
     this.savedMargin = learned;
     saveFinding("margin", learned);

@@ -88,6 +88,14 @@ const cases: Case[] = [
     ],
   },
   {
+    name: "the wait for a long part of audio causes no requests",
+    steps: [
+      [{ type: "mediaArrived" }, { source: { way: "mesh", mediaInterval: 2 }, now: 100 }, ""],
+      [tick, { now: 102 }, ""],
+      [tick, { now: 103 }, "probeNodes"],
+    ],
+  },
+  {
     name: "a venue's stream has longer to start",
     steps: [
       [tick, { ...starting, ...hls(), ...noVideo, now: 113 }, ""],

@@ -149,7 +149,8 @@ function checkSilence(state: State, facts: Facts): Action[] {
   const { now, source, stalledSince } = facts;
   // The HLS loader reports silence too, but only while it has requests pending.
   const continuous = source?.pushed || source?.way === "mesh";
-  const silent = continuous ? now - state.mediaAt > shortSilence : stalledSince !== undefined;
+  const limit = shortSilence + (source?.mediaInterval ?? 0);
+  const silent = continuous ? now - state.mediaAt > limit : stalledSince !== undefined;
   return silent ? onSilence(facts) : [];
 }
 

@@ -61,7 +61,7 @@ export interface Facts {
   live: Live | undefined;
   phase: Phase;
   mode: Mode["kind"];
-  source: Pick<Source, "way" | "pushed" | "movable" | "bridged" | "qualities"> | undefined;
+  source: Pick<Source, "way" | "pushed" | "movable" | "bridged" | "qualities" | "mediaInterval"> | undefined;
   /** The source has played something. */
   played: boolean;
   /** Playback advances, or the viewer has paused it. */

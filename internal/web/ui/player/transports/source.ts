@@ -87,6 +87,8 @@ export interface Source {
   readonly way: "lowLatency" | "classic" | "dvr" | "vod" | "native" | "whep" | "mesh" | "webtransport" | "websocket";
   /** Set if media is pushed over one connection, which cannot move to another server or resume. */
   readonly pushed?: boolean;
+  /** How much longer than a usual silence the wait for media can be, because its parts are long. In s. */
+  readonly mediaInterval?: number;
   /** Set if the source continues by itself when a venue withholds one of its qualities. */
   readonly bridged?: boolean;
   /** Set if the source follows the player to another node. Other sources are opened again. */

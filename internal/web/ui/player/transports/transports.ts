@@ -33,10 +33,15 @@ function needsListen({ player, live, mode }: Request): boolean {
   return /AAC/.test(live.audioCodec) && appleWebKit && !player.tiled;
 }
 
+const isAudio = (live: Live | undefined) => !!live?.audioCodec && !live.videoCodec;
+
+/** On a short line, hls.js would cost each listener as much as eight seconds of audio. */
+const sharesWithoutHls = (live: Live) => isAudio(live) && !!live.mesh?.prefill && !appleWebKit;
+
 /** The least distance to the live edge, in s. */
 function pushHoldBack({ player, live }: Request): number {
   if (player.tiled) return 1; // the decoders compete for the CPU
-  if (player.audioOnly || (live.audioCodec && !live.videoCodec)) return 0.6; // often played in the background
+  if (player.audioOnly || isAudio(live)) return 0.6; // often played in the background
   return appleWebKit || firefoxVersion ? 0.45 : 0.22; // Chromium's audio underruns at 0.2 while catching up
 }
 
@@ -105,7 +110,9 @@ export const transports: Transport[] = [
     supports: ({ player, live, mode }) =>
       mode.kind === "live" && !player.tiled && player.sharing.wanted(live) && hasMediaSource(),
     async load({ player, live }) {
-      const [{ HlsSource }, { takeMesh }] = await Promise.all([loadHls(), prepareMesh(player, live)]);
+      const { takeMesh, openAudio } = await prepareMesh(player, live);
+      if (sharesWithoutHls(live)) return openAudio;
+      const { HlsSource } = await loadHls();
       if (!HlsSource.supported) return undefined;
       return ({ url, mode }, listener) =>
         new HlsSource(player.video, url, mode, listener, player.wish(), player.servers, takeMesh(player, live));
@@ -163,8 +170,14 @@ async function loadHls() {
  * watching continues meanwhile.
  */
 export async function prepareMesh(player: PlayerContext, live: Live) {
-  const module = await import("../../mesh/start.ts");
-  await Promise.all([loadHls(), live.mesh?.prefill && module.prefill(player, live)]);
+  const hls = sharesWithoutHls(live) ? undefined : loadHls();
+  const prefill = async () => {
+    const module = await import("../../mesh/start.ts");
+    if (!hls) await module.prefillAudio(player, live);
+    else if (live.mesh?.prefill) await module.prefill(player, live);
+    return module;
+  };
+  const [module] = await Promise.all([prefill(), hls]);
   return module;
 }
 
@@ -174,13 +187,15 @@ const prefetchSpread = 40_000;
 
 /**
  * Downloads hls.js before it is needed, since the link may be slow or the page's node gone by then.
- * The random delay keeps these downloads apart from a crowd's arrival.
+ * The random delay keeps these downloads apart from a crowd's arrival. A lone server's listeners do without: they have
+ * no lower quality or other node to turn to, and the server's line may be sized for audio.
  */
 export function prefetchFallback(player: PlayerContext): void {
   if (!hasMediaSource()) return;
   const prefetch = () => {
     const struggling = ["connecting", "buffering", "unreachable", "full"].includes(player.phase);
-    if (struggling || !navigator.onLine) prefetchFallback(player);
+    const isNeedless = isAudio(player.live) && !player.servers.clustered;
+    if (struggling || isNeedless || !navigator.onLine) prefetchFallback(player);
     else loadHls().catch(() => undefined);
   };
   setTimeout(prefetch, minPrefetchDelay + prefetchSpread * Math.random());
