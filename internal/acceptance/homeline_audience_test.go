@@ -136,6 +136,10 @@ func (a *homeAudience) run(size audienceSize, stream string, start func()) {
 	arrive(0)
 	a.firstBrowser = browsers[0]
 	a.firstBrowser.awaitPlaying()
+	if testenv.Bench() {
+		// The page's late downloads would add a fifth to a copy of a station, and so to the line.
+		time.Sleep(5 * time.Second)
+	}
 	oneCopy := a.lineRate(4 * time.Second)
 	a.network.LimitUplink(a.router.Host, lineCopies*oneCopy)
 	a.Logf("a viewer costs %d kbit/s", oneCopy/1000)
@@ -185,21 +189,13 @@ func (a *homeAudience) run(size audienceSize, stream string, start func()) {
 
 // logLine describes the next arrivalInterval.
 func (a *homeAudience) logLine(oneCopy int64) {
-	sampler, lostBefore := proc.Start(os.Getpid()), a.lostPackets()
+	sampler := proc.Start(os.Getpid())
 	copies := float64(a.lineRate(arrivalInterval)) / float64(oneCopy)
 	var status struct{ Line json.RawMessage }
 	fatalIf(a.T, a.root.Call(waitContext(a.T), http.MethodGet, "/api/v1/shoal/capacity", nil, &status))
 	usage := sampler.Stop()
-	a.Logf("%d viewers: %.1f copies, %d lost packets, %s, %.1f busy cores; the board reports %s",
-		len(a.present), copies, a.lostPackets()-lostBefore, a.counts.take(), usage.Cores()+usage.OtherCPU, status.Line)
-}
-
-// lostPackets counts the packets to viewers that the line has dropped.
-func (a *homeAudience) lostPackets() (total int64) {
-	for _, m := range a.present {
-		total += a.network.Traffic(a.router.Host, m.host).Lost
-	}
-	return total
+	a.Logf("%d viewers: %.1f copies, %s, %.1f busy cores; the board reports %s",
+		len(a.present), copies, a.counts.take(), usage.Cores()+usage.OtherCPU, status.Line)
 }
 
 // awaitAudience waits until everyone has played, or nobody has started for a while. The report names
