@@ -173,7 +173,7 @@ func (v *goViewer) joinMesh(ctx context.Context, prefill bool, ready func()) {
 		Playlist:   "http://" + dnshost.Domain + v.playlists + "main.m3u8",
 		Upload:     v.upload,
 		SpareNode:  prefill,
-		NoPlaylist: prefill && v.isStation,
+		IsListener: prefill && v.isStation,
 		Intercept:  func(h scheduler.Host) scheduler.Host { counter.Host = h; return counter },
 		OnPart:     onPart,
 		Dial:       v.dialer("http/1.1"),

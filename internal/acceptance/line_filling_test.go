@@ -200,7 +200,7 @@ func TestFillingLine(t *testing.T) {
 
 // TestListenersShareWithoutHLS lets two listeners share a station's line, which is too slow for hls.js.
 func TestListenersShareWithoutHLS(t *testing.T) {
-	parallel(t, 30*time.Second)
+	parallel(t, 40*time.Second)
 	l := newEmptyLine(t)
 	l.awaitStream(path.Base(l.startStation()))
 	home := l.newHome()

@@ -43,8 +43,9 @@ type Options struct {
 	// SpareNode is for a node with a short line. The peer skips the parts that are announced before
 	// its parents can supply them, and lets the node ration the parts that it fetches.
 	SpareNode bool
-	// NoPlaylist asks the node to leave out the playlist, which this peer never reads.
-	NoPlaylist bool
+	// IsListener is for a stream without video. The peer asks for no playlist, and offers more slots
+	// from the start.
+	IsListener bool
 	// OnPart receives each verified part once, not necessarily in order. The sender's ID is zero if
 	// the part came from the node. OnPart must not block or modify data.
 	OnPart func(part wire.Part, data []byte, from wire.PeerID)
@@ -98,7 +99,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	dialer := websocket.Dialer{NetDialContext: o.Dial, Subprotocols: []string{wire.Subprotocol}}
 	address := socketURL(playlist)
-	if o.NoPlaylist {
+	if o.IsListener {
 		address += "?" + wire.NoPlaylist
 	}
 	socket, _, err := dialer.DialContext(ctx, address, nil)
@@ -123,6 +124,9 @@ func run(ctx context.Context, node upstream, o Options, relay RelayOptions) erro
 	p.scheduler.AllowUpload(o.Upload)
 	if o.SpareNode {
 		p.scheduler.AwaitParents(p.now())
+	}
+	if o.IsListener {
+		p.scheduler.ExpectAudio()
 	}
 	p.workers.Go(p.read)
 	p.loop()

@@ -111,6 +111,10 @@ func (s *Scheduler) AwaitParents(now time.Duration) {
 	s.isLineShort = true
 }
 
+// ExpectAudio makes a new peer offer more slots before it has measured its uplink. Audio has too few
+// parts for a quick measurement, and the node would send several copies meanwhile.
+func (s *Scheduler) ExpectAudio() { s.upload.slots = initialAudioSlots }
+
 // hasParents reports whether the peer has a route, and an open link to each parent in it.
 func (s *Scheduler) hasParents() bool {
 	for _, position := range s.route {

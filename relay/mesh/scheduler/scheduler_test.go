@@ -95,6 +95,8 @@ func apply(t *testing.T, s *Scheduler, input string) {
 		s.Closed(wire.PeerID(a))
 	case "await":
 		s.AwaitParents(now)
+	case "audio":
+		s.ExpectAudio()
 	case "metered":
 		s.AllowUpload(false)
 	case "announce":

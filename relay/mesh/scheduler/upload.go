@@ -17,6 +17,9 @@ const (
 	// drops costs the node a copy of the stream.
 	relayPatience = 2
 
+	// initialAudioSlots need about 0.5 Mbit/s.
+	initialAudioSlots = 3 * wire.Trees
+
 	// After the slot count shrinks, it cannot approach its old value until the probe delay has
 	// passed. The delay doubles on each failure. A relay halves it on each success.
 	minProbeDelay = 8 * time.Second

@@ -31,6 +31,7 @@ export class AudioFeed {
       queueMicrotask(() => this.onChange()),
     );
     this.session.scheduler.awaitParents();
+    this.session.scheduler.expectAudio();
     this.ready = new Promise((resolve) => {
       this.onChange = () => {
         if (this.isFilled() || this.session.closed || this.session.now() > prefillTimeout) resolve();

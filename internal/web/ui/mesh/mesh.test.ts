@@ -61,6 +61,7 @@ function apply(s: Scheduler, input: string): void {
     open: () => s.opened(a),
     close: () => s.closed(a),
     await: () => s.awaitParents(),
+    audio: () => s.expectAudio(),
     metered: () => s.allowUpload(false),
     announce: () => s.announce(now, { seq: a, name: "", hash: hash(content(a)) }),
     fetched: () => s.fetched(now, a, content(a)),

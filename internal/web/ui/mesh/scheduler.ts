@@ -87,6 +87,11 @@ export class Scheduler {
     this.isLineShort = true;
   }
 
+  /** Offers more slots before the uplink has been measured. */
+  expectAudio(): void {
+    this.upload.expectAudio();
+  }
+
   private hasParents(): boolean {
     return this.route.length > 0 && this.route.every(({ parent }) => !parent || this.links.get(parent)?.open);
   }

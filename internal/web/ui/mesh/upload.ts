@@ -5,6 +5,7 @@ import { maxSlots, trees } from "./wire.ts";
 /** A slower transfer counts as late. In ms. */
 export const ackTimeout = 400;
 const minSamples = 6;
+const initialAudioSlots = 3 * trees;
 /** After a cut, the slots soon return to this many below the failure. */
 const safetySlots = 2;
 /** After a decrease, before slots may increase again. In ms. */
@@ -25,6 +26,10 @@ export class Upload {
   private isDraining = false;
   /** The slots in use at the last cut. */
   private failedSlots = 0;
+
+  expectAudio(): void {
+    this.slots = initialAudioSlots;
+  }
 
   /** Counts a transfer that was acknowledged or has timed out, unless it was counted before. */
   sample(now: number, transfer: Transfer): boolean {
