@@ -233,7 +233,7 @@ func TestPages(t *testing.T) {
 						}
 					}
 					// The studio shows one tab and one source at a time.
-					for _, id := range browser.Eval[[]string](p, `[...document.querySelectorAll('#sources label, .dock-tabs > :not([hidden])')].map((e) => e.id).sort()`) {
+					for _, id := range browser.Eval[[]string](p, `[...document.querySelectorAll('#sources input, .dock-tabs > :not([hidden])')].map((e) => e.id).sort()`) {
 						p.Do(`document.getElementById('tab-source').click(); document.getElementById(` + quote(id) + `).click()`)
 						for _, f := range browser.Eval[[]string](p, audit) {
 							t.Errorf("%s, %s: %s", c.name, id, f)

@@ -48,8 +48,8 @@ export function grantRow(grant: Grant, showKind: boolean, actions: (said: HTMLEl
   const details = el(
     "div",
     {},
-    (showKind || !name) && words("p", kindKey(grant.kind), {}, name ? "quiet-text" : "editor-name"),
-    !!name && el("p", { class: "editor-name" }, name),
+    (showKind || !name) && words("p", kindKey(grant.kind), {}, name ? "quiet-text" : "row-name"),
+    !!name && el("p", { class: "row-name" }, name),
     words("p", grant.author ? "grants.author" : "grants.author.unknown", { name: grant.author }, "hint"),
     said,
   );

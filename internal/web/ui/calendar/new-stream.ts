@@ -11,7 +11,6 @@ export class NewStreamWhen {
 
   constructor() {
     find("#create-when").append(this.panel.element);
-    find("#live-format").after(...this.fields.expertFields);
     this.fields.element.addEventListener("change", () => this.showState());
     this.showState();
   }

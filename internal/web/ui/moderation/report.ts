@@ -5,21 +5,33 @@ import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { field, onSubmit } from "../form.ts";
 import { say, span, time, type Key } from "../i18n.ts";
+import { panel } from "../parts/panel.ts";
 import { render } from "../text.ts";
 import "../words/moderation.ts";
 import "../words/report.ts";
 
 const states: Record<Standing, Key> = { 1: "standing.pending", 2: "standing.rejected", 3: "standing.accepted" };
 
+/** Creates a report's closed panel, which starts with the reporter's text. */
+export function reportPanel(r: Report, ...content: Node[]): HTMLDetailsElement {
+  const reason = el("blockquote", { class: "description" }, ...render(r.reason));
+  const { element } = panel(`report-${r.id}`, el("span"), reason, ...content);
+  find("summary", element).replaceChildren(...summary(r));
+  return element;
+}
+
 /** What stands above a report while it is closed. */
 export function summary(r: Report): Node[] {
   const kinds: Record<Report["shoal"]["kind"], Key> = { video: "reports.video", comment: "reports.comment", account: "reports.account" };
-  return [
-    r.shoal.title || r.shoal.account ? el("span", { class: "editor-name" }, r.shoal.title || r.shoal.account) : words("span", "reports.gone", undefined, "editor-name"),
+  const name = r.shoal.title || r.shoal.account;
+  const facts = el(
+    "span",
+    { class: "setting-state setting-facts" },
     words("span", kinds[r.shoal.kind], undefined, "badge"),
     words("span", states[r.state.id], undefined, r.state.id === standing.pending ? "badge warn" : "badge"),
-    el("span", { class: "quiet-text" }, time(new Date(r.createdAt))),
-  ];
+    el("span", {}, time(new Date(r.createdAt))),
+  );
+  return [name ? el("span", {}, name) : words("span", "reports.gone"), facts];
 }
 
 export function fact(name: Key, ...value: (Node | string | false)[]): Node {

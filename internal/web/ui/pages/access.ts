@@ -8,6 +8,7 @@ import { button, outcome, words } from "../buttons.ts";
 import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { type Key, known, label, number, say, t } from "../i18n.ts";
+import { panel } from "../parts/panel.ts";
 import "../words/revoke.ts";
 import { isAdmin, startMyPage } from "./common.ts";
 
@@ -73,18 +74,9 @@ function showReview(waiting: Grant[]): void {
 function group(prefix: string, kind: string, grants: Grant[], advice?: Key): HTMLElement {
   const id = `${prefix}-${kind.replaceAll(" ", "-")}`;
   const rows = el("ul", { class: "rows" });
-  const details = el(
-    "details",
-    { id, open: document.getElementById(id)?.hasAttribute("open") ?? false },
-    el(
-      "summary",
-      {},
-      words("span", kindKey(kind), {}, "editor-name"),
-      el("span", { class: "badge" }, number(grants.length)),
-    ),
-    !!advice && words("p", advice),
-    rows,
-  );
+  const { element: details, state } = panel(id, kindKey(kind), ...(advice ? [words("p", advice)] : []), rows);
+  details.open = document.getElementById(id)?.hasAttribute("open") ?? false;
+  state.textContent = number(grants.length);
   const fill = () => {
     if (!details.open || rows.hasChildNodes()) return;
     rows.append(...grants.map((grant) => grantRow(grant, false, (said) => actionsOf(grant, said))));
@@ -124,7 +116,7 @@ function showTheft(list: GrantList, revocation: Revocation | null): void {
     words("p", "grants.theft.text"),
     el(
       "ul",
-      { class: "editors" },
+      { class: "settings" },
       ...exposed.map((kind) => group("theft", kind.name, kind.grants, adviceKey(kind.checklistEntry))),
     ),
     words("h3", "revoke.checklist"),

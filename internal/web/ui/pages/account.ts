@@ -1,4 +1,5 @@
 // My account: name, password, channels.
+import { panel } from "../parts/panel.ts";
 import { reveal } from "../parts/reveal.ts";
 import { summarize } from "../admin/summary.ts";
 import { failed } from "../api/call.ts";
@@ -114,7 +115,7 @@ function editor(channel: MyChannel, alone: boolean): HTMLElement {
     send: async () => {
       const change = { displayName: field(form, "displayName").value.trim(), description: field<HTMLTextAreaElement>(form, "description").value };
       await changeChannel(channel.name, change);
-      find(".editor-name", item).textContent = change.displayName;
+      title.textContent = change.displayName;
       await reloadMe();
     },
     done: "form.saved",
@@ -133,7 +134,7 @@ function editor(channel: MyChannel, alone: boolean): HTMLElement {
   });
   const link = el("a", { class: "button slim", href: `/c/${encodeURIComponent(channel.name)}` });
   say(link, "channel.see");
-  const summary = el("summary", {}, el("span", { class: "editor-name" }, channel.displayName), el("span", { class: "quiet-text" }, channel.name));
+  const title = el("span", {}, channel.displayName);
   const now = () => me.channels.find((c) => c.id === channel.id) ?? channel;
   const sign = el("span", {}, face(channel));
   const pictures = (["avatar", "banner"] as const).map((kind) =>
@@ -150,9 +151,10 @@ function editor(channel: MyChannel, alone: boolean): HTMLElement {
       },
     }),
   );
-  summary.prepend(sign);
-  const item = el("li", { "data-channel": channel.name }, el("details", {}, summary, link, form, ...pictures, podcastSettings(channel)));
-  return item;
+  const heading = el("span", { class: "setting-facts" }, sign, title);
+  const { element, state } = panel(id, heading, link, form, ...pictures, podcastSettings(channel));
+  state.textContent = channel.name;
+  return el("li", { "data-channel": channel.name }, element);
 }
 
 function showChannels(): void {

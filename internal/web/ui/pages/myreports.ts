@@ -3,9 +3,8 @@ import { getMyReports, type Report } from "../api/moderation.ts";
 import { words } from "../buttons.ts";
 import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
-import { fact, openNamed, subject, summary, talk } from "../moderation/report.ts";
+import { fact, openNamed, reportPanel, subject, talk } from "../moderation/report.ts";
 import { pageOf, showPager } from "../pager.ts";
-import { render } from "../text.ts";
 import { startMyPage } from "./common.ts";
 
 const size = 20;
@@ -29,7 +28,7 @@ async function look(): Promise<void> {
 function card(r: Report): HTMLElement {
   const reasons = r.predefinedReasons.flatMap((x, i) => [i > 0 && ", ", words("span", `reason.${x}`)]);
   const facts = el("dl", { class: "figures" }, fact("reports.about", subject(r)), reasons.length > 0 && fact("reports.reasons", el("span", {}, ...reasons)));
-  return el("li", {}, el("details", { id: `report-${r.id}` }, el("summary", {}, ...summary(r)), el("blockquote", { class: "description" }, ...render(r.reason)), facts, talk(r, "myreports.talk")));
+  return el("li", {}, reportPanel(r, facts, talk(r, "myreports.talk")));
 }
 
 document.addEventListener("shoal:language", () => void look());

@@ -10,9 +10,8 @@ import { onSubmit } from "../form.ts";
 import { count, language, say, time } from "../i18n.ts";
 import { keyed } from "../keyed.ts";
 import { onSearch } from "../moderation/parts.ts";
-import { fact, openNamed, subject, submit, summary, talk } from "../moderation/report.ts";
+import { fact, openNamed, reportPanel, subject, submit, summary, talk } from "../moderation/report.ts";
 import { pageOf, showPager } from "../pager.ts";
-import { render } from "../text.ts";
 import "../words/moderation.ts";
 import "../words/report.ts";
 import { startMyPage } from "./common.ts";
@@ -78,22 +77,16 @@ function editor(first: Report) {
   }, { host });
   const accept = button("reports.accept", "strong", said, () => judge(standing.accepted));
   const reject = button("reports.reject", "", said, () => judge(standing.rejected));
-  const head = el("summary");
   const facts = el("dl", { class: "figures" });
-  const node = el(
-    "li",
-    { "data-report": String(id) },
-    el(
-      "details",
-      { id: `report-${id}` },
-      head,
-      el("blockquote", { class: "description" }, ...render(first.reason)),
-      facts,
-      el("div", { class: "form-actions" }, accept, reject, pass, destroy, away, said),
-      note(first),
-      talk(first, "reports.talk"),
-    ),
+  const element = reportPanel(
+    first,
+    facts,
+    el("div", { class: "form-actions" }, accept, reject, pass, destroy, away, said),
+    note(first),
+    talk(first, "reports.talk"),
   );
+  const head = find<HTMLElement>("summary", element);
+  const node = el("li", { "data-report": String(id) }, element);
   return {
     node,
     update: (r: Report) => {

@@ -8,9 +8,9 @@ import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { field, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
-import { icon } from "../icons.ts";
 import { keyed } from "../keyed.ts";
 import { pageOf, showPager } from "../pager.ts";
+import { choiceCards } from "../parts/choice-cards.ts";
 import { ReplayPrivacyField } from "../replayprivacy.ts";
 import { row } from "../row.ts";
 import { brief, getStatuses, type Statuses } from "../studio/brief.ts";
@@ -83,17 +83,21 @@ void import("../rooms/limit.ts").then((m) => m.warnOfLimit(field<HTMLSelectEleme
 const who = new PrivacyChoice(form, privacy.unlisted, false);
 const settings = new LiveSettings(form);
 const replayPrivacy = new ReplayPrivacyField(form);
+const format = choiceCards("format", "studio.format", [
+  { value: "video", title: "studio.format.video", hint: "studio.format.video.hint", checked: true },
+  { value: "radio", title: "studio.format.radio", hint: "studio.format.radio.hint" },
+]);
+find("#create-settings").prepend(format);
 const when = new (await whenModule).NewStreamWhen();
-const isRadio = () => find<HTMLInputElement>("#live-radio input").checked;
-find("#live-video input").after(icon("camera"));
-find("#live-radio input").after(icon("microphone"));
+format.after(...when.fields.expertFields);
+const isRadio = () => find<HTMLInputElement>("#format-radio").checked;
 // A station runs unattended, so nobody would press Go live.
-find("#live-format").addEventListener("change", () => {
+format.addEventListener("change", () => {
   when.reset({ permanent: isRadio(), rehearsal: !isRadio() });
   find("#create-when").hidden = isRadio();
 });
 if (new URLSearchParams(location.search).has("radio")) {
-  find("#live-radio input").click();
+  find("#format-radio").click();
   who.value = privacy.public;
   showForm(true);
 }

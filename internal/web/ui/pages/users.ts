@@ -6,6 +6,7 @@ import { addUser, changeUser, deleteUser, getSettings, getUsers, unblockUser, ty
 import { role, type Role } from "../api/session.ts";
 import { confirmed } from "../confirm.ts";
 import { el, find } from "../dom.ts";
+import { panel } from "../parts/panel.ts";
 import { explain, showFailure } from "../failure.ts";
 import { addReveal, field, onSubmit, showFilled } from "../form.ts";
 import { bytes, day, say, type Args, type Key } from "../i18n.ts";
@@ -126,7 +127,9 @@ function editor(user: User): HTMLElement {
     },
     done: "form.saved",
   });
-  return el("li", { "data-user": user.username }, el("details", { id }, summary(user), form));
+  const { element, state } = panel(id, el("span", {}, user.username), form);
+  state.append(summary(user));
+  return el("li", { "data-user": user.username }, element);
 }
 
 function summary(user: User): HTMLElement {
@@ -136,9 +139,8 @@ function summary(user: User): HTMLElement {
     return node;
   };
   return el(
-    "summary",
-    {},
-    el("span", { class: "editor-name" }, user.username),
+    "span",
+    { class: "setting-facts" },
     words(roles.find(([r]) => r === user.role.id)?.[1] ?? "role.user", undefined, "badge"),
     user.blocked && words("users.blocked", undefined, "badge warn"),
     words("users.since", { date: day(new Date(user.createdAt)) }),

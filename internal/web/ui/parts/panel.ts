@@ -12,10 +12,10 @@ export interface SettingPanel {
   state: HTMLElement;
 }
 
-/** Creates a closed panel. */
-export function panel(id: string, title: Key, ...content: Node[]): SettingPanel {
+/** Creates a closed panel. Its title is a text's key, or an element with a name. */
+export function panel(id: string, title: Key | HTMLElement, ...content: Node[]): SettingPanel {
   const state = el("span", { class: "setting-state" });
-  const summary = el("summary", {}, worded("span", title), state);
+  const summary = el("summary", {}, typeof title === "string" ? worded("span", title) : title, state);
   const body = el("div", { class: "setting-body" }, ...content);
   return { element: el("details", { class: "setting", id }, summary, body), state };
 }

@@ -1,17 +1,11 @@
 // The choice of a source. Only the chosen source's settings are shown.
 import type { Studio } from "../api/studio.ts";
-import { el, find } from "../dom.ts";
+import { find } from "../dom.ts";
 import { remember, remembered } from "../i18n.ts";
-import { type IconName, icon } from "../icons.ts";
+import { choiceCard } from "../parts/choice-cards.ts";
 import type { Panel } from "./panel.ts";
-import { text } from "./text.ts";
 
-const icons = { encoder: "mixer", browser: "laptop", pull: "camera", capture: "plug" } satisfies Record<
-  string,
-  IconName
->;
-
-export type Source = keyof typeof icons;
+export type Source = "encoder" | "browser" | "pull" | "capture";
 
 const lastSourceKey = "shoal.source";
 
@@ -33,18 +27,18 @@ export class Sources {
   }
 
   add(source: Source, panel: Panel): void {
-    const input = el("input", { type: "radio", name: "source", value: source });
-    input.addEventListener("change", () => {
+    const card = choiceCard("source", {
+      value: source,
+      title: `room.source.${source}`,
+      hint: `room.source.${source}.hint`,
+    });
+    card.addEventListener("change", () => {
       this.chosen = source;
       remember(this.storageKey, source);
       remember(lastSourceKey, source);
       this.draw();
     });
-    const name = text("strong", `room.source.${source}`);
-    const hint = text("span", `room.source.${source}.hint`, { class: "hint" });
-    find("#sources").append(
-      el("label", { id: `source-${source}`, class: "check" }, input, icon(icons[source]), name, hint),
-    );
+    find("#sources .option-cards").append(card);
     panel.element.hidden = true;
     find("#pane-source").append(panel.element);
     this.panels.set(source, panel);
@@ -76,9 +70,9 @@ export class Sources {
     if (this.loading && this.chosen && this.chosen !== "encoder") return;
     const [source] = all.find(([name]) => name === this.chosen) ?? all.find(([, p]) => p.active?.()) ?? ["encoder"];
     for (const [name, panel] of all) {
-      const card = find(`#source-${name}`);
-      card.classList.toggle("active", panel.active?.() ?? false);
-      find<HTMLInputElement>("input", card).checked = name === source;
+      const input = find<HTMLInputElement>(`#source-${name}`);
+      input.checked = name === source;
+      input.parentElement?.classList.toggle("active", panel.active?.() ?? false);
       panel.element.hidden = name !== source;
     }
     if (source !== this.shown) this.panels.get(source)?.opened?.();
