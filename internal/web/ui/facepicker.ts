@@ -33,8 +33,8 @@ export function facePicker({ id, kind, whose, path, none, changed }: Picked): HT
   const hint = el("p", { class: "hint", id: `${id}-hint` });
   say(hint, `face.${kind}.hint`);
   const place = el("div", { class: `face-place ${kind}` });
-  const send = el("button", { type: "submit", class: "button" });
-  say(send, "face.send");
+  const send = el("button", { type: "submit", class: "button strong" });
+  say(send, "form.save");
   const remove = el("button", { type: "button", class: "button danger" });
   say(remove, `face.${kind}.remove`);
   const form = el("form", { class: "form face-form" }, el("div", { class: "form-row" }, name, place, filePicker(file), hint), el("div", { class: "form-actions" }, send, remove));

@@ -80,6 +80,8 @@ class WhenPanel implements Panel {
     this.countdown.show(calendar);
     this.frame.state.textContent = describePlan(plan);
     find("#content").classList.toggle("scheduled", !!calendar.value);
+    find("#step-live").hidden = !!calendar.value;
+    find("#step-scheduled").hidden = !calendar.value;
     fields.permanent.disabled = studio.declared || isOpen(studio);
     fields.rehearsal.disabled = studio.declared;
 
