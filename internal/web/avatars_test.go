@@ -64,6 +64,7 @@ func TestAvatars(t *testing.T) {
 	p.Do(`document.querySelector('#channels details').open = true`)
 	for _, kind := range []string{"avatar", "banner"} {
 		imageForm := "#channels form:has(#channel-1-" + kind + ")"
+		p.Reveal(imageForm)
 		chooseImage(p, "#channel-1-"+kind, "orange")
 		p.Wait(waitTimeout, formResult(imageForm, "Preview. The image has not been uploaded yet."))
 		submit(p, imageForm)

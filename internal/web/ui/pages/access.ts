@@ -10,6 +10,7 @@ import { showFailure } from "../failure.ts";
 import { type Key, known, label, number, say, t } from "../i18n.ts";
 import { panel } from "../parts/panel.ts";
 import "../words/revoke.ts";
+import "../words/summary.ts";
 import { isAdmin, startMyPage } from "./common.ts";
 
 const me = await startMyPage(isAdmin);
@@ -76,7 +77,7 @@ function group(prefix: string, kind: string, grants: Grant[], advice?: Key): HTM
   const rows = el("ul", { class: "rows" });
   const { element: details, state } = panel(id, kindKey(kind), ...(advice ? [words("p", advice)] : []), rows);
   details.open = document.getElementById(id)?.hasAttribute("open") ?? false;
-  state.textContent = number(grants.length);
+  say(state, "summary.total", { n: number(grants.length) });
   const fill = () => {
     if (!details.open || rows.hasChildNodes()) return;
     rows.append(...grants.map((grant) => grantRow(grant, false, (said) => actionsOf(grant, said))));

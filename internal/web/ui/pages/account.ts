@@ -8,6 +8,7 @@ import { changePassword, getMe, type Me, type MyChannel } from "../api/session.t
 import { addChannel, changeChannel, changeMe, deleteChannel } from "../api/videos.ts";
 import { refreshTokens, showTokens } from "../automation/tokens.ts";
 import { confirmed } from "../confirm.ts";
+import { worded } from "../controls.ts";
 import { el, find } from "../dom.ts";
 import { face } from "../face.ts";
 import { facePicker } from "../facepicker.ts";
@@ -137,8 +138,8 @@ function editor(channel: MyChannel, alone: boolean): HTMLElement {
   const title = el("span", {}, channel.displayName);
   const now = () => me.channels.find((c) => c.id === channel.id) ?? channel;
   const sign = el("span", {}, face(channel));
-  const pictures = (["avatar", "banner"] as const).map((kind) =>
-    facePicker({
+  const pictures = (["avatar", "banner"] as const).map((kind) => {
+    const picker = facePicker({
       id: `${id}-${kind}`,
       kind,
       whose: ofChannel(channel.name),
@@ -149,8 +150,9 @@ function editor(channel: MyChannel, alone: boolean): HTMLElement {
         sign.replaceChildren(face(now()));
         return now()[kind];
       },
-    }),
-  );
+    });
+    return el("details", { class: "more" }, worded("summary", `face.${kind}`), picker);
+  });
   const heading = el("span", { class: "setting-facts" }, sign, title);
   const { element, state } = panel(id, heading, link, form, ...pictures, podcastSettings(channel));
   state.textContent = channel.name;
