@@ -78,6 +78,7 @@ func (e *event) overrunSchedule(st step) {
 		return
 	}
 	e.scheduled = true
+	e.leaveAir()
 	select {
 	case <-e.room.encoderDone:
 	case <-time.After(time.Minute + requestTimeout):
@@ -161,6 +162,8 @@ func (e *event) restrictRoom(st step) {
 func (e *event) deleteRoom(st step) {
 	const name = "the deleted room"
 	e.survey(e.board)
+	e.leaveAir()
+	e.roomGone = true
 	if e.withdraw(name, st.side, http.MethodDelete, "/api/v1/videos/"+e.room.uuid, nil) {
 		e.withdrawFrom(name, e.room, reactionTime, guestLive, guestReplays, folderCopies)
 		e.withdrawRestream(name, st.side)

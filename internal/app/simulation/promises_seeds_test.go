@@ -2,8 +2,8 @@
 
 package simulation_test
 
-// regressions lists seeds with which release 0.5.0 breaks a promise. Each fault has the steps of
-// the seed's first episode that lead to it.
+// regressions lists seeds with which release 0.5.0 breaks a promise, and last one with a promotion.
+// Each fault has the steps of the seed's first episode that lead to it.
 var regressions = []struct {
 	seed   uint64
 	faults map[string]string
@@ -39,5 +39,8 @@ var regressions = []struct {
 	}},
 	{seed: 2222, faults: map[string]string{
 		"the board's withdrawals are forgotten": "restore in an outage, delete copied replay, restrict replay, recovery",
+	}},
+	{seed: 2686, faults: map[string]string{
+		"a promotion forgets a withdrawal": "promotion, unrecorded talk, restrict replay, delete copied replay, pause restream, recovery",
 	}},
 }

@@ -203,6 +203,7 @@ func (e *event) fillCardOffline() {
 
 // freeCard switches the board off, frees its card and starts it again.
 func (e *event) freeCard() {
+	e.leaveAir()
 	e.board.node.Kill()
 	e.room.stopEncoder()
 	e.card.Unfill()

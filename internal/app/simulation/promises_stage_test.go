@@ -37,6 +37,8 @@ type stage struct {
 	lastCopied string   // UUID of the replay that the crew published last
 	unrecorded *span    // the current talk, if it must not be recorded
 	talks      int      // the number of talks that have been started or added
+	onAir      bool     // the room's encoder is connected, and nothing that the crew has done ends that
+	roomGone   bool     // the crew has deleted the room, which the board may learn only later
 	scheduled  bool     // the room has a schedule, so it needs Go live
 	unheard    []*span  // periods that begin when the board reaches the server
 	attempts   []func() // see tryWithdrawn
@@ -270,15 +272,26 @@ func (e *event) goLive() {
 	if isSending(e.room) {
 		return
 	}
+	e.leaveAir()
 	e.connect(e.room)
+	e.onAir = isSending(e.room)
 	if e.scheduled {
 		_ = e.request(e.board, http.MethodPost, "/api/v1/shoal/studio/"+e.room.uuid+"/release", nil, nil)
 	}
 }
 
+// leaveAir notes that the room's encoder may be disconnected from now on. It must have survived so far.
+func (e *event) leaveAir() {
+	if e.onAir && !e.roomGone && !isSending(e.room) {
+		e.t.Errorf("%s the board has disconnected the room's encoder", timeOfDay(time.Now()))
+	}
+	e.onAir = false
+}
+
 // endBroadcast presses End stream, which also finishes the room's talk.
 func (e *event) endBroadcast(s *stream) {
 	if s == e.room {
+		e.leaveAir()
 		e.finishTalk()
 	}
 	_ = e.request(e.board, http.MethodPost, "/api/v1/shoal/studio/"+s.uuid+"/end", nil, nil) // it may not be live

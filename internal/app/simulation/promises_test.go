@@ -16,6 +16,7 @@ import (
 // TestPromises runs a random event through outages, restores, promotions, a full queue and a full card,
 // with schedules, a restream, a webhook and a WebDAV folder. The crew works on both sides of the line.
 // The oracle knows only that nothing recorded is lost, and that nothing withdrawn is published.
+// The room's encoder must also stay connected until the crew ends its broadcast.
 //
 // It uses only the HTTP API, RTMP and the CLI, so TEST_BINARY can name another release. CI runs the
 // first episode of each regression seed. The soak suite and TEST_SEED run other seeds.
