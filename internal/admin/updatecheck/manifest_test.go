@@ -23,7 +23,7 @@ func must(t *testing.T, err error) {
 
 func TestFetch(t *testing.T) {
 	signer, dir := updatetest.NewSigner(t), t.TempDir()
-	signer.Publish(dir, "2.0", "### Fixes\n\n- **Break** is [faster](docs/a.md) <b>", []byte("bundle"))
+	signer.Publish(dir, "2.0", "### Fixes\n\n- **Break** is [faster](docs/upgrade.md) <b>", []byte("bundle"))
 	// Like GitHub, the server redirects. It also tries to set a cookie.
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.Header.Del("Referer") // the redirected URL
