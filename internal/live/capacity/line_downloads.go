@@ -16,13 +16,14 @@ const (
 	yieldPeriod = 2 * time.Second
 )
 
-// SpareLine returns the part of the Internet line that viewers leave unused, in bit/s. It can be
-// negative. The second result is false if the line's speed is unknown.
+// SpareLine returns the part of the Internet line that viewers leave unused and that downloads would
+// give up, in bit/s. It can be negative. The second result is false if the line's speed is unknown.
 func (l *Limiter) SpareLine() (int64, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	status := l.lineStatus()
-	return l.spareLine(status), status.Speed > 0
+	keptByDownloads := min(l.line.downloads.meter.rate, status.Speed/minDownloadDivisor)
+	return l.spareLine(status) - keptByDownloads, status.Speed > 0
 }
 
 func (l *Limiter) spareLine(status LineStatus) int64 {

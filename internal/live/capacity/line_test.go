@@ -194,3 +194,17 @@ func TestVisitorsLoadInOrderBeforeDownloads(t *testing.T) {
 		running.Wait()
 	})
 }
+
+func TestSpareLineLeavesRoomForPages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newTestLine(t, 0)
+		for range 2 * lineSamples {
+			n.line.downloads.sent.Add(mbit / 8)
+			n.carry(3, 1) // two viewers and the pages
+		}
+		// Of 90% of the line, viewers have 2 Mbit/s and pages keep a tenth of the line.
+		if spare, _ := n.SpareLine(); spare != 2_080_000 {
+			t.Errorf("spare = %d bit/s, want 2080000", spare)
+		}
+	})
+}

@@ -30,6 +30,8 @@ type Request struct {
 type Queue struct {
 	waiting []Request     // most important first
 	freeAt  time.Duration // when the line will have carried the parts so far
+	sentAt  time.Duration // when the last request was served
+	nextSeq uint32        // no peer who feeds others has been sent this part or a later one
 }
 
 // Add queues a request, unless it is queued already.
@@ -56,13 +58,28 @@ func (q *Queue) Len() int { return len(q.waiting) }
 func (q *Queue) Take(now time.Duration, rate int64) (served []Request, next time.Duration) {
 	q.waiting = slices.DeleteFunc(q.waiting, func(r Request) bool { return now > r.Deadline })
 	q.freeAt = max(q.freeAt, now-burstTime)
-	for len(q.waiting) > 0 && q.freeAt <= now {
+	for len(q.waiting) > 0 && q.dueAt(q.waiting[0]) <= now {
 		r := q.waiting[0]
 		q.waiting, served = q.waiting[1:], append(served, r)
+		q.sentAt = now
+		if q.isFirstCopy(r) {
+			q.nextSeq = r.Seq + 1
+		}
 		q.freeAt += time.Duration(int64(r.Size) * 8 * int64(time.Second) / rate)
 	}
 	if len(q.waiting) == 0 {
 		return served, 0
 	}
-	return served, q.freeAt
+	return served, q.dueAt(q.waiting[0])
 }
+
+// dueAt returns when a request may be served. At a low rate, one repair takes nearly as long as a part
+// of audio plays. A root that waited for it would make its whole tree ask for repairs.
+func (q *Queue) dueAt(r Request) time.Duration {
+	if q.isFirstCopy(r) {
+		return min(q.freeAt, q.sentAt+burstTime)
+	}
+	return q.freeAt
+}
+
+func (q *Queue) isFirstCopy(r Request) bool { return r.Audience > 1 && int32(r.Seq-q.nextSeq) >= 0 }

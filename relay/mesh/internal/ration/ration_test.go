@@ -40,3 +40,19 @@ func TestQueue(t *testing.T) {
 		t.Errorf("served %v at %v, want the largest audience and then the oldest peers, one a second until the deadline", order, times)
 	}
 }
+
+func TestRootDoesNotWaitForRepair(t *testing.T) {
+	const rate = 8000 // a part takes a second
+	var q Queue
+	q.Add(Request{Peer: 5, Seq: 0, Size: 1000, Audience: 1, Deadline: time.Minute})
+	q.Take(0, rate)
+	for peer := range wire.PeerID(2) {
+		q.Add(Request{Peer: peer, Seq: 1, Size: 1000, Audience: 20, Deadline: time.Minute})
+	}
+	if served, next := q.Take(0, rate); len(served) > 0 || next != burstTime {
+		t.Fatalf("served %v, next at %v; want to wait until the repair has left the router", served, next)
+	}
+	if served, next := q.Take(burstTime, rate); len(served) != 1 || next != 2*time.Second {
+		t.Errorf("served %v, next at %v; want one copy early, and the second at the rate", served, next)
+	}
+}
