@@ -51,15 +51,16 @@ func (a *actor) extendBreak(reason EndReason) bool {
 	if a.state != Interrupted || a.stopped || a.takenOver {
 		return false
 	}
-	if a.hadNoMedia && a.stream != nil && a.stream.Info().Init == nil {
-		return false // nothing was broadcast, so this does not count as a break
-	}
 	if isPaused {
 		a.pausedAt = time.Now()
 	}
+	wasPaused := !a.pausedAt.Before(a.stateChangedAt)
+	if !wasPaused && a.hadNoMedia && a.stream != nil && a.stream.Info().Init == nil {
+		return false // nothing was broadcast, so this does not count as a break
+	}
 	remaining := timeout - time.Since(a.stateChangedAt)
 	// If the broadcast was paused after the encoder left, count from the end of the pause instead.
-	if !a.pausedAt.Before(a.stateChangedAt) {
+	if wasPaused {
 		remaining = max(timeout, resumeTimeout) - time.Since(a.pausedAt)
 	}
 	if err != nil {

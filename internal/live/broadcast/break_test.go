@@ -114,3 +114,32 @@ func TestNoBreakWithoutMedia(t *testing.T) {
 		f.want(Ended, true)
 	})
 }
+
+// Otherwise an encoder that reconnects by itself would be on the air again, without the break.
+func TestPauseBeforeFirstMedia(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		defer f.close()
+		var paused atomic.Value
+		paused.Store("")
+		f.lives.PausedBroadcast = func(context.Context, media.LiveID) string { return paused.Load().(string) }
+		s, err := f.lives.Publish(t.Context(), Request{Key: "secret"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		status, _ := f.lives.Get(id)
+		paused.Store(status.Session)
+		s.Close(CleanStop)
+		time.Sleep(time.Minute)
+		f.want(Interrupted, false)
+
+		paused.Store("")
+		time.Sleep(absencePollInterval)
+		synctest.Wait()
+		if f.reg.ends() != 0 {
+			t.Error("the broadcast ended before its encoder could return")
+		}
+		time.Sleep(resumeTimeout)
+		f.want(Ended, true)
+	})
+}
