@@ -85,6 +85,7 @@ export function startCheck(isBoard: boolean, hasBoards: boolean): () => Promise<
   form.append(failure);
   find("#release-board").hidden = !hasBoards;
   find("#release-command").hidden = isBoard;
+  find("#release-command code").textContent = "sudo apt update && sudo apt install shoal";
   find("#check-settings").hidden = false;
   void showFilled(form, async () => {
     await load("GET");
