@@ -10,7 +10,7 @@ import (
 func (n *streams) attachHallCheck() *hallcheck.Service {
 	cpu := hallcheck.CPU{MeasureCost: n.opts.MeasureCost, Sandbox: n.sandbox, Encoders: n.encoders, Log: n.log}
 	service := hallcheck.New(hallcheck.Options{
-		OnAir:      n.isOnAir,
+		OnAir:      n.lives.IsOnAir,
 		IsOutside:  n.line.meter.IsOutside,
 		MeasureCPU: cpu.Measure,
 		Budget:     n.hallBudget,
@@ -25,13 +25,4 @@ func (n *streams) attachHallCheck() *hallcheck.Service {
 // hallViewers implements capacity.Options.HallViewers.
 func (n *streams) hallViewers() (limit, watching int) {
 	return n.hallBudget.Phones(), n.audience.Local(time.Now())
-}
-
-func (n *streams) isOnAir() bool {
-	for _, stream := range n.lives.Running() {
-		if stream.RehearsalOf == "" {
-			return true
-		}
-	}
-	return false
 }
