@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"context"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +18,8 @@ const (
 	rateInterval = 4 * time.Second
 	// reportTimeout is how long a viewer's slots stay valid. Peers report every two seconds.
 	reportTimeout = 5 * time.Second
+	// peersPerMove lets a larger swarm, whose line is faster, improve its trees sooner.
+	peersPerMove = 100
 )
 
 // swarm holds the peers of one rendition.
@@ -121,7 +124,7 @@ func (sw *swarm) expireSlots() {
 // sendRoutes replans the trees, and sends a new route to each peer whose position has changed.
 func (sw *swarm) sendRoutes() {
 	for _, planner := range sw.planners {
-		for _, change := range planner.Plan(time.Since(sw.started)) {
+		for _, change := range planner.PlanLimited(time.Since(sw.started), sw.maxMoves()) {
 			c, maySignal := sw.clients[change.Peer], map[wire.PeerID]bool{}
 			for _, id := range change.Route.Neighbors() {
 				allowed, known := c.maySignal[id]
@@ -132,6 +135,18 @@ func (sw *swarm) sendRoutes() {
 			c.send(encode(wire.Update{Route: &change.Route}))
 		}
 	}
+}
+
+// maxMoves returns how many peers may change to a better parent in one plan. A peer that moves has no
+// parent until the new link opens, so its subtree needs repairs if the line delays the signaling.
+func (sw *swarm) maxMoves() int {
+	switch {
+	case sw.scope != Asked:
+		return math.MaxInt
+	case sw.fetcher.wasShort():
+		return 0
+	}
+	return 1 + len(sw.clients)/peersPerMove
 }
 
 func (sw *swarm) join(c *client) {

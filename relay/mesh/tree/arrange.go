@@ -103,8 +103,9 @@ func (m *member) isChildOf(parent *member) bool {
 }
 
 // arrange rearranges one tree. It gives each root a parent if the depth limit allows, because every
-// root costs the node a copy of the stream. It also moves other peers closer to a root.
-func arrange(now time.Duration, vertices []*vertex) {
+// root costs the node a copy of the stream. It also moves up to maxMoves other peers closer to a
+// root, and returns their number.
+func arrange(now time.Duration, vertices []*vertex, maxMoves int) (moves int) {
 	for _, v := range vertices {
 		v.trimChildren(v.capacity())
 		if v.seeksLocal {
@@ -126,10 +127,15 @@ func arrange(now time.Duration, vertices []*vertex) {
 		}
 	}
 	for _, v := range vertices {
-		if v.parent == nil || now >= v.moveAt {
+		former := v.parent
+		if former == nil || now >= v.moveAt && moves < maxMoves {
 			open.improve(now, v)
 		}
+		if former != nil && v.parent != former {
+			moves++
+		}
 	}
+	return moves
 }
 
 // vacancies lists possible parents, indexed by their depth. Entries go stale as peers move, and

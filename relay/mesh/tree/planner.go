@@ -8,6 +8,7 @@ package tree
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -149,7 +150,11 @@ func (p *Planner) Excuse(now time.Duration, reporter, other wire.PeerID) bool {
 }
 
 // Plan repairs and improves the trees, and returns the routes that are new or have changed.
-func (p *Planner) Plan(now time.Duration) []Change {
+func (p *Planner) Plan(now time.Duration) []Change { return p.PlanLimited(now, math.MaxInt) }
+
+// PlanLimited is like Plan, but moves at most maxMoves peers that have a parent. After a departure
+// near a root, Plan replaces dozens of links at once, which a short line cannot signal in time.
+func (p *Planner) PlanLimited(now time.Duration, maxMoves int) []Change {
 	p.members = slices.DeleteFunc(p.members, func(m *member) bool { return m.hasLeft })
 	for _, m := range p.members {
 		m.applyDropLimits(now)
@@ -159,7 +164,7 @@ func (p *Planner) Plan(now time.Duration) []Change {
 		for i, m := range p.members {
 			vertices[i] = &m.vertices[tree]
 		}
-		arrange(now, vertices)
+		maxMoves -= arrange(now, vertices, maxMoves)
 	}
 	var changes []Change
 	for _, m := range p.members {

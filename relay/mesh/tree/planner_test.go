@@ -91,3 +91,46 @@ func TestExcusedLinksCountAgainstNobody(t *testing.T) {
 		}
 	}
 }
+
+// TestPlanLimited checks that a departure near the root replaces few links at a time, and that the
+// trees still become as shallow as they were.
+func TestPlanLimited(t *testing.T) {
+	var p Planner
+	var now time.Duration
+	routes := map[wire.PeerID]wire.Route{}
+	plan := func() (newParents int) {
+		now += PlanInterval
+		for _, change := range p.PlanLimited(now, 1) {
+			for tree, at := range change.Route {
+				if at.Parent != 0 && at.Parent != routes[change.Peer][tree].Parent {
+					newParents++
+				}
+			}
+			routes[change.Peer] = change.Route
+		}
+		return newParents
+	}
+	for id := wire.PeerID(1); id <= 50; id++ {
+		p.Join(id, "")
+		p.Report(id, wire.Report{Slots: int(id % 2 * 9)})
+		for range 5 {
+			plan()
+		}
+	}
+	const leaver, orphans = 3, 9
+	p.Leave(leaver)
+	delete(routes, leaver)
+	// Each orphan, and the one peer that moves, may displace a peer that does not upload.
+	for range 40 {
+		if n := plan(); n > 2*(orphans+1) {
+			t.Fatalf("%d links were replaced at once", n)
+		}
+	}
+	for id, route := range routes {
+		for _, at := range route {
+			if at.Depth > 5 || at.Parent == 0 && id != 1 {
+				t.Errorf("peer %d is left at %+v", id, at)
+			}
+		}
+	}
+}
