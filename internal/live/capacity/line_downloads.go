@@ -10,6 +10,9 @@ import (
 const (
 	// usablePercent of the line is handed out. The rest is for keyframes and for a wrong estimate.
 	usablePercent = 90
+	// Repairs leave repairMarginPercent more, for the signaling that ends them. The measured speed
+	// overstates what the line carries in such small packets.
+	repairMarginPercent = 10
 	// Downloads get at least 1/minDownloadDivisor of the line, so that a newcomer's page can load.
 	minDownloadDivisor = 10
 	// yieldPeriod is long enough for repairs to show in the meters.
@@ -23,7 +26,8 @@ func (l *Limiter) SpareLine() (int64, bool) {
 	defer l.mu.Unlock()
 	status := l.lineStatus()
 	keptByDownloads := min(l.line.downloads.meter.rate, status.Speed/minDownloadDivisor)
-	return l.spareLine(status) - keptByDownloads, status.Speed > 0
+	margin := status.Speed / 100 * repairMarginPercent
+	return l.spareLine(status) - keptByDownloads - margin, status.Speed > 0
 }
 
 func (l *Limiter) spareLine(status LineStatus) int64 {

@@ -202,9 +202,9 @@ func TestSpareLineLeavesRoomForPages(t *testing.T) {
 			n.line.downloads.sent.Add(mbit / 8)
 			n.carry(3, 1) // two viewers and the pages
 		}
-		// Of 90% of the line, viewers have 2 Mbit/s and pages keep a tenth of the line.
-		if spare, _ := n.SpareLine(); spare != 2_080_000 {
-			t.Errorf("spare = %d bit/s, want 2080000", spare)
+		// Of 80% of the line, viewers have 2 Mbit/s and pages keep a tenth of the line.
+		if spare, _ := n.SpareLine(); spare != 1_570_000 {
+			t.Errorf("spare = %d bit/s, want 1570000", spare)
 		}
 	})
 }
