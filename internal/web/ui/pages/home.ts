@@ -4,7 +4,7 @@ import { getLives, getNode, type Live, type NodeInfo } from "../api/lives.ts";
 import { knownSession } from "../api/session.ts";
 import { cardOf, getVideos, type List, type Video } from "../api/videos.ts";
 import { cards } from "../card.ts";
-import { find, refill } from "../dom.ts";
+import { el, find, refill } from "../dom.ts";
 import { type Collection, getCollections, shelfSize, shelves } from "../event/collections.ts";
 import { mergeStreams, summarizeEvent } from "../event/summary.ts";
 import { face } from "../face.ts";
@@ -84,6 +84,7 @@ function placeReplays(first: boolean): void {
 /** What this instance says of itself, where somebody has told it. */
 function showNode(): void {
   find("#to-tour").hidden = !node?.encoder;
+  if (node?.encoder) refill(find("#to-tour"), true, () => [el("a", { href: "/demo" }, say("home.tour"))]);
   if (node && ownHero) {
     // The node has written the name and the tagline into the page.
     if (node.avatar && !ownHero.querySelector(".face, .logo")) ownHero.prepend(face({ name: node.name, avatar: node.avatar }));
