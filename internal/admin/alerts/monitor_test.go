@@ -151,7 +151,7 @@ func TestClusterSendsOneEmail(t *testing.T) {
 		}
 		c.expect(2*time.Minute, "a: The disk of a is nearly full (+2)")
 		c.stop("a") // b takes over, and knows what a has sent
-		c.expect(2*time.Minute, "b: Node a is unreachable")
+		c.expect(2*time.Minute, "b: Server a is unreachable")
 		c.start("a")
 		c.expect(2 * time.Minute)
 	})
@@ -160,7 +160,7 @@ func TestClusterSendsOneEmail(t *testing.T) {
 func TestNodeWithoutQuorumSends(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.locked(func() { c.isolated = "c" })
-		c.expect(2*time.Minute, "a: Node c is unreachable", "c: c cannot reach enough servers to save changes (+2)")
+		c.expect(2*time.Minute, "a: Server c is unreachable", "c: c cannot reach enough servers to save changes (+2)")
 	})
 }
 
