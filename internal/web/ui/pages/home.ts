@@ -8,7 +8,7 @@ import { el, find, refill } from "../dom.ts";
 import { type Collection, getCollections, shelfSize, shelves } from "../event/collections.ts";
 import { mergeStreams, summarizeEvent } from "../event/summary.ts";
 import { face } from "../face.ts";
-import { say } from "../i18n.ts";
+import { say, t } from "../i18n.ts";
 import { byRoom, groupByState } from "../rooms/state.ts";
 import { school } from "../school.ts";
 import { Timetable } from "../talks/timetable.ts";
@@ -84,7 +84,7 @@ function placeReplays(first: boolean): void {
 /** What this instance says of itself, where somebody has told it. */
 function showNode(): void {
   find("#to-tour").hidden = !node?.encoder;
-  if (node?.encoder) refill(find("#to-tour"), true, () => [el("a", { href: "/demo" }, say("home.tour"))]);
+  if (node?.encoder) refill(find("#to-tour"), true, () => [el("a", { href: "/demo", "data-t": "home.tour" }, t("home.tour"))]);
   if (node && ownHero) {
     // The node has written the name and the tagline into the page.
     if (node.avatar && !ownHero.querySelector(".face, .logo")) ownHero.prepend(face({ name: node.name, avatar: node.avatar }));
