@@ -66,6 +66,7 @@ func (p phonePage) restoreAndLogIn(password string) {
 	p.waitForText("#restore-date", "Date of this backup")
 	p.checkLayout("restore")
 	p.Click("#restore-send")
+	p.waitForText("#login-form .reveal", "") // the form cannot be sent before its script has run
 	p.fill("#username", "root")
 	p.fill("#password", password+"\r")
 	p.Wait(time.Minute, `location.pathname !== "/login"`)

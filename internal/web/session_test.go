@@ -35,6 +35,25 @@ func TestLogIn(t *testing.T) {
 		})
 	}
 
+	t.Run("a late script leaves the focus in the password", func(t *testing.T) {
+		p.Goto(s.URL + "/about")
+		typed := make(chan struct{})
+		s.intercept("/assets/login-", func(w http.ResponseWriter, r *http.Request) {
+			select {
+			case <-typed:
+				s.node.ServeHTTP(w, r)
+			case <-r.Context().Done():
+			}
+		})
+		defer s.restore()
+		p.Do(`location.assign("/login")`)
+		p.Click("#login-form #password")
+		p.Press("first")
+		close(typed)
+		p.Wait(waitTimeout, `document.querySelector('.reveal')`)
+		p.Press("second")
+		p.Wait(waitTimeout, `document.querySelector('#password').value === 'firstsecond'`)
+	})
 	t.Run("a protected page redirects to the login and back", func(t *testing.T) {
 		awaitNavigation(t, p, s.URL+"/login?next=%2Fmy%2Fvideos%3Fsearch%3Dharbour", func() { p.Goto(s.URL + "/my/videos?search=harbour") })
 		p.Wait(waitTimeout, `document.querySelector('.reveal')`)

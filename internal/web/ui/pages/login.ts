@@ -13,9 +13,11 @@ startPage();
 const form = find<HTMLFormElement>("#login-form");
 const name = field(form, "username");
 const password = field(form, "password");
+// On a slow network, typing can begin before this script has arrived.
+const inUse = [name, password].find((input) => input === document.activeElement);
 addReveal(password);
 const next = new URLSearchParams(location.search).get("next");
-(next === "/setup" ? password : name).focus();
+(inUse ?? (next === "/setup" ? password : name)).focus();
 find("#login-forgot-command").textContent = "shoal password root";
 const node = getNode().catch(() => undefined);
 void node.then((n) => (find("#login-first").hidden = n?.setUp !== false));
