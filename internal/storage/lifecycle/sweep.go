@@ -51,6 +51,9 @@ func (m *Manager) Sweep(ctx context.Context) error {
 	if !mustRescan && isUnchanged && time.Since(s.scannedAt) < scanInterval {
 		return nil
 	}
+	if m.opts.Store.Err() != nil {
+		m.Rescan() // the disk may return with the same size
+	}
 	sessions, err := m.opts.Store.Sessions()
 	if err := cmp.Or(err, m.watchBoundaries(ctx), m.revisitReplaced(ctx)); err != nil {
 		return err

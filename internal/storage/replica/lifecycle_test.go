@@ -248,3 +248,23 @@ func TestRoomDeletedDuringUpgrade(t *testing.T) {
 		})
 	}
 }
+
+func TestRecoveryWhenDiskReturns(t *testing.T) {
+	c := newCluster(t, "a")
+	ctx, n := t.Context(), c.nodes["a"]
+	n.enableRecovery()
+	const session = "3b0f4ab3-e25c-4014-af3a-9045214f8985"
+	c.record(n, session, 7, 0, length)
+	mountPoint := filepath.Dir(must(n.store.Recording(session))(t))
+	away, marker := mountPoint+"-away", filepath.Join(filepath.Dir(mountPoint), "recordings-disk")
+	if err := errors.Join(os.Rename(mountPoint, away), os.Mkdir(mountPoint, 0o750), os.WriteFile(marker, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if err := n.Lifecycle.Sweep(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(os.Remove(marker), os.Remove(mountPoint), os.Rename(away, mountPoint), n.Lifecycle.Sweep(ctx)); err != nil {
+		t.Fatal(err)
+	}
+	c.wantPrivateVideo(n, session)
+}
