@@ -314,7 +314,7 @@ func TestPullWatchLink(t *testing.T) {
 	h.awaitCamera(v.UUID, "is pulled", pulling)
 	for name, path := range map[string]string{"watch": "/w/", "embed": "/videos/embed/"} {
 		p.Goto(h.node.URL(path + v.UUID + "?autoplay=1&muted=1"))
-		p.Wait(waitTimeout, fmt.Sprintf(`document.querySelector('#credit:not([hidden]) a[href=%q]')?.textContent === 'Relayed from <b>Opera</b>' &&
+		p.Wait(waitTimeout, fmt.Sprintf(`document.querySelector('#credit:not([hidden]) a[href=%q]')?.textContent === 'Rebroadcast from <b>Opera</b>' &&
 			document.querySelector('video').played.length > 0`, link))
 		keepScreenshot(t, "credit-"+name+".png", p)
 	}
