@@ -7,7 +7,7 @@
 //	core, sockets, database, identity, storage, streams, services, outputs, features, site
 //
 // A function that receives one of these structs therefore cannot use the parts of a later step.
-// Within a step, the order is not checked; DESIGN.md lists the parts that need each other.
+// Within a step, the order is not checked. DESIGN.md explains how two parts can need each other.
 //
 // The receiver of every step is named n, for node. Functions named attachX build a feature and
 // register its routes and background work.
