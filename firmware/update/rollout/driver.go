@@ -117,7 +117,14 @@ func (d *driver) advance(ctx context.Context) error {
 	d.lastResponse = time.Now()
 	switch last := status.Last; {
 	case last == nil || last.ID != d.plan.ID:
+		if d.mustStop(ctx) {
+			return d.cancelPlan(ctx)
+		}
 		return d.beginStep(ctx, status.Bundle)
+	case last.State == update.Installed && d.mustStop(ctx):
+		return d.disableSlot(ctx)
+	case last.State == update.Canceled:
+		return d.cancelPlan(ctx)
 	case last.State == update.Installed:
 		return d.runIfUnblocked(ctx, d.helper.Reboot)
 	case last.State.Active():
@@ -129,6 +136,25 @@ func (d *driver) advance(ctx context.Context) error {
 	default:
 		return d.recordOutcome(ctx, update.Errorf(update.CodeInstallFailed, "The update ended in the state %q.", last.State))
 	}
+}
+
+// mustStop reports whether the rollout is automatic, and may no longer run on this node.
+func (d *driver) mustStop(ctx context.Context) bool {
+	return d.plan.Automatic && (d.opts.MayInstall == nil || !d.opts.MayInstall(ctx))
+}
+
+// disableSlot keeps the installed slot from starting after a power cut, perhaps during a broadcast.
+// It comes before cancelPlan, which needs a quorum.
+func (d *driver) disableSlot(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return d.helper.Cancel(ctx)
+}
+
+func (d *driver) cancelPlan(ctx context.Context) error {
+	canceled := d.plan
+	canceled.State = Canceled
+	return d.replacePlan(ctx, canceled)
 }
 
 // beginStep copies the bundle to this node if necessary, and otherwise starts to install it.
@@ -167,16 +193,10 @@ func (d *driver) copyBundle(ctx context.Context) error {
 
 // runIfUnblocked runs an action with callTimeout. It skips the action if any node is offline, if
 // this one would fail its trial, or if the plan has changed since it was read. Unless the rollout is
-// forced, it also skips the action while a stream is live. An automatic rollout that may no longer
-// run is canceled, so that no installed slot is left to start after a power cut.
+// forced, it also skips the action while a stream is live.
 func (d *driver) runIfUnblocked(ctx context.Context, action func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if d.plan.Automatic && (d.opts.MayInstall == nil || !d.opts.MayInstall(ctx)) {
-		canceled := d.plan
-		canceled.State = Canceled
-		return d.storePlan(ctx, canceled)
-	}
 	members, err := d.opts.Members(ctx)
 	switch {
 	case err != nil:
@@ -187,7 +207,7 @@ func (d *driver) runIfUnblocked(ctx context.Context, action func(context.Context
 	case d.problem(ctx) != "":
 		d.setWaiting(WaitNotReady)
 		return nil
-	case !d.plan.Force && d.opts.Streaming():
+	case d.waitsForStream():
 		d.setWaiting(WaitStream)
 		return nil
 	}
@@ -195,8 +215,14 @@ func (d *driver) runIfUnblocked(ctx context.Context, action func(context.Context
 	if latest, err := d.loadLatestPlan(ctx); err != nil || latest.revision != d.plan.revision {
 		return err
 	}
+	// That read may have waited for a new leader, or brought news from other nodes.
+	if d.waitsForStream() || d.mustStop(ctx) {
+		return nil
+	}
 	return action(ctx)
 }
+
+func (d *driver) waitsForStream() bool { return !d.plan.Force && d.opts.Streaming() }
 
 // cancelAbandoned disables a slot that was installed for a rollout that has since ended. Otherwise
 // the next reboot would start that slot.
@@ -213,12 +239,16 @@ func (d *driver) cancelAbandoned(ctx context.Context) error {
 	return d.helper.Cancel(ctx)
 }
 
-// recordOutcome records the outcome of the current step. If the plan has changed, the next poll
-// decides again.
+// recordOutcome records the outcome of the current step.
 func (d *driver) recordOutcome(ctx context.Context, cause *helper.Error) error {
+	return d.replacePlan(ctx, d.plan.finishStep(cause))
+}
+
+// replacePlan stores a plan. If the stored one has changed, the next poll decides again.
+func (d *driver) replacePlan(ctx context.Context, p Plan) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if err := d.storePlan(ctx, d.plan.finishStep(cause)); !errors.Is(err, errConflict) {
+	if err := d.storePlan(ctx, p); !errors.Is(err, errConflict) {
 		return err
 	}
 	return nil
