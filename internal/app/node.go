@@ -26,6 +26,7 @@ import (
 	"shoal/internal/admin/alerts"
 	"shoal/internal/admin/hallcheck"
 	"shoal/internal/admin/netconfig"
+	"shoal/internal/admin/updatecheck"
 	"shoal/internal/config"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/damage"
@@ -64,6 +65,8 @@ type Options struct {
 	IsClockCorrect func() bool
 	// AdjustAlerts lets tests add problems, and shorten the time between emails.
 	AdjustAlerts func(*alerts.Options)
+	// AdjustUpdateCheck lets tests shorten the waits before an automatic update.
+	AdjustUpdateCheck func(*updatecheck.Options)
 }
 
 // Node is one Shoal node.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/admin/updatecheck"
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog"
@@ -19,13 +20,17 @@ func anyKeyring() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 }
 
+func skipUpdateWaits(o *updatecheck.Options) {
+	o.PollInterval, o.IdleTime = 200*time.Millisecond, time.Nanosecond
+}
+
 func TestNightUpdateAvoidsBroadcasts(t *testing.T) {
 	t.Parallel()
 	site := httptest.NewServer(http.NotFoundHandler())
 	defer site.Close()
 	var clock wrongClock
 	n := apptest.StartWithOptions(t, apptest.Config(t, "--appliance.update-url", site.URL+"/shoal.raucb"),
-		app.Options{Now: clock.now, IsClockCorrect: func() bool { return true }, UpdateKeyring: anyKeyring()})
+		app.Options{Now: clock.now, IsClockCorrect: func() bool { return true }, UpdateKeyring: anyKeyring(), AdjustUpdateCheck: skipUpdateWaits})
 	root := logInAsRoot(t, n)
 	root.liftStreamLimits()
 	if root.call("PUT", "/settings/updates", `{"mode":"install","timeZone":"Mars/Olympus"}`, nil) == nil {

@@ -35,6 +35,9 @@ func (n *services) attachUpdates() {
 		n.agent.Handle(rollout.PeerService, n.updates.Handle)
 		o.Rollouts = n.updates
 	}
+	if n.opts.AdjustUpdateCheck != nil {
+		n.opts.AdjustUpdateCheck(&o)
+	}
 	n.updateCheck = updatecheck.New(o)
 	n.mount(n.updateCheck)
 	if n.updateCheck.IsAvailable() {

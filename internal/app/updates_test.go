@@ -38,6 +38,8 @@ type rolloutNode struct {
 	node   *app.Node
 	stop   func()
 	clock  wrongClock
+	// options may be changed before a start, which adds the version, the log and the clock.
+	options app.Options
 }
 
 func startRolloutNode(t *testing.T, client *http.Client, name string, board *updatetest.Board, flags ...string) *rolloutNode {
@@ -68,7 +70,10 @@ func (n *rolloutNode) await(what string, check func() error) {
 
 func (n *rolloutNode) start() {
 	log := slog.New(slog.NewTextHandler(n.t.Output(), nil)).With("test_node", n.cfg.Cluster.Name)
-	started, err := app.New(n.t.Context(), n.cfg, app.Options{Version: "test", Log: log, Now: n.clock.now, IsClockCorrect: func() bool { return true }})
+	o := n.options
+	o.Version, o.Log, o.Now = "test", log, n.clock.now
+	o.IsClockCorrect = func() bool { return true }
+	started, err := app.New(n.t.Context(), n.cfg, o)
 	n.must(err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)

@@ -106,10 +106,10 @@ func (s *Service) describe(ctx context.Context, m *Manifest) (*newerRelease, err
 			}
 		}
 	}
-	outdated := slices.DeleteFunc(systems, func(system update.Status) bool { return !update.IsNewer(m.Version, system.Version) })
-	if len(outdated) == 0 {
+	isOutdated := func(system update.Status) bool { return update.IsNewer(m.Version, system.Version) }
+	if !slices.ContainsFunc(systems, isOutdated) {
 		return nil, nil
 	}
-	failed := slices.ContainsFunc(outdated, func(system update.Status) bool { return hasFailed(system, m.Version) })
+	failed := slices.ContainsFunc(systems, func(system update.Status) bool { return hasFailed(system, m.Version) })
 	return &newerRelease{Version: m.Version, Changelog: m.Changelog, Failed: failed}, nil
 }

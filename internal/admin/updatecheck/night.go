@@ -1,6 +1,7 @@
 package updatecheck
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -20,15 +21,16 @@ const (
 	attemptInterval = 12 * time.Hour
 )
 
-// noteActivity starts the margin again if something is on the air.
-func (s *Service) noteActivity() {
-	if !s.opts.Streaming() {
-		return
-	}
-	now, _ := s.opts.Clock()
+// noteActivity reports whether something is on the air, or has been too recently for an installation.
+// It uses the monotonic clock, because a board's wall clock jumps when it finds a time server.
+func (s *Service) noteActivity() (isBusy bool) {
+	isStreaming := s.opts.Streaming()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lastBusy = now
+	if isStreaming {
+		s.lastBusy = time.Now()
+	}
+	return isStreaming || time.Since(s.lastBusy) < cmp.Or(s.opts.IdleTime, margin)
 }
 
 // MayInstall reports whether this node may now install an update and reboot without being asked.
@@ -42,18 +44,11 @@ func (s *Service) MayInstall(ctx context.Context) bool {
 	if hour := now.In(zone).Hour(); err != nil || hour < nightStartHour || hour >= nightEndHour {
 		return false
 	}
-	s.noteActivity()
-	if s.idleTime(now) < margin {
+	if isBusy := s.noteActivity(); isBusy {
 		return false
 	}
 	isPlanned, err := s.opts.IsPlanned(ctx, now.Add(-margin), now.Add(margin))
 	return err == nil && !isPlanned
-}
-
-func (s *Service) idleTime(now time.Time) time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return now.Sub(s.lastBusy)
 }
 
 // install takes the next step towards the latest release, if there is one: it downloads the bundle,
@@ -93,5 +88,6 @@ func wasTriedTonight(p *rollout.Plan) bool {
 	if p == nil || p.State == rollout.Succeeded {
 		return false
 	}
-	return p.State == rollout.Running || time.Since(p.Started) < attemptInterval
+	// The node that started it may have had a clock that was far ahead.
+	return p.State == rollout.Running || time.Since(p.Started).Abs() < attemptInterval
 }

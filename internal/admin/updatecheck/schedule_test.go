@@ -102,6 +102,26 @@ func TestChoosesTheNight(t *testing.T) {
 		{"unconfirmed clock", func(o *Options, _ *Setting, _ *offlineBoard) {
 			o.Clock = func() (time.Time, bool) { return time.Now(), false }
 		}, nil},
+		{"clock jumps a day ahead after a stream until 01:00", func(o *Options, _ *Setting, _ *offlineBoard) {
+			o.Streaming = func() bool { return !time.Now().After(at(2, 1)) }
+			o.Clock = func() (time.Time, bool) {
+				if o.Streaming() {
+					return time.Now().AddDate(0, 0, -1), false
+				}
+				return time.Now(), true
+			}
+		}, []string{"2 03:00", second}},
+		{"clock was a year ahead at the start", func(o *Options, _ *Setting, _ *offlineBoard) {
+			o.Clock = func() (time.Time, bool) {
+				if time.Now().Before(at(1, 10)) {
+					return time.Now().AddDate(1, 0, 0), false
+				}
+				return time.Now(), true
+			}
+		}, []string{first, second}},
+		{"canceled on a node whose clock was a year ahead", func(_ *Options, _ *Setting, b *offlineBoard) {
+			b.plan = &rollout.Plan{State: rollout.Canceled, Started: at(1, 23).AddDate(1, 0, 0)}
+		}, []string{first, second}},
 		{"older node in the cluster", func(o *Options, _ *Setting, _ *offlineBoard) { o.Upgraded = func() bool { return false } }, nil},
 		{"always on the air", func(o *Options, _ *Setting, _ *offlineBoard) { o.Streaming = func() bool { return true } }, nil},
 		{"stream until 01:00", func(o *Options, _ *Setting, _ *offlineBoard) {
@@ -148,5 +168,15 @@ func TestChoosesTheNight(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// The page must not promise an automatic update that install refuses.
+func TestReportsRollbackOfUpdatedBoard(t *testing.T) {
+	other := rollout.Node{Status: rollout.Ready, System: update.Status{Version: "2.0", RolledBack: "2.0"}}
+	s := New(Options{Version: "1.0", Rollouts: &offlineBoard{node: other}})
+	release, err := s.describe(t.Context(), &Manifest{Version: "2.0"})
+	if err != nil || release == nil || !release.Failed {
+		t.Errorf("got %+v and %v", release, err)
 	}
 }

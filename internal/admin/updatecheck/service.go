@@ -3,6 +3,7 @@
 package updatecheck
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -49,6 +50,10 @@ type Options struct {
 	// Upgraded reports whether every node knows automatic rollouts.
 	Upgraded func() bool
 	Log      *slog.Logger
+
+	// PollInterval and IdleTime, if set, replace the time between two polls, and the time for which
+	// nothing must have been on the air.
+	PollInterval, IdleTime time.Duration
 }
 
 // Service checks for updates on one node. It writes nothing to the disk, and is safe for concurrent use.
@@ -78,8 +83,7 @@ func (r result) isOutdated() bool {
 
 // New returns a Service.
 func New(o Options) *Service {
-	now, _ := o.Clock()
-	return &Service{opts: o, lastBusy: now}
+	return &Service{opts: o, lastBusy: time.Now()}
 }
 
 // IsAvailable reports whether this node knows where releases are published.
@@ -87,7 +91,7 @@ func (s *Service) IsAvailable() bool { return s.opts.Fetch != nil }
 
 // Run checks and installs until ctx ends. It starts after a minute, when a board has its network.
 func (s *Service) Run(ctx context.Context) {
-	for range retry.Every(ctx, pollInterval) {
+	for range retry.Every(ctx, cmp.Or(s.opts.PollInterval, pollInterval)) {
 		if err := s.poll(ctx); err != nil && ctx.Err() == nil {
 			s.opts.Log.Info("automatic update postponed", "error", err)
 		}
