@@ -10,7 +10,8 @@ gpg --batch --quiet --import "$APT_KEY"
 mkdir -p "$out"
 cp "$1"/*.deb "$out"
 cd "$out"
-dpkg-scanpackages --multiversion . >Packages
+# APT sends "./" unchanged, here and in Suites, and hosts such as S3 do not resolve it.
+dpkg-scanpackages --multiversion . | sed 's,^Filename: \./,Filename: ,' >Packages
 gpg --batch --digest-algo SHA512 --clearsign >InRelease <<END
 Origin: Shoal
 Label: Shoal
@@ -23,7 +24,7 @@ END
 cat >shoal.sources <<END
 Types: deb
 URIs: $URL/apt
-Suites: ./
+Suites: /
 Signed-By:
 $(gpg --armor --export | sed 's/^$/./; s/^/ /')
 END
