@@ -15,7 +15,7 @@ jobs:
       fail-fast: false
       matrix:
         command: [.ci/run, .ci/release vulncheck]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     # The tests need Debian, root and network namespaces.
     container:
@@ -31,7 +31,7 @@ jobs:
 
   # What a newcomer has: Go, but no root, Node.js, ffmpeg or browser.
   short:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 45
     container:
       image: golang:1.26-bookworm

@@ -9,7 +9,7 @@ concurrency: release
 
 jobs:
   plan:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
       - name: Check that the tag matches VERSION
@@ -25,10 +25,11 @@ jobs:
       fail-fast: false
       matrix:
         command: [.ci/run, .ci/release packages, ".ci/release image:boot", ".ci/release image:update"]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     container:
       image: golang:1.26-bookworm
-      options: --privileged --init --shm-size 1g
+      # The package tests run Podman, which cannot enable controllers in Docker's own cgroup namespace.
+      options: --privileged --init --shm-size 1g --cgroupns host
     steps:
       - uses: actions/checkout@v5
         with:
@@ -39,7 +40,7 @@ jobs:
 
   build:
     needs: test
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     container:
       image: golang:1.26-bookworm
       options: --privileged --init
@@ -64,18 +65,18 @@ jobs:
           # Pages holds at most 1 GB, so the site links to the files of the release.
           DOWNLOAD_URL: ${{ github.server_url }}/${{ github.repository }}/releases/download/${{ github.ref_name }}
           UPDATE_URL: ${{ github.server_url }}/${{ github.repository }}/releases/latest/download/shoal-{board}.raucb
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: build/release
           compression-level: 0
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: build/site
 
   publish:
     needs: build
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     permissions:
       contents: write
       packages: write
@@ -83,7 +84,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           name: release
           path: build/release
@@ -94,10 +95,10 @@ jobs:
 
   pages:
     needs: publish
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     environment: github-pages
     permissions:
       pages: write
       id-token: write
     steps:
-      - uses: actions/deploy-pages@v4
+      - uses: actions/deploy-pages@v5

@@ -8,7 +8,7 @@ permissions:
 
 jobs:
   plan:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     outputs:
       sections: ${{ steps.list.outputs.sections }}
     steps:
@@ -25,11 +25,12 @@ jobs:
       fail-fast: false
       matrix:
         section: ${{ fromJSON(needs.plan.outputs.sections) }}
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 180
     container:
       image: golang:1-bookworm # the newest Go, to find out early what it breaks
-      options: --privileged --init --shm-size 1g
+      # The package tests run Podman, which cannot enable controllers in Docker's own cgroup namespace.
+      options: --privileged --init --shm-size 1g --cgroupns host
     steps:
       - uses: actions/checkout@v5
         with:

@@ -35,5 +35,7 @@ policies=$(gh api "$environment/deployment-branch-policies" --jq '.branch_polici
 grep -qxF 'v*' <<<"$policies" || gh api --silent "$environment/deployment-branch-policies" -f 'name=v*' -f type=tag
 
 url=$(gh api "$pages" --jq .html_url)
+# A custom domain is reported with http until HTTPS is enforced, but the site delivers APT's key.
+url=${url/#http:/https:}
 gh variable set SITE_URL --repo "$repository" --body "${url%/}"
 echo "A tag now publishes to $url. Back up $keys: updates need these keys."
