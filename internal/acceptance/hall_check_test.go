@@ -212,7 +212,7 @@ func TestHallCheck(t *testing.T) {
 		{name: "weak spot", answer: "The Wi-Fi at “<b>Back</b>” is the limit.", front: 40e6, back: 6e6},
 		{name: "20 Mbit", answer: "The Wi-Fi is the limit.", front: 20e6},
 		{name: "80 Mbit", answer: "The Wi-Fi is the limit.", front: 80e6},
-		{name: "short of CPU", answer: "processor is the limit.", front: 500e6, cores: 0.025},
+		{name: "short of CPU", answer: "processor is the limit.", front: 500e6, cores: 0.05},
 	}
 	if !testenv.Bench() {
 		halls = halls[:1]

@@ -25,7 +25,18 @@ import (
 // Cost is the CPU that serving one stream takes, in cores.
 type Cost struct{ Stream, Viewer float64 }
 
-// CPU measures how many viewers a node's spare CPU can serve.
+// Capacity is the CPU that a node has for serving a stream of ReferenceBitRate, and what that takes.
+type Capacity struct {
+	Cores float64 // left by other programs and by transcoding
+	Cost  Cost
+}
+
+// viewers returns the audience at which the node uses the given share of its cores.
+func (c Capacity) viewers(share float64) float64 {
+	return max(0, share*c.Cores-c.Cost.Stream) / c.Cost.Viewer
+}
+
+// CPU measures a node's Capacity.
 type CPU struct {
 	// MeasureCost serves a stream of ReferenceBitRate to simulated viewers.
 	MeasureCost func(context.Context) (Cost, error)
@@ -35,21 +46,21 @@ type CPU struct {
 }
 
 // Measure implements Options.MeasureCPU.
-func (c CPU) Measure(ctx context.Context, qualities []int64) (float64, error) {
+func (c CPU) Measure(ctx context.Context, qualities []int64) (Capacity, error) {
 	if c.MeasureCost == nil {
-		return 0, errors.ErrUnsupported
+		return Capacity{}, errors.ErrUnsupported
 	}
 	used, err := c.usageWithTranscoding(ctx, qualities)
 	if err != nil {
-		return 0, fmt.Errorf("transcode a test pattern: %w", err)
+		return Capacity{}, fmt.Errorf("transcode a test pattern: %w", err)
 	}
 	available := allowedCores(ctx)
 	cost, err := c.MeasureCost(ctx)
 	if err != nil {
-		return 0, err
+		return Capacity{}, err
 	}
 	c.Log.Info("measured the CPU for a hall check", "cores", available, "transcoding", used.Cores(), "stream", cost.Stream, "viewer", cost.Viewer)
-	return max(0, available-used.Cores()-cost.Stream) / cost.Viewer, nil
+	return Capacity{Cores: available - used.Cores(), Cost: cost}, nil
 }
 
 // usageWithTranscoding measures the node's child processes, such as a camera's encoder. It adds the

@@ -17,7 +17,8 @@ const (
 	maxPhonesPerAccessPoint = 75
 	// maxNetworkShare leaves room for keyframes and for arriving guests.
 	maxNetworkShare = 0.8
-	// maxCPUShare leaves room for the network driver, which the measurement bypasses.
+	// maxCPUShare includes the stream's own cost. It leaves room for garbage collection, for arriving
+	// guests, and for the network driver, which the measurement bypasses.
 	maxCPUShare = 0.5
 )
 
@@ -38,8 +39,12 @@ func (r *Result) Limits(bitRate int64) []Limit {
 
 func (r *Result) cpuLimit(bitRate int64) Limit {
 	// Most of the cost is for each frame, so a lower bit rate saves little.
-	viewers := r.CPUViewers * min(1, ReferenceBitRate/float64(bitRate))
-	return Limit{Kind: "cpu", Phones: roundDown(viewers * maxCPUShare), BeforeMargin: int(viewers)}
+	scale := min(1, ReferenceBitRate/float64(bitRate))
+	return Limit{
+		Kind:         "cpu",
+		Phones:       roundDown(scale * r.CPU.viewers(maxCPUShare)),
+		BeforeMargin: int(scale * r.CPU.viewers(1)),
+	}
 }
 
 // networkLimit assumes that the guests are spread through the hall as the volunteers were.

@@ -26,9 +26,29 @@ func TestLimits(t *testing.T) {
 		{"no contention", spots(29, 30, 30), Limit{Kind: "phones", Phones: 42, BeforeMargin: 58}},
 		{"CPU", spots(150, 300, 300, 300, 300, 300, 300), Limit{Kind: "cpu", Phones: 150, BeforeMargin: 300}},
 	} {
-		result := Result{Spots: tt.spots, CPUViewers: 300}
+		result := Result{Spots: tt.spots, CPU: Capacity{Cores: 300, Cost: Cost{Viewer: 1}}}
 		if got := result.Limits(1e6)[0]; got != tt.want {
 			t.Errorf("%s: got %+v, want %+v", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestCPUMarginIncludesTheStream(t *testing.T) {
+	for _, tt := range []struct {
+		name                 string
+		stream               float64
+		bitRate              int64
+		phones, beforeMargin int
+	}{
+		{"cheap stream", 0.125, 1e6, 48, 112},
+		{"twice the reference rate", 0.125, 4e6, 24, 56},
+		{"the stream takes most of the CPU", 0.625, 1e6, 0, 48},
+		{"the stream does not fit", 2, 1e6, 0, 0},
+	} {
+		result := Result{CPU: Capacity{Cores: 1, Cost: Cost{Stream: tt.stream, Viewer: 1.0 / 128}}}
+		want := Limit{Kind: "cpu", Phones: tt.phones, BeforeMargin: tt.beforeMargin}
+		if got := result.cpuLimit(tt.bitRate); got != want {
+			t.Errorf("%s: got %+v, want %+v", tt.name, got, want)
 		}
 	}
 }

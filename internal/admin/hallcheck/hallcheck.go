@@ -37,9 +37,8 @@ type Options struct {
 	OnAir func() bool
 	// IsOutside reports whether a client reaches the node over the Internet.
 	IsOutside func(netip.Addr) bool
-	// MeasureCPU returns the number of viewers that the spare CPU can serve at ReferenceBitRate,
-	// while it transcodes lower qualities of the given heights.
-	MeasureCPU func(ctx context.Context, qualities []int64) (viewers float64, err error)
+	// MeasureCPU measures the node while it transcodes lower qualities of the given heights.
+	MeasureCPU func(ctx context.Context, qualities []int64) (Capacity, error)
 	Budget     *BudgetFile
 	Log        *slog.Logger
 }

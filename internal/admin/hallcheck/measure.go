@@ -42,8 +42,8 @@ type Spot struct {
 
 // Result is what a check has measured.
 type Result struct {
-	Spots      []Spot
-	CPUViewers float64 // see Options.MeasureCPU
+	Spots []Spot
+	CPU   Capacity
 }
 
 // Failure says why a measurement has stopped.
@@ -90,7 +90,7 @@ func (s *Service) measure(ctx context.Context, c *check) (*Result, error) {
 	}
 	c.setPhase(Server)
 	s.mu.Unlock()
-	result.CPUViewers, err = s.o.MeasureCPU(ctx, qualities)
+	result.CPU, err = s.o.MeasureCPU(ctx, qualities)
 	if err != nil {
 		return nil, err
 	}
