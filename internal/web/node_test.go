@@ -42,6 +42,22 @@ func (n node) publish(t *testing.T, key string, pub encoder.Publisher) (stop fun
 	return publishTo(t, n.Addr("rtmp").String(), key, pub)
 }
 
+// pauseWhilePlaying presses the pause key, and tries again if the player had just stalled. A player
+// that is paused in a stall continues to poll the stream's status.
+func pauseWhilePlaying(t *testing.T, p *browser.Page) {
+	t.Helper()
+	eventually(t, func() string {
+		p.Wait(waitTimeout, playing)
+		p.Press("k")
+		phase := browser.Eval[string](p, `document.querySelector('.player').dataset.phase`)
+		if phase == "playing" {
+			return ""
+		}
+		p.Press("k")
+		return "paused in phase " + phase
+	})
+}
+
 // TestEncoderLifecycle keeps the page open while an encoder connects, drops, returns with another
 // format, and stops.
 func TestEncoderLifecycle(t *testing.T) {
@@ -60,7 +76,7 @@ func TestEncoderLifecycle(t *testing.T) {
 
 	t.Run("a long pause loads nothing and resumes at the live edge", func(t *testing.T) {
 		p.Do(`performance.setResourceTimingBufferSize(10000)`)
-		p.Press("k")
+		pauseWhilePlaying(t, p)
 		p.Wait(waitTimeout, `performance.now() - performance.getEntriesByType('resource').at(-1).responseEnd > 3000`)
 		p.Press("k")
 		p.Wait(waitTimeout, playing+` && document.querySelector('.edge.at')`)
