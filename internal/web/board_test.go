@@ -198,7 +198,7 @@ func TestBoardPage(t *testing.T) {
 	})
 }
 
-func TestBoardPageWithoutAppliance(t *testing.T) {
+func TestPagesWithoutAppliance(t *testing.T) {
 	t.Parallel()
 	s := sharedSite(t)
 	p := s.openAs(s.root, browser.Emulation{})
@@ -208,4 +208,7 @@ func TestBoardPageWithoutAppliance(t *testing.T) {
 		t.Errorf("%d controls or notices are visible, want only sensors", got)
 	}
 	auditPage(t, p, "board-plain")
+
+	p.Goto(s.URL + "/admin/updates")
+	p.Wait(waitTimeout, visible("#none")+` && !`+visible("#check")+` && !`+visible("#bundle-form")+` && !`+visible(`.tabs a[href="/admin/updates"]`))
 }

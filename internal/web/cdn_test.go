@@ -29,6 +29,7 @@ func startCDN(t *testing.T, origin, extra string) (url string, nginx *foreign.Pr
 }
 
 func TestCDN(t *testing.T) {
+	t.Parallel()
 	const hlsPath = mediaPath + "hls/"
 	s := ownSite(t)
 	cdn, nginx := startCDN(t, s.base, "")

@@ -8,6 +8,7 @@ import (
 
 // TestGeneratedNames visits a site whose first channel was never named.
 func TestGeneratedNames(t *testing.T) {
+	t.Parallel()
 	s := ownSite(t)
 	stream := s.root.post("/videos/live", object{"name": "Concert", "privacy": public, "channelId": s.root.channelID})
 	name := s.root.get("/config").text("instance.name")

@@ -129,11 +129,3 @@ func TestUpdatesPage(t *testing.T) {
 	submit(p, "#check-form")
 	p.Wait(waitTimeout, `!`+visible("#release"))
 }
-
-func TestUpdatesPageWithoutAppliance(t *testing.T) {
-	t.Parallel()
-	s := sharedSite(t)
-	p := s.openAs(s.root, browser.Emulation{})
-	p.Goto(s.URL + "/admin/updates")
-	p.Wait(waitTimeout, visible("#none")+` && !`+visible("#check")+` && !`+visible("#bundle-form")+` && !`+visible(`.tabs a[href="/admin/updates"]`))
-}

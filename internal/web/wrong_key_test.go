@@ -8,6 +8,7 @@ import (
 )
 
 func TestWrongKeyAppearsInStudio(t *testing.T) {
+	t.Parallel()
 	const warning = `document.querySelector('.warning[data-problem=wrong_key]')`
 	s := ownSite(t)
 	owner := s.newUser(roleUser)
