@@ -1,6 +1,7 @@
 package app
 
 import (
+	"slices"
 	"strings"
 
 	"shoal/cluster/members"
@@ -109,13 +110,14 @@ func commands(version string) *state.Registry {
 // markEssential lets withdrawals, commands that free space and essentialCommands use the disk space
 // that a node keeps in reserve.
 func markEssential(reg *state.Registry) {
-	reg.MarkEssential(essentialCommands...)
+	names := slices.Clone(essentialCommands)
 	for kind, d := range effect.ByKind(reg) {
 		if d.Withdraws.Possible() || d.Withdraws == effect.FreesSpace {
 			name, _, _ := strings.Cut(kind, "/")
-			reg.MarkEssential(name)
+			names = append(names, name)
 		}
 	}
+	reg.MarkEssential(names...)
 }
 
 // essentialCommands keep streams on the air and let the owner recover when the disk is nearly full.
