@@ -41,13 +41,15 @@ func TestSelection(t *testing.T) {
 		"a/main_test.go": header + "//shoal:test e2e\nfunc TestMain()",
 		"b/b.go":         "package p\nfunc f() { go f() }",
 		"b/b_test.go":    header + "func TestD()",
+		"c/c_test.go":    header + "func TestE() { var _ sync.Mutex }\nfunc TestF() { t.Parallel() }",
+		"d/d_test.go":    header + "func serve() { httptest.NewServer(nil) }\nfunc TestG()",
 	})
 	for expression, want := range map[string]string{
-		"":              "TestA FuzzB TestC TestD",
-		"quick || !e2e": "TestA TestD",
+		"":              "TestA FuzzB TestC TestE TestF TestD TestG",
+		"quick || !e2e": "TestE TestF TestA TestD TestG",
 		"e2e && !idle":  "FuzzB TestC",
 		"studio":        "TestC",
-		"concurrent":    "TestD",
+		"concurrent":    "TestD TestE TestG",
 	} {
 		packages, err := selectPackages(expression, []string{"./..."})
 		var names []string

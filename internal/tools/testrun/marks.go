@@ -10,7 +10,6 @@ import (
 	"go/token"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -120,10 +119,14 @@ func readTests(dir string) ([]test, error) {
 		if err != nil {
 			return nil, err
 		}
-		if isConcurrent(file) {
-			packageMarks = append(packageMarks, "concurrent")
+		isTestFile := strings.HasSuffix(name, "_test.go")
+		for _, decl := range file.Decls {
+			// Any test may call code that is not itself a test.
+			if isConcurrent(decl) && !(isTestFile && isTest(decl)) {
+				packageMarks = append(packageMarks, "concurrent")
+			}
 		}
-		if !strings.HasSuffix(name, "_test.go") {
+		if !isTestFile {
 			continue
 		}
 		found, err := fileTests(file)
@@ -167,10 +170,16 @@ func fileTests(file *ast.File) ([]test, error) {
 	}
 	var tests []test
 	for _, decl := range file.Decls {
-		if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil && testName.MatchString(f.Name.Name) {
-			tests = append(tests, test{f.Name.Name, slices.Concat(fileMarks, docMarks[f.Doc])})
-			delete(docMarks, f.Doc)
+		if !isTest(decl) {
+			continue
 		}
+		f := decl.(*ast.FuncDecl)
+		marks := slices.Concat(fileMarks, docMarks[f.Doc])
+		if isConcurrent(f) {
+			marks = append(marks, "concurrent")
+		}
+		tests = append(tests, test{f.Name.Name, marks})
+		delete(docMarks, f.Doc)
 	}
 	for _, marks := range docMarks {
 		return nil, fmt.Errorf("mark %q precedes neither a test nor the package clause", marks[0])
@@ -178,20 +187,28 @@ func fileTests(file *ast.File) ([]test, error) {
 	return tests, nil
 }
 
-// isConcurrent reports whether a file starts goroutines, synchronizes with them, or starts a server.
-func isConcurrent(file *ast.File) bool {
-	for node := range ast.Preorder(file) {
+// isTest reports whether a declaration in a test file is a test or TestMain.
+func isTest(decl ast.Decl) bool {
+	f, ok := decl.(*ast.FuncDecl)
+	return ok && f.Recv == nil && testName.MatchString(f.Name.Name)
+}
+
+// isConcurrent reports whether a declaration starts goroutines, synchronizes with them, or starts a
+// server. Calling t.Parallel does not count, because packages have no mutable globals to share.
+func isConcurrent(decl ast.Decl) bool {
+	for node := range ast.Preorder(decl) {
 		switch node := node.(type) {
 		case *ast.GoStmt, *ast.ChanType, *ast.SelectStmt:
 			return true
-		case *ast.ImportSpec:
-			switch path.Base(strings.Trim(node.Path.Value, `"`)) {
-			case "sync", "atomic", "errgroup", "singleflight", "synctest", "apptest":
-				return true
-			}
 		case *ast.SelectorExpr:
+			if qualifier, ok := node.X.(*ast.Ident); ok {
+				switch qualifier.Name {
+				case "sync", "atomic", "errgroup", "singleflight", "synctest", "apptest":
+					return true
+				}
+			}
 			switch node.Sel.Name {
-			case "Go", "AfterFunc", "Parallel", "NewServer", "NewTLSServer", "NewUnstartedServer":
+			case "Go", "AfterFunc", "NewServer", "NewTLSServer", "NewUnstartedServer":
 				return true
 			}
 		}
