@@ -51,7 +51,7 @@ stage-%:
 # Building
 
 .PHONY: run build install
-run: build ## build and run a temporary server with a small live event (ARGS="--nodes 3" adds flags)
+run: build ## build and run temporary servers with a small live event (ARGS="--nodes 1" adds flags)
 	exec build/shoal demo $(ARGS)
 
 build: ## build build/shoal for this machine
@@ -174,17 +174,19 @@ test-go: UNCACHED :=
 test-go: SHUFFLED :=
 endif
 
-# .ci/run sets SKIP_RACED, to leave out the tests that test-race will run.
+RACED := (ci || concurrent) && !norace
+
+# .ci/run sets SKIP_RACED, to run exactly the package tests that test-race will not.
 test-go: deps-test test-binaries ## run the package tests and one end-to-end test for each kind of user (PKG, ARGS)
 	@$(COARSE_TIMERS) TEST_MACHINE='$(TEST_MACHINE)' \
-		$(call gotest,quick || !(e2e || pages || boards || ci$(if $(SKIP_RACED), || concurrent && !norace)),$(PKG)) $(PACKAGE_FLAGS) $(ARGS)
+		$(call gotest,quick || !(e2e || pages || boards || $(if $(SKIP_RACED),$(RACED),ci)),$(PKG)) $(PACKAGE_FLAGS) $(ARGS)
 
 test-web: deps-npm ## run the web UI's unit tests
 	@mkdir -p build/test
 	@cd internal/web && npm test >../../build/test/web.log 2>&1 || { cat ../../build/test/web.log; exit 1; }
 	@awk '/files were cached$$/ { cached = $$0 } NF == 3 && $$2 == "pass" { print "UI unit tests: " $$3 " passed; " cached }' build/test/web.log
 
-RACE_MARKS := (ci || concurrent && !norace) && !(e2e || pages || boards)
+RACE_MARKS := $(RACED) && !(e2e || pages || boards)
 
 # The compile-* targets let .ci/run finish compiling before the tests that depend on time start.
 .PHONY: compile-race compile-releases compile-boards

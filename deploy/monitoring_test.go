@@ -22,7 +22,7 @@ func read(t *testing.T, name string) string {
 	return string(text)
 }
 
-//shoal:test ci
+//shoal:test ci norace
 func TestAlerts(t *testing.T) {
 	run(t, promtool, "test", "rules", "monitoring/alerts_test.yaml")
 	tests := read(t, "monitoring/alerts_test.yaml")
@@ -33,7 +33,7 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-//shoal:test ci
+//shoal:test ci norace
 func TestDashboardQueriesParse(t *testing.T) {
 	var dashboard struct {
 		Panels []struct{ Targets []struct{ Expr string } }

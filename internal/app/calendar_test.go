@@ -144,6 +144,8 @@ func yearPeriods() [][2]time.Time {
 }
 
 // TestCalendarYear runs the seconds around every start and end, and sets the clock forward in between.
+//
+//shoal:test norace
 func TestCalendarYear(t *testing.T) {
 	runScheduled(t, yearCalendar, func(s *scheduled) {
 		s.token = ""

@@ -1,3 +1,5 @@
+//shoal:test norace
+
 package archtest
 
 import (

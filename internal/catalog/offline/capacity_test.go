@@ -34,6 +34,7 @@ func (v *venue) editUntilFull() (refusal error) {
 	return refusal
 }
 
+//shoal:test norace
 func TestWithdrawalsNeedNoRoom(t *testing.T) {
 	for _, fullDisk := range []bool{false, true} {
 		t.Run(fmt.Sprint("full disk ", fullDisk), func(t *testing.T) {
@@ -147,6 +148,7 @@ func (v *venue) queueLargeDay() (session string) {
 	return session
 }
 
+//shoal:test norace
 func TestLargeQueueIsAppliedAtOnce(t *testing.T) {
 	v := newEvent(t, true)
 	hall := v.addHall()

@@ -174,7 +174,7 @@ func TestEventCorpus(t *testing.T) {
 	}})
 }
 
-//shoal:test ci
+//shoal:test ci norace
 func TestDayWithoutServer(t *testing.T) {
 	for name, c := range map[string]struct {
 		server func(v *venue, first string)

@@ -203,6 +203,7 @@ func TestCrewWithoutQuorum(t *testing.T) {
 	}
 }
 
+//shoal:test norace
 func TestChangesThatNeedQuorum(t *testing.T) {
 	v := newVenue(t)
 	_, deletion := v.DeleteVideo(t.Context(), v.stream.UUID)

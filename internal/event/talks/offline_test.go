@@ -156,7 +156,7 @@ func allocations(f func()) uint64 {
 	return after.Mallocs - before.Mallocs
 }
 
-//shoal:test ci
+//shoal:test ci norace
 func TestThreeDaysOffline(t *testing.T) {
 	const rooms, talksPerRoom, editsPerRoom = 4, 75, 50
 	b, all := newBoard(t, rooms, talksPerRoom)
@@ -228,6 +228,7 @@ func testDoNotRecordWins(t *testing.T, commandSet int) {
 	}
 }
 
+//shoal:test norace
 func TestDoNotRecordInFullQueue(t *testing.T) {
 	b, all := newBoard(t, 1, 3)
 	r, settings := all[0], streamconfig.New(b.queue, b.queue)

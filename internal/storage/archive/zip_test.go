@@ -96,7 +96,7 @@ func checkOutput(t *testing.T, stdin io.Reader, want, program string, args ...st
 // TestStreamingReaders sends a ZIP file through a pipe, in which a reader cannot seek to the
 // directory. The soak suite adds Java, and files on both sides of the limit for 32-bit sizes.
 //
-//shoal:test ci
+//shoal:test ci norace
 func TestStreamingReaders(t *testing.T) {
 	const largest32Bit = math.MaxUint32 - 65533*blockHeaderSize
 	if got := deflatedSize(largest32Bit); got != math.MaxUint32 {
@@ -142,7 +142,7 @@ func (w *sparseWriter) Write(p []byte) (_ int, err error) {
 // TestZIP64 has other programs read a file above 4 GiB and the file behind it. Only the soak suite
 // verifies the checksum of the large one.
 //
-//shoal:test ci
+//shoal:test ci norace
 func TestZIP64(t *testing.T) {
 	unzip, python := testenv.Program(t, "unzip"), testenv.Program(t, "python3")
 	f, err := os.Create(filepath.Join(t.TempDir(), "large.zip"))
