@@ -86,7 +86,7 @@ func TestUpdatesPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	stopEncoder := n.publish(t, nodeKey, encoder.Publisher{Source: clip.Loop()})
-	p.Wait(waitTimeout, `fetch('/api/v1/shoal/appliance/updates').then(r => r.json()).then(u => window.streaming = u.streaming) && window.streaming`)
+	p.Wait(waitTimeout, `fetch('/api/v1/shoal/appliance/updates').then(r => r.json()).then(u => u.streaming)`)
 	close(written)
 	p.Wait(waitTimeout, contains("#status", "Waiting for the stream to end"))
 	clickAndConfirm(p, "#force")

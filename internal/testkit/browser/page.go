@@ -171,8 +171,8 @@ func (p *Page) Do(expression string) {
 }
 
 // Wait waits until a JavaScript expression is true, and fails the test if the time limit passes
-// first. An exception counts as false, and the wait continues across navigations. Unlike
-// chromedp.Poll, it does not count as a user gesture, which would allow audio to play.
+// first. A promise counts as its result, and an exception as false. The wait continues across
+// navigations. Unlike chromedp.Poll, it is no user gesture, which would allow audio to play.
 func (p *Page) Wait(limit time.Duration, condition string) {
 	p.tb.Helper()
 	deadline := time.Now().Add(limit)
@@ -209,10 +209,10 @@ const pageMessages = `' at ' + location.href + ' showing ' + JSON.stringify(
 func (p *Page) await(limit time.Duration, condition string) (failure string, err error) {
 	return evaluate[string](p, limit+actionTimeout, `new Promise((done) => {
 		const until = performance.now() + `+Milliseconds(max(limit, 0))+`;
-		const look = () => {
+		const look = async () => {
 			let thrown = '';
 			try {
-				if (`+condition+`) return done('');
+				if (await (`+condition+`)) return done('');
 			} catch (e) {
 				thrown = String(e);
 			}
