@@ -61,3 +61,20 @@ func TestGuestsOfRoomThatEndsEarly(t *testing.T) {
 		r.expectText("/api/v1/shoal/collections", true, `"kind":"event"`, "Talk three")
 	})
 }
+
+func TestReplayTitleWithoutSchedule(t *testing.T) {
+	runRadio(t, func(_ *testing.T, r *radio) {
+		r.skipTo(in2027(time.July, 4, 9, 0))
+		r.start()
+		r.login()
+		stream, key := r.newStream("Service", true)
+		zone := "/api/v1/shoal/lives/" + stream + "/calendar/zone"
+		r.call("PUT", zone, `{"timeZone": "Asia/Tokyo"}`, nil)
+		r.call("PUT", zone, `{"timeZone": "Europe/Paris"}`, nil)
+		r.refuses("PUT", zone, `{"timeZone": "Mars"}`, "time zone")
+		r.connect(key, false).play("Hymn", 6*time.Second)
+		r.call("POST", "/api/v1/shoal/studio/"+stream+"/end", "", nil)
+		time.Sleep(5 * time.Second)
+		r.expectText("/api/v1/videos", true, `"Service - 2027-07-04 11:00"`)
+	})
+}

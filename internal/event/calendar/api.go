@@ -2,7 +2,6 @@ package calendar
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -54,6 +53,7 @@ func (s *Service) Operations() []api.Operation {
 		api.Handle(op("deleteStreamCalendar", "DELETE", "", "Remove a stream's calendar. The stream must not be live, and then waits for Go live."), withRetries(s.remove)),
 		api.Handle(op("extendBroadcast", "POST", "/extend", "Postpone the end of a scheduled broadcast."), withRetries(s.extend)),
 		api.Handle(op("skipBroadcast", "POST", "/skip", "Skip one scheduled broadcast."), withRetries(s.skip)),
+		api.Handle(op("putStreamTimeZone", "PUT", "/zone", "Report the organizer's time zone. Replay titles use it if the site has no schedule."), s.putZone),
 	}
 }
 
@@ -90,22 +90,6 @@ func (s *Service) get(c *api.Call, _, _ *api.None) (calendarReply, error) {
 		}
 	}
 	return reply, nil
-}
-
-// siteTimeZone returns the zone of the oldest scheduled stream, or else station, or "".
-func (s *Service) siteTimeZone(ctx context.Context) (string, error) {
-	for _, name := range []string{settingName, stations.ScheduleSetting} {
-		entries, err := s.opts.Settings.List(ctx, name)
-		if err != nil {
-			return "", err
-		}
-		if len(entries) > 0 {
-			var schedule struct{ TimeZone string }
-			err := entries[0].Decode(&schedule)
-			return schedule.TimeZone, err
-		}
-	}
-	return "", nil
 }
 
 func (s *Service) saveAndReply(c *api.Call, v *view) (calendarReply, error) {
@@ -147,7 +131,7 @@ func (s *Service) put(c *api.Call, _ *api.None, in *StreamCalendar) (calendarRep
 func (c *StreamCalendar) normalize(now time.Time) error {
 	zone, err := recurrence.Zone(c.TimeZone)
 	if err != nil {
-		return api.Invalid("timeZone", "must be the name of a time zone, such as Europe/Paris")
+		return errInvalidZone()
 	}
 	for i := range c.Times {
 		prefix := fmt.Sprintf("times[%d].", i)

@@ -1,7 +1,7 @@
 // The studio's panel "When", and the countdown of a stream that starts by itself.
 import { call, failed, path } from "../api/call.ts";
 import { getStudio, type Studio } from "../api/studio.ts";
-import type { Reply } from "../api/types.ts";
+import type { Body, Reply } from "../api/types.ts";
 import { changeLive } from "../api/videos.ts";
 import { el, find } from "../dom.ts";
 import { onSubmit } from "../form.ts";
@@ -12,7 +12,7 @@ import { isOpen } from "../studio/status.ts";
 import { type Calendar, Countdown } from "./countdown.ts";
 import { changedSettings, modeOf, type Plan, planOf } from "./plan.ts";
 import { describeRule } from "./rule.ts";
-import { WhenFields } from "./when.ts";
+import { browserZone, WhenFields } from "./when.ts";
 
 function describePlan({ calendar, start, rehearsal }: Plan): string {
   const [first, ...others] = calendar?.times ?? [];
@@ -43,6 +43,7 @@ class WhenPanel implements Panel {
   });
   private filledWith = "";
   private edited = false;
+  private zoneReported = false;
 
   constructor(
     private readonly url: string,
@@ -84,11 +85,23 @@ class WhenPanel implements Panel {
     find("#step-scheduled").hidden = !calendar.value;
     fields.permanent.disabled = studio.declared || isOpen(studio);
     fields.rehearsal.disabled = studio.declared;
+    this.reportZone();
 
     const state = JSON.stringify([plan, language()]);
     if (this.edited || state === this.filledWith) return;
     this.filledWith = state;
     fields.fill(plan, calendar.siteTimeZone);
+  }
+
+  /** Without any schedule, only the browser knows the local time for a permanent stream's replay titles. */
+  private reportZone(): void {
+    const { permanent, streamKey } = this.studio;
+    const isKnown = this.calendar.value || this.calendar.siteTimeZone;
+    // A browser that hides its zone reports UTC.
+    if (this.zoneReported || isKnown || !permanent || !streamKey || browserZone === "UTC") return;
+    this.zoneReported = true;
+    const json: Body<"putStreamTimeZone"> = { timeZone: browserZone };
+    call("PUT", `${this.url}/zone`, { json }).catch(console.warn);
   }
 
   private async save(plan: Plan): Promise<void> {

@@ -12,7 +12,7 @@ import { defaultPlan, type Mode, modeOf, type Plan } from "./plan.ts";
 import { Times } from "./times.ts";
 
 const modes: Mode[] = ["manual", "date", "repeat"];
-const browserZone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+export const browserZone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 /** Formats a time for a datetime-local input. */
 function localTime(iso: string): string {
