@@ -3,6 +3,7 @@ package app_test
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -38,5 +39,8 @@ func TestImportedBreaks(t *testing.T) {
 		next("three")
 		r.end()
 		r.expect("private[doors] One[one] Two[two] private[coffee] Three[three]")
+		if report := r.call("GET", "/api/v1/shoal/event-report.csv", "", nil); strings.Count(report, ",UTC+00:00,") != 3 {
+			t.Errorf("want only the three talks in the report:\n%s", report)
+		}
 	})
 }

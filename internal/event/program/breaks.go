@@ -156,11 +156,15 @@ func isBreakKind(kinds string) bool {
 	return false
 }
 
+// IsBreak reports whether an entry of a stored program is a break or a meal. An organizer who has it
+// recorded has decided that it is not.
+func IsBreak(t talks.Talk) bool { return t.DoNotRecord && isBreak(t.Title, t.Speakers) }
+
 // findBreaks returns the IDs of the breaks in a stored program.
 func findBreaks(all []talks.Talk) []string {
 	ids := []string{}
 	for _, t := range all {
-		if t.DoNotRecord && isBreak(t.Title, t.Speakers) {
+		if IsBreak(t) {
 			ids = append(ids, t.ID)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog/attendance"
+	"shoal/internal/event/program"
 	"shoal/internal/event/talks"
 )
 
@@ -42,7 +43,7 @@ type reportedReplay struct {
 	HasCut   bool    `json:"hasCut" doc:"It directly follows another replay; see moveCut."`
 }
 
-// build joins the sessions of each talk.
+// build joins the sessions of each talk. It leaves out pauses and breaks that have no replay.
 func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.Time) (eventReport, error) {
 	filter.Limit = maxSessions + 1
 	sessions, err := r.Talks.History(ctx, filter)
@@ -53,7 +54,8 @@ func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.
 	type key struct{ room, talk string }
 	positions := map[key]int{}
 	for _, s := range sessions {
-		if s.Talk == "" && s.ReplayID == 0 {
+		isBreak := program.IsBreak(talks.Talk{Title: s.Title, Speakers: s.Speakers, DoNotRecord: s.Unrecorded})
+		if (s.Talk == "" || isBreak) && s.ReplayID == 0 {
 			continue
 		}
 		audience, err := r.Attendance.Total(ctx, s.Session)
