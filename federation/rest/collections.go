@@ -29,8 +29,8 @@ type collectionList struct {
 
 type videoCollection struct {
 	ID     string        `json:"id"`
-	Kind   string        `json:"kind" enum:"event,series,other" doc:"A channel's talks on consecutive days, a permanent stream's replays, or all other videos."`
-	Name   string        `json:"name" doc:"The name of an event's channel or of a series' stream."`
+	Kind   string        `json:"kind" enum:"event,series,other" doc:"A channel's talks on consecutive days, a show's episodes or a permanent stream's other replays, or all other videos."`
+	Name   string        `json:"name" doc:"The name of an event's channel or of a series' show or stream."`
 	First  time.Time     `json:"first" doc:"The date of the oldest video."`
 	Last   time.Time     `json:"last"`
 	Total  int           `json:"total" doc:"The number of videos."`

@@ -161,6 +161,9 @@ func TestEpisodesHoldNoMusic(t *testing.T) {
 		if h.equal(titles, "[[Part 1 Part 2] [Before dropout Before long dropout Before stall] [Before power cut] [Part 1 Part 2]]"); t.Failed() {
 			return
 		}
+		var archive struct{ Data []struct{ Name string } }
+		r.call("GET", "/api/v1/shoal/collections", "", &archive)
+		h.equal(archive.Data[0].Name, "Jazz")
 		// A source sends 8 frames every 209 ms, and the player drops a track's first and last frame.
 		// A power cut loses the last second, which is not on the disk yet.
 		for i, want := range []struct{ frames, mayLose int }{{2 * (95*8 - 2), 0}, {(47 + 47 + 167) * 8, 0}, {47 * 8, 39}} {

@@ -75,13 +75,18 @@ type Airing struct {
 	Start, End time.Time // in the schedule's zone
 }
 
+const episodeSuffix = " - 2006-01-02 15:04"
+
 // EpisodeName returns the name of a show's replay, or "" if a is nil or not a show.
 func (a *Airing) EpisodeName() string {
 	if a == nil || !a.Show {
 		return ""
 	}
-	return a.Name + a.Start.Format(" - 2006-01-02 15:04")
+	return a.Name + a.Start.Format(episodeSuffix)
 }
+
+// ShowOf returns the name of the show in a result of EpisodeName.
+func ShowOf(episode string) string { return episode[:max(len(episode)-len(episodeSuffix), 0)] }
 
 // SlotError is an error in the slot with the given index.
 type SlotError struct {

@@ -20,7 +20,7 @@ const EventGap = 48 * time.Hour
 // The kinds of collections.
 const (
 	Event  = "event"  // a channel's talks on consecutive days
-	Series = "series" // the replays of a permanent stream, if there are several
+	Series = "series" // the episodes of a show or the other replays of a stream, if there are several
 	Other  = "other"  // all remaining videos
 )
 
@@ -28,7 +28,7 @@ const (
 type Collection struct {
 	ID          string
 	Kind        string
-	Name        string // of an event's channel or a series' stream
+	Name        string // of an event's channel or a series' show or stream
 	First, Last time.Time
 	Videos      []string // UUIDs: an event's from the oldest, and others from the newest
 }
@@ -52,7 +52,15 @@ type entry struct {
 	stream        string // UUID of the stream that recorded it, or ""
 	streamName    string
 	streamPrivacy catalog.Privacy
+	show          string // the station's show that it is an episode of, or ""
 }
+
+// key identifies the videos that belong together, apart from the gaps between events.
+type key struct{ kind, source, show string }
+
+func (e *entry) streamKey() key { return key{kind: Series, source: e.stream} }
+
+func (e *entry) showKey() key { return key{kind: Series, source: e.stream, show: e.show} }
 
 func (f Filter) lists(p catalog.Privacy) bool {
 	return p == catalog.Public || p == catalog.Internal && f.LoggedIn
@@ -65,28 +73,23 @@ func (f Filter) includes(e *entry) bool {
 
 // group returns the collections, the most recent first. The entries must be in order of their dates.
 func group(entries []entry, f Filter) []*Collection {
-	episodes := map[string]int{} // by stream
-	for _, e := range entries {
-		if f.includes(&e) && !e.isTalk && f.lists(e.streamPrivacy) {
-			episodes[e.stream]++
-		}
-	}
+	entries = slices.DeleteFunc(slices.Clone(entries), func(e entry) bool { return !f.includes(&e) })
+	sizes := seriesSizes(entries, f)
 	var all []*Collection
-	type key struct{ kind, source string }
 	latest := map[key]*Collection{}
 	for _, e := range entries {
-		if !f.includes(&e) {
-			continue
-		}
 		k := key{kind: Other}
-		if e.isTalk {
+		switch {
+		case e.isTalk:
 			k = key{kind: Event, source: e.channel}
-		} else if episodes[e.stream] > 1 {
-			k = key{kind: Series, source: e.stream}
+		case sizes[e.showKey()] > 1:
+			k = e.showKey()
+		case sizes[e.streamKey()] > 1:
+			k = e.streamKey()
 		}
 		c := latest[k]
 		if c == nil || e.isTalk && e.date.Sub(c.Last) > EventGap {
-			c = newCollection(k.kind, &e)
+			c = newCollection(k, &e)
 			latest[k] = c
 			all = append(all, c)
 		}
@@ -102,13 +105,32 @@ func group(entries []entry, f Filter) []*Collection {
 	return all
 }
 
-func newCollection(kind string, first *entry) *Collection {
-	c := &Collection{ID: kind, Kind: kind, First: first.date}
-	switch kind {
-	case Event:
+// seriesSizes counts the videos that each series would have. A show's only episode counts for its stream.
+func seriesSizes(entries []entry, f Filter) map[key]int {
+	sizes := map[key]int{}
+	for _, e := range entries {
+		if !e.isTalk && f.lists(e.streamPrivacy) {
+			sizes[e.showKey()]++
+		}
+	}
+	for _, e := range entries {
+		if !e.isTalk && e.show != "" && sizes[e.showKey()] == 1 {
+			sizes[e.streamKey()]++
+		}
+	}
+	return sizes
+}
+
+func newCollection(k key, first *entry) *Collection {
+	c := &Collection{ID: k.kind, Kind: k.kind, First: first.date}
+	switch {
+	case k.kind == Event:
 		c.ID = fmt.Sprintf("%s-%s", first.channel, first.date.Format(time.DateOnly))
 		c.Name = first.channelName
-	case Series:
+	case k.show != "":
+		c.ID = first.stream + "-" + k.show
+		c.Name = k.show
+	case k.kind == Series:
 		c.ID = first.stream
 		c.Name = first.streamName
 	}

@@ -49,3 +49,29 @@ func TestGroup(t *testing.T) {
 		}
 	}
 }
+
+func TestGroupShows(t *testing.T) {
+	var entries []entry
+	for i, show := range []string{"Jazz", "News", "Jazz", "", "Quiz", "Quiz"} {
+		entries = append(entries, entry{
+			uuid: fmt.Sprint(i), date: time.Unix(int64(i), 0), privacy: catalog.Public,
+			stream: "id", streamName: "Radio", streamPrivacy: catalog.Public, show: show,
+		})
+	}
+	entries[5].privacy = catalog.Internal
+	expect := func(want string) {
+		t.Helper()
+		var lines []string
+		for _, c := range group(entries, Filter{}) {
+			lines = append(lines, fmt.Sprintf("%s %q %v", c.ID, c.Name, c.Videos))
+		}
+		if got := strings.Join(lines, "; "); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+	expect(`id "Radio" [4 3 1]; id-Jazz "Jazz" [2 0]`)
+	for i := range entries {
+		entries[i].streamPrivacy = catalog.Unlisted
+	}
+	expect(`other "" [4 3 2 1 0]`)
+}

@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/singleflight"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/stations"
 	"shoal/internal/sys/memo"
 )
 
@@ -68,10 +70,19 @@ func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
 	if hasTalks {
 		isTalk = "v.id IN (SELECT video_id FROM talk_replay)"
 	}
+	hasEpisodes, err := state.HasTable(ctx, q, "episode")
+	if err != nil {
+		return nil, err
+	}
+	episode := "NULL"
+	if hasEpisodes {
+		episode = "(SELECT name FROM episode WHERE session_id = (SELECT id FROM session WHERE replay = v.uuid AND replay <> ''))"
+	}
 	// The indexed class begins with the privacy, so remote videos and music tracks are not read.
 	return state.List(ctx, q, "listed videos", scanEntry, `
 		SELECT v.uuid, v.privacy, iif(`+isTalk+` AND v.original <> 0, v.original, v.published) AS date, `+isTalk+`,
-			a.name, c.name, c.display, coalesce(stream.uuid, ''), coalesce(stream.name, ''), coalesce(stream.privacy, 0)
+			a.name, c.name, c.display, coalesce(stream.uuid, ''), coalesce(stream.name, ''), coalesce(stream.privacy, 0),
+			v.name, coalesce(`+episode+`, '')
 		FROM video v
 		CROSS JOIN channel c ON c.id = v.channel_id
 		CROSS JOIN account a ON a.id = v.account_id
@@ -84,7 +95,13 @@ func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
 
 func scanEntry(row state.Row) (e entry, err error) {
 	var date int64
-	err = row.Scan(&e.uuid, &e.privacy, &date, &e.isTalk, &e.account, &e.channel, &e.channelName, &e.stream, &e.streamName, &e.streamPrivacy)
+	var title, episode string
+	err = row.Scan(&e.uuid, &e.privacy, &date, &e.isTalk, &e.account, &e.channel, &e.channelName, &e.stream, &e.streamName, &e.streamPrivacy,
+		&title, &episode)
+	// An owner who takes the show's name out of a title must not find it in the heading.
+	if show := stations.ShowOf(episode); strings.Contains(title, show) {
+		e.show = show
+	}
 	e.date = time.UnixMilli(date).UTC()
 	return e, err
 }
