@@ -12,6 +12,7 @@ import "./words/face.ts";
 export interface Picked {
   /** Of the elements in it. */
   id: string;
+  label?: Key;
   kind: Kind;
   /** One of api/faces.ts. */
   whose: string;
@@ -26,10 +27,10 @@ export interface Picked {
 /** As the node keeps them. */
 const sizes: Record<Kind, [number, number]> = { avatar: [600, 600], banner: [1920, 317] };
 
-export function facePicker({ id, kind, whose, path, none, changed }: Picked): HTMLFormElement {
+export function facePicker({ id, label, kind, whose, path, none, changed }: Picked): HTMLFormElement {
   const file = el("input", { id, name: "picture", type: "file", accept: "image/*", required: true, "aria-describedby": `${id}-hint` });
   const name = el("label", { for: id });
-  say(name, `face.${kind}`);
+  say(name, label ?? `face.${kind}`);
   const hint = el("p", { class: "hint", id: `${id}-hint` });
   say(hint, `face.${kind}.hint`);
   const place = el("div", { class: `face-place ${kind}` });

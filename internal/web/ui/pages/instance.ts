@@ -49,7 +49,7 @@ function startPicture(kind: "avatar" | "banner"): void {
   }
   void showFilled(place, async () => {
     const path = await load();
-    place.replaceChildren(facePicker({ id: `instance-${kind}`, kind, whose: ofInstance, path, changed: load }));
+    place.replaceChildren(facePicker({ id: `instance-${kind}`, label: "brand.logo.file", kind, whose: ofInstance, path, changed: load }));
   });
 }
 

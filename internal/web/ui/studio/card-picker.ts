@@ -42,7 +42,7 @@ export class CardPicker {
     const refresh = text("button", "panel.capture.refresh", { type: "button", class: "button" });
     refresh.addEventListener("click", () => void this.load());
     this.rows = [row(label, this.select)];
-    if (admin) this.rows.push(el("div", {}, this.note, this.failure, refresh));
+    if (admin) this.rows.push(el("div", { class: "form-row" }, this.note, this.failure, el("div", {}, refresh)));
   }
 
   /** Includes cards that the server may not open, because the picker explains how to fix that. */

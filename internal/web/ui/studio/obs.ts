@@ -20,7 +20,7 @@ export default function obsPanel(): Panel {
     ),
   );
   const upload = el("p", { class: "hint", role: "status" });
-  const config = el("textarea", { id: "obs-config", rows: "2", readonly: true, spellcheck: "false" });
+  const config = el("textarea", { id: "obs-config", rows: "3", readonly: true, spellcheck: "false" });
 
   function draw(): void {
     const heights = qualitySets[qualities.selectedIndex] ?? qualitySets[0];
