@@ -84,35 +84,67 @@ func enterPullField(p *browser.Page, field, text, want string) {
 	p.Wait(waitTimeout, fmt.Sprintf(`document.querySelector('#panel-pull').innerText.includes(%q)`, want))
 }
 
-func TestPullPanelNamesFailedPart(t *testing.T) {
-	parallel(t, 8*time.Second)
-	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+// serveForbiddenVariant returns the URL of a multivariant playlist whose media playlist is refused.
+func serveForbiddenVariant(t *testing.T) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/live.m3u8" {
 			w.WriteHeader(http.StatusForbidden)
 			return
 		}
 		fmt.Fprint(w, "#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=500000\nvideo.m3u8\n")
 	}))
-	defer origin.Close()
-	h := newSite(t, node.Options{})
-	v, _ := h.createLive("Hall", nil)
-	p := openPullPanel(h, v.UUID)
-	enterPullField(p, "url", origin.URL+"/live.m3u8", "the playlist that it leads to cannot be loaded")
-	keepScreenshot(t, "studio-pull-error.png", p)
+	t.Cleanup(server.Close)
+	return server.URL + "/live.m3u8"
 }
 
-// TestPullPanel sets up a camera in the studio. The camera is another stream of the same node.
+// TestPullPanel pulls another site's stream from the studio: first by its watch link, and then with
+// a password over RTSP, like a camera.
 func TestPullPanel(t *testing.T) {
-	parallel(t, 8*time.Second)
-	h := newSite(t, node.Options{Args: rtspFlags})
-	camera, in := h.createLive("Camera", map[string]any{"privacy": 5, "videoPasswords": []string{cameraPassword}})
-	runPublisher(t, &encoder.Publisher{URL: in.address(), Source: clip(t, "25 small").Loop()})
+	parallel(t, 30*time.Second)
+	origin, h := newSite(t, node.Options{Args: rtspFlags}), newSite(t, node.Options{})
+	event, in := origin.createLive("Event", nil)
 	v, _ := h.createLive("Hall", nil)
+	link := origin.node.URL("/w/" + event.UUID)
 
 	p := openPullPanel(h, v.UUID)
 	enterPullField(p, "url", "", "Enter a URL that starts with")
-	enterPullField(p, "url", playURL(t, h.node, "admin:not-s3cret@", camera.UUID), "refused the username or password")
-	keepScreenshot(t, "studio-camera.png", p)
+	enterPullField(p, "url", serveForbiddenVariant(t), "the playlist that it leads to cannot be loaded")
+	keepScreenshot(t, "studio-pull-error.png", p)
+	enterPullField(p, "url", h.node.URL("/w/"+v.UUID), "one of this server’s own streams")
+	enterPullField(p, "url", origin.node.URL("/about"), "is a web page")
+	enterPullField(p, "url", link, "Nothing is live")
+	enterPullField(p, "creditName", "<b>Opera</b>", "Nothing is live")
+	keepScreenshot(t, "studio-url.png", p)
+	runPublisher(t, &encoder.Publisher{URL: in.address(), Source: clip(t, "25 small").Loop()})
+	h.awaitCamera(v.UUID, "is pulled", pulling)
+	for name, path := range map[string]string{"watch": "/w/", "embed": "/videos/embed/"} {
+		p.Goto(h.node.URL(path + v.UUID + "?autoplay=1&muted=1"))
+		p.Wait(waitTimeout, fmt.Sprintf(`document.querySelector('#credit:not([hidden]) a[href=%q]')?.textContent === 'Rebroadcast from <b>Opera</b>' &&
+			document.querySelector('video').played.length > 0`, link))
+		keepScreenshot(t, "credit-"+name+".png", p)
+	}
+
+	origin.mustCall(http.MethodPut, "/api/v1/videos/"+event.UUID, map[string]any{"privacy": 2}, nil)
+	h.awaitCamera(v.UUID, "is withdrawn", func(s pullStatus) bool { return s.Reason == "not_public" })
+	if v = h.video(v.UUID); !v.IsLive || len(v.StreamingPlaylists) > 0 {
+		t.Errorf("got %+v, want a stream that has ended without a replay", v)
+	}
+
+	origin.mustCall(http.MethodPut, "/api/v1/videos/"+event.UUID, map[string]any{"privacy": 5, "videoPasswords": []string{cameraPassword}}, nil)
+	checkCameraSetup(h, p, playURL(t, origin.node, "admin:not-s3cret@", event.UUID))
+	if strings.Contains(origin.node.Log(), "s3cret") {
+		t.Error("the RTSP server has logged a password")
+	}
+}
+
+// checkCameraSetup enters a camera's URL with a wrong password, corrects it, records and stops.
+func checkCameraSetup(h *site, p *browser.Page, url string) {
+	v, _ := h.createLive("Foyer", nil)
+	p.Goto(h.node.URL("/studio/" + v.UUID))
+	p.Wait(waitTimeout, `document.querySelector('#panel-pull form:not([hidden])')`)
+	p.Click("#source-pull")
+	enterPullField(p, "url", url, "refused the username or password")
+	keepScreenshot(h.T, "studio-camera.png", p)
 	enterPullField(p, "password", cameraPassword, "Active")
 	h.awaitCamera(v.UUID, "is pulled", pulling)
 	h.awaitRecorded(v.UUID, 1)

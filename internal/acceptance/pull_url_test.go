@@ -19,7 +19,6 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 
 	"shoal/internal/media"
-	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/proc"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/foreign"
@@ -294,36 +293,6 @@ func TestPullConvertedAudio(t *testing.T) {
 	h.mustCall(http.MethodDelete, setting, nil, nil)
 	v, _ = h.awaitVideo(v.UUID, "a replay", func(v video) bool { return isReplay(v) && len(v.StreamingPlaylists[0].Files) > 0 })
 	checkPulses(t, v.StreamingPlaylists[0].Files[0].Download, false, 12, 0)
-}
-
-// TestPullWatchLink pastes a watch link in the studio. The origin later becomes unlisted.
-func TestPullWatchLink(t *testing.T) {
-	parallel(t, 25*time.Second)
-	origin, h := newSite(t, node.Options{}), newSite(t, node.Options{})
-	event, in := origin.createLive("Event", nil)
-	v, _ := h.createLive("Hall", nil)
-	link := origin.node.URL("/w/" + event.UUID)
-
-	p := openPullPanel(h, v.UUID)
-	enterPullField(p, "url", h.node.URL("/w/"+v.UUID), "one of this server’s own streams")
-	enterPullField(p, "url", origin.node.URL("/about"), "is a web page")
-	enterPullField(p, "url", link, "Nothing is live")
-	enterPullField(p, "creditName", "<b>Opera</b>", "Nothing is live")
-	keepScreenshot(t, "studio-url.png", p)
-	runPublisher(t, &encoder.Publisher{URL: in.address(), Source: clip(t, "25 small").Loop()})
-	h.awaitCamera(v.UUID, "is pulled", pulling)
-	for name, path := range map[string]string{"watch": "/w/", "embed": "/videos/embed/"} {
-		p.Goto(h.node.URL(path + v.UUID + "?autoplay=1&muted=1"))
-		p.Wait(waitTimeout, fmt.Sprintf(`document.querySelector('#credit:not([hidden]) a[href=%q]')?.textContent === 'Rebroadcast from <b>Opera</b>' &&
-			document.querySelector('video').played.length > 0`, link))
-		keepScreenshot(t, "credit-"+name+".png", p)
-	}
-
-	origin.mustCall(http.MethodPut, "/api/v1/videos/"+event.UUID, map[string]any{"privacy": 2}, nil)
-	h.awaitCamera(v.UUID, "is withdrawn", func(s pullStatus) bool { return s.Reason == "not_public" })
-	if v = h.video(v.UUID); !v.IsLive || len(v.StreamingPlaylists) > 0 {
-		t.Errorf("got %+v, want a stream that has ended without a replay", v)
-	}
 }
 
 func TestPullIsNeitherFederatedNorSaved(t *testing.T) {
