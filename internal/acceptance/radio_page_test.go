@@ -28,7 +28,7 @@ func showsRadioTitle(title string) string {
 
 //shoal:test quick
 func TestRadioPage(t *testing.T) {
-	parallelHeavy(t, 15*time.Second)
+	parallelHeavy(t, 20*time.Second)
 	const first, second = "Nina Simone - Feeling Good", `Édith Piaf - <b>Non</b>, je ne regrette rien`
 	h := newSite(t, radioOptions())
 	v, in := h.createLive("Harbour Radio", nil)
@@ -82,13 +82,13 @@ func TestRadioPage(t *testing.T) {
 	phone.Wait(waitTimeout, `(i => i?.naturalWidth > 0 && navigator.mediaSession.metadata.artwork[0].src === i.src)(document.querySelector('.radio-artwork img'))`)
 	keepScreenshot(t, "radio-replay.png", phone)
 	leavePage(t, phone)
+
+	checkAACOnApple(t, h)
 }
 
-// TestAACRadioOnApple checks that a browser with Safari's vendor string plays from /listen.
-func TestAACRadioOnApple(t *testing.T) {
-	parallelHeavy(t, 6*time.Second)
-	h := newSite(t, radioOptions())
-	v, in := h.createLive("Harbour Radio", nil)
+// checkAACOnApple checks that a browser with Safari's vendor string plays AAC from /listen too.
+func checkAACOnApple(t *testing.T, h *site) {
+	v, in := h.createLive("Island Radio", nil)
 	sendTone(t, h.node, in.Key, 400, "-content_type audio/aac -f adts")
 	h.awaitPlayable(v.UUID)
 	p := browser.Shared(t).Open(t, smallWindow)
