@@ -98,8 +98,8 @@ func awaitUnmuted(p *browser.Page, tag string) {
 // TestPocketLateInterpreter locks two phones before the event starts, one on the room's page and
 // one on the watch page. TestPocketAndroid is the long form.
 func TestPocketLateInterpreter(t *testing.T) {
-	parallelHeavy(t, 20*time.Second)
-	e := newInterpretedEvent(t, nil)
+	parallelHeavy(t, 28*time.Second)
+	e := newInterpretedEvent(t, map[string]any{"absenceTimeout": 900})
 	phones := newAndroidPhones(e.site, 4*time.Second)
 	guest := phones.open("/hall/"+e.uuid, "#channels [value=fr]")
 	viewer := phones.open("/w/"+e.uuid, "#language-button", "#languages-choice [value=fr]")
@@ -132,6 +132,28 @@ func TestPocketLateInterpreter(t *testing.T) {
 	viewer.SetHidden(false)
 	viewer.Wait(waitTimeout, `document.querySelector("video").videoWidth > 0 && `+playsScreenClip)
 	keepScreenshot(t, "pocket-watch.png", viewer)
+	viewer.Goto("about:blank")
+
+	e.checkQuietInBreak(phones.chromium)
+}
+
+// checkQuietInBreak checks that a language's own socket stops its pings during a break.
+func (e interpretedEvent) checkQuietInBreak(b *browser.Browser) {
+	p := b.Open(e.T, browser.Emulation{Width: 390, Height: 700})
+	p.AddInitScript(countSockets + `; delete window.RTCPeerConnection`)
+	p.Goto(e.node.URL("/hall/" + e.uuid))
+	clickShown(p, "#channels [value=fr]")
+	awaitUnmuted(p, "audio")
+	p.Wait(waitTimeout, `socketMessages > 0`)
+
+	e.mustCall(http.MethodPut, "/api/v1/shoal/lives/"+e.uuid+"/break", map[string]any{"message": "Coffee"}, nil)
+	e.waitFor("the socket is quiet", func() bool {
+		p.Do(`socketMessages = 0`)
+		e.sleep(2 * time.Second)
+		return browser.Eval[bool](p, `socketMessages === 0`)
+	})
+	e.resume(e.uuid)
+	awaitUnmuted(p, "audio")
 }
 
 // TestPocketAndroid keeps phones locked through a late start and a break. Each is longer

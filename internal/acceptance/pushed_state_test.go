@@ -67,7 +67,7 @@ func checkTraffic(h *site, p *browser.Page, when string, limit int) {
 
 // TestPushedState follows a guest with an access link from the countdown to the end.
 func TestPushedState(t *testing.T) {
-	parallelHeavy(t, 30*time.Second)
+	parallelHeavy(t, 35*time.Second)
 	h := newSite(t, node.Options{Args: withMoQ()})
 	v, in := h.createLive("Main hall", map[string]any{
 		"rehearsal": true, "absenceTimeout": 900, "privacy": 5, "videoPasswords": []string{"sesame"},
@@ -123,47 +123,28 @@ func TestPushedState(t *testing.T) {
 	if browser.Eval[bool](p, `document.documentElement.textContent.includes('Board meeting')`) {
 		t.Error("the guest has received the private stream's name")
 	}
+
+	p.Goto("about:blank")
+	h.awaitMetricValue("shoal_audience_viewers", 0)
+	checkWithoutSockets(h, p)
 }
 
-// TestInterpretationIsQuietInBreak checks that a language's own socket stops its pings too.
-func TestInterpretationIsQuietInBreak(t *testing.T) {
-	parallelHeavy(t, 15*time.Second)
-	e := newInterpretedEvent(t, map[string]any{"absenceTimeout": 900})
-	e.goLive()
-	p := browser.StartLowCPU(t).Open(t, browser.Emulation{Width: 390, Height: 700})
-	p.AddInitScript(countSockets + `; delete window.RTCPeerConnection`)
-	p.Goto(e.node.URL("/hall/" + e.uuid))
-	clickShown(p, "#channels [value=fr]")
-	awaitUnmuted(p, "audio")
-	p.Wait(waitTimeout, `socketMessages > 0`)
-
-	e.mustCall(http.MethodPut, "/api/v1/shoal/lives/"+e.uuid+"/break", map[string]any{"message": "Coffee"}, nil)
-	e.waitFor("the socket is quiet", func() bool {
-		p.Do(`socketMessages = 0`)
-		e.sleep(2 * time.Second)
-		return browser.Eval[bool](p, `socketMessages === 0`)
-	})
-	e.resume(e.uuid)
-	awaitUnmuted(p, "audio")
-}
-
-// TestGuestWithoutSocketsChangesRooms checks that polling starts playback where WebSockets fail, and
-// that a guest stops counting in the room that they leave.
-func TestGuestWithoutSocketsChangesRooms(t *testing.T) {
-	parallelHeavy(t, 8*time.Second)
-	h := newSite(t, node.Options{Lives: []string{"stage", "workshop"}, Args: []string{"--moq.max-connections", "50"}})
-	p := browser.StartLowCPU(t).Open(t, smallWindow)
+// checkWithoutSockets checks that polling starts playback where WebSockets fail, and that a guest
+// stops counting in the room that they leave.
+func checkWithoutSockets(h *site, p *browser.Page) {
+	stage, in := h.createLive("Stage", nil)
+	workshop, _ := h.createLive("Workshop", nil)
 	p.AddInitScript(`delete window.WebSocketStream;
 		window.WebSocket = class extends WebSocket { constructor() { super('ws://' + location.host + '/healthz') } }`)
-	p.Goto(h.node.URL("/w/stage"))
+	p.Goto(insecure(h.node.URL("/w/" + stage.UUID)))
 	p.Wait(waitTimeout, playerPhaseIs("waiting"))
-	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "25 small").Loop()})
+	runPublisher(h.T, &encoder.Publisher{URL: in.address(), Source: clip(h.T, "25 small").Loop()})
 	p.Wait(waitTimeout, playsAnything)
 	h.awaitMetricValue("shoal_audience_viewers", 1)
 	counted := time.Now()
-	p.Goto(h.node.URL("/w/workshop"))
+	p.Goto(insecure(h.node.URL("/w/" + workshop.UUID)))
 	h.awaitMetricValue("shoal_audience_viewers", 0)
 	if took := time.Since(counted); took > 10*time.Second {
-		t.Errorf("the guest counted for another %v, until their report expired", took)
+		h.Errorf("the guest counted for another %v, until their report expired", took)
 	}
 }
