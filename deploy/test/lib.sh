@@ -10,9 +10,10 @@ fail() {
 	exit 1
 }
 
+# eventually runs its command in a subshell, so that a "fail" there cannot end the test in silence.
 eventually() {
 	local deadline=$((SECONDS + ${patience:-300}))
-	until "$@" >/dev/null 2>&1; do
+	until ("$@") >/dev/null 2>&1; do
 		[ $SECONDS -lt $deadline ] || fail "timed out: $*"
 		sleep "${interval:-0.5}"
 	done
