@@ -14,6 +14,7 @@ import (
 
 	"shoal/internal/admin/hallcheck"
 	simulated "shoal/internal/simulate/viewer"
+	"shoal/internal/sys/proc"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
@@ -171,10 +172,11 @@ func (g *hallGuests) arrive(count int) {
 type hallPlayback struct {
 	guests           int
 	bitRate, stalled float64
+	cores            float64 // used by the node
 }
 
 func (p hallPlayback) String() string {
-	return fmt.Sprintf("%d guests receive %.0f kbit/s and stall %.1f%%", p.guests, p.bitRate/1000, 100*p.stalled)
+	return fmt.Sprintf("%d guests receive %.0f kbit/s and stall %.2f%%, on %.2f%% of a core", p.guests, p.bitRate/1000, 100*p.stalled, 100*p.cores)
 }
 
 // watch measures a number of loops of the clip, which lasts 4 s.
@@ -184,8 +186,9 @@ func (g *hallGuests) watch(loops int) hallPlayback {
 	for i := range g.counters {
 		g.counters[i].On()
 	}
+	sampler := proc.Start(g.hall.node.PID())
 	g.hall.sleep(length)
-	p := hallPlayback{bitRate: 1e9}
+	p := hallPlayback{bitRate: 1e9, cores: sampler.Stop().Cores()}
 	for i := range g.counters {
 		c := &g.counters[i]
 		c.Off()
@@ -212,7 +215,8 @@ func TestHallCheck(t *testing.T) {
 		{name: "weak spot", answer: "The Wi-Fi at “<b>Back</b>” is the limit.", front: 40e6, back: 6e6},
 		{name: "20 Mbit", answer: "The Wi-Fi is the limit.", front: 20e6},
 		{name: "80 Mbit", answer: "The Wi-Fi is the limit.", front: 80e6},
-		{name: "short of CPU", answer: "processor is the limit.", front: 500e6, cores: 0.05},
+		// A much faster machine needs a smaller share, or the Wi-Fi becomes the limit.
+		{name: "short of CPU", answer: "processor is the limit.", front: 500e6, cores: 0.035},
 	}
 	if !testenv.Bench() {
 		halls = halls[:1]

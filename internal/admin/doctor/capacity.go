@@ -48,7 +48,12 @@ type measurement struct {
 
 // Run prints each measurement, then the conclusion.
 func (c CapacityTest) Run(ctx context.Context, w io.Writer) error {
-	steps, err := c.run(ctx, w)
+	n, err := startScratchNode(ctx, c.Program, c.HTTPS)
+	if err != nil {
+		return fmt.Errorf("start a temporary node: %w", err)
+	}
+	defer n.stop()
+	steps, err := c.growAudience(ctx, n, w)
 	if err != nil {
 		return err
 	}
@@ -63,19 +68,28 @@ func MeasureCost(ctx context.Context) (hallcheck.Cost, error) {
 	if err != nil {
 		return hallcheck.Cost{}, err
 	}
-	steps, err := CapacityTest{Program: program, MaxViewers: 200, Step: 3 * time.Second}.run(ctx, io.Discard)
+	n, err := startScratchNode(ctx, program, false)
+	if err != nil {
+		return hallcheck.Cost{}, fmt.Errorf("start a temporary node: %w", err)
+	}
+	defer n.stop()
+	c := CapacityTest{MaxViewers: 200, Step: 3 * time.Second}
+	steps, err := c.growAudience(ctx, n, io.Discard)
 	if err != nil {
 		return hallcheck.Cost{}, err
 	}
 	// Even the smallest audience may have stalled, so the traffic says how many viewers were served.
-	idle, loaded := steps[0], cmp.Or(largestSmooth(steps), steps[1])
+	loaded := cmp.Or(largestSmooth(steps), steps[0])
 	served := loaded.mbitPerSecond * 1e6 / testBitRate
 	if served < 1 {
 		return hallcheck.Cost{}, errOverloaded
 	}
-	// Start-up can make the idle node seem busier than it is.
+	// The stream alone is measured last, because a node is busier just after it has started.
+	_ = retry.Sleep(ctx, c.Step/3) // for the viewers to leave
+	idle := c.measure(ctx, n.pid, 0, new(viewer.Counters))
+	// A garbage collection in one sample must not make the viewers seem free.
 	stream := min(idle.cores, loaded.cores/2)
-	return hallcheck.Cost{Stream: stream, Viewer: (loaded.cores - stream) / served}, nil
+	return hallcheck.Cost{Stream: stream, Viewer: (loaded.cores - stream) / served}, ctx.Err()
 }
 
 func budgetCores() float64 { return cpuBudget * float64(runtime.GOMAXPROCS(0)) }
@@ -83,20 +97,15 @@ func budgetCores() float64 { return cpuBudget * float64(runtime.GOMAXPROCS(0)) }
 // largestSmooth returns the zero value if no audience played smoothly.
 func largestSmooth(steps []measurement) (best measurement) {
 	for _, m := range steps {
-		if m.smooth && m.viewers > 0 {
+		if m.smooth {
 			best = m
 		}
 	}
 	return best
 }
 
-// run returns the measurements, of which the first is without viewers, and prints the others.
-func (c CapacityTest) run(ctx context.Context, w io.Writer) ([]measurement, error) {
-	n, err := startScratchNode(ctx, c.Program, c.HTTPS)
-	if err != nil {
-		return nil, fmt.Errorf("start a temporary node: %w", err)
-	}
-	defer n.stop()
+// growAudience prints and returns a measurement for each audience size. The viewers then leave.
+func (c CapacityTest) growAudience(ctx context.Context, n *scratchNode, w io.Writer) ([]measurement, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -110,7 +119,8 @@ func (c CapacityTest) run(ctx context.Context, w io.Writer) ([]measurement, erro
 	fmt.Fprintln(w, "Viewers  Mbit/s  CPU cores  Memory  Playback")
 	var counters viewer.Counters
 	var last measurement
-	steps := []measurement{c.measure(ctx, n.pid, 0, &counters)}
+	var steps []measurement
+	_ = retry.Sleep(ctx, c.Step) // for the node to finish starting
 	// The simulated viewers use more CPU than the node does. Stop once the node uses a third of the
 	// budget, because the next doubling would no longer fit on the machine.
 	for viewerCount := min(initialViewers, c.MaxViewers); viewerCount <= c.MaxViewers && last.cores < budgetCores()/3; viewerCount *= 2 {

@@ -19,7 +19,7 @@ const (
 	// stallTimeout ends a download in which one phone holds up the others, as when its screen locks.
 	stallTimeout = 3 * time.Second
 	// serverTime is about how long Options.MeasureCPU takes.
-	serverTime = 35 * time.Second
+	serverTime = 40 * time.Second
 )
 
 // timing holds the lengths of the downloads. Each starts with a warm-up that is not measured.
