@@ -109,7 +109,9 @@ func TestStudioLayout(t *testing.T) {
 				check(protocol)
 			}
 			p.Do(`for (const d of document.querySelectorAll('.feature')) d.open = true`)
-			for _, id := range []string{"source-browser", "source-pull", "source-capture", "tab-health", "tab-share", "tab-languages", "tab-delivery", "tab-settings"} {
+			p.Do(`document.querySelector('#source-capture').click()`) // it is hidden unless a device is plugged in
+			check("source-capture")
+			for _, id := range []string{"source-browser", "source-pull", "tab-health", "tab-share", "tab-languages", "tab-delivery", "tab-settings"} {
 				p.Click("#" + id)
 				check(id)
 				for _, panel := range browser.Eval[[]string](p, `[...document.querySelectorAll('.setting')].filter(d => d.checkVisibility()).map(d => d.id)`) {

@@ -2,6 +2,7 @@ package web_test
 
 import (
 	"iter"
+	"maps"
 	"path"
 	"strings"
 	"sync/atomic"
@@ -51,6 +52,14 @@ func TestStudio(t *testing.T) {
 	n := startProcess(t, []string{"PATH="})
 	s := setUpServer(t, n.URL(""), n.RTMP).site(t)
 	festival := s.root.newStream("Harbour festival", nil)
+	var pluggedIn atomic.Bool
+	s.rewrite("/api/v1/shoal/capture/devices", func(body object) {
+		cards := []object{}
+		if pluggedIn.Load() {
+			cards = append(cards, object{"id": "mixer", "name": "Mixer"})
+		}
+		maps.Copy(body["nodes"].([]any)[0].(map[string]any), object{"audio": cards, "video": []any{}, "denied": []any{}})
+	})
 	p := s.openAs(s.root, browser.Emulation{Width: 1366, Height: 768})
 	p.Goto(s.URL + "/studio")
 	p.Wait(waitTimeout, `document.querySelectorAll('#lives .row').length === 1 && document.querySelector('#live-channel-row').hidden`)
@@ -83,6 +92,13 @@ func TestStudio(t *testing.T) {
 		if !s.unlocks(uuid, "open sesame") || !s.unlocks(uuid, "second one") {
 			t.Error("a password was not saved")
 		}
+	})
+	t.Run("a device is offered once it is plugged in", func(t *testing.T) {
+		const card = `document.querySelector('#source-capture')?.parentElement`
+		p.Wait(waitTimeout, `document.querySelector('#panel-capture [role=status] .hint') && `+card+`.hidden`)
+		saveScreenshot(t, p, "sources-without-device")
+		pluggedIn.Store(true)
+		p.Wait(waitTimeout, card+`.checkVisibility()`)
 	})
 	key := `document.querySelector('#stream-key')`
 	t.Run("the key is hidden by default", func(t *testing.T) {

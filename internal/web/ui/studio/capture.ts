@@ -15,6 +15,8 @@ type Device = CaptureNode["audio"][number];
 
 const channelModes = ["stereo", "mono", "left", "right"] as const;
 const defaults: Capture = { node: "", audio: "", video: "", height: 720, frameRate: 30 };
+/** How often to look for a device while there is none, in ms. */
+const searchInterval = 10_000;
 
 /** Lists devices and selects one. A chosen device stays in the list while it is unplugged. */
 function listDevices(select: HTMLSelectElement, devices: Device[], chosen: string): void {
@@ -66,6 +68,12 @@ export default function capturePanel(context: Context): Panel | undefined {
   const refresh = text("button", "panel.capture.refresh", { type: "button", class: "button" });
   let nodes: CaptureNode[] | undefined;
   let nodeId = "";
+  let nextSearch = 0;
+
+  /** Counts devices that the server may not open, because the panel explains how to fix that. */
+  function hasDevices(): boolean {
+    return nodes?.some(({ audio, video, denied }) => audio.length + video.length + denied.length > 0) ?? false;
+  }
 
   function draw(chosen: Pick<Capture, "audio" | "video">): void {
     nodeId ||= nodes?.[0]?.id ?? "";
@@ -141,5 +149,17 @@ export default function capturePanel(context: Context): Panel | undefined {
   audio.addEventListener("change", showDeviceRows);
   video.addEventListener("change", showDeviceRows);
   refresh.addEventListener("click", load);
-  return { ...panel, opened: () => void load() };
+  return {
+    ...panel,
+    available: hasDevices,
+    opened: () => void load(),
+    show: (studio) => {
+      panel.show?.(studio);
+      // The open panel has its own button to look again.
+      const isSearching = !hasDevices() && panel.element.hidden && studio.state !== "replay";
+      if (!isSearching || performance.now() < nextSearch) return;
+      nextSearch = performance.now() + searchInterval;
+      void load();
+    },
+  };
 }

@@ -26,6 +26,8 @@ export interface Panel {
   show?: (studio: Studio) => void;
   /** For a source: whether it is set up or sending. */
   active?: () => boolean;
+  /** For a source: while this returns false, it is offered only if it is active or chosen. */
+  available?: () => boolean;
   /** For a source: called when the user chooses it. */
   opened?: () => void;
 }

@@ -71,8 +71,11 @@ export class Sources {
     const [source] = all.find(([name]) => name === this.chosen) ?? all.find(([, p]) => p.active?.()) ?? ["encoder"];
     for (const [name, panel] of all) {
       const input = find<HTMLInputElement>(`#source-${name}`);
+      const active = panel.active?.() ?? false;
+      const offered = active || name === source || (panel.available?.() ?? true);
       input.checked = name === source;
-      input.parentElement?.classList.toggle("active", panel.active?.() ?? false);
+      input.parentElement?.classList.toggle("active", active);
+      input.parentElement?.toggleAttribute("hidden", !offered);
       panel.element.hidden = name !== source;
     }
     if (source !== this.shown) this.panels.get(source)?.opened?.();
