@@ -132,6 +132,7 @@ function show(): void {
   showBundles(bundles);
   find("#bundles").hidden = busy() || bundles.length === 0;
   find("#get").hidden = busy() || !nodes.some((n) => n.status === "ready");
+  find("#release-board").hidden = find("#get").hidden; // it refers to a button there
   showTransfers();
   showNodes(nodes);
   // Keep the keyboard's position on the page when its control disappears.

@@ -83,7 +83,6 @@ export function startCheck(isBoard: boolean, hasBoards: boolean): () => Promise<
   find(".form-actions", form).append(checkNow);
   onSubmit(form, { send: save, done: "form.saved" });
   form.append(failure);
-  find("#release-board").hidden = !hasBoards;
   find("#release-command").hidden = isBoard;
   find("#release-command code").textContent = "sudo apt update && sudo apt install shoal";
   find("#check-settings").hidden = false;
