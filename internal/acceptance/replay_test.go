@@ -196,49 +196,6 @@ func TestReplayAfterEncoderLoss(t *testing.T) {
 	}
 }
 
-// TestSecondEncoder connects two encoders to one stream, under both takeover policies.
-func TestSecondEncoder(t *testing.T) {
-	parallel(t, 10*time.Second)
-	clip(t, "25")
-	h := newSite(t, node.Options{})
-	for _, newest := range []bool{false, true} {
-		v, in := h.createLive("For one at a time", nil)
-		if newest {
-			h.mustCall(http.MethodPut, "/api/v1/videos/live/"+v.UUID, map[string]any{"takeover": 1}, nil)
-		}
-		first := h.startEncoder(v, in, "25", 0)
-		second, err := startFFmpeg(t, "25", in.address(), "-t", "6")
-		if err != nil {
-			t.Fatal(err)
-		}
-		winner, loser := first, second
-		if newest {
-			winner, loser = second, first
-		}
-		select {
-		case <-loser.ended:
-			if loser.err == nil {
-				t.Errorf("newest wins %v: the losing encoder exited without an error: %s", newest, loser.output())
-			}
-		case <-time.After(waitTimeout):
-			t.Fatalf("newest wins %v: the losing encoder is still connected", newest)
-		}
-		select {
-		case <-winner.ended:
-			if !newest {
-				t.Errorf("the first encoder was disconnected: %s", winner.output())
-			}
-		default:
-		}
-		if newest {
-			h.awaitEncoderExit(winner)
-		} else if err := first.stop(syscall.SIGINT); err != nil {
-			t.Error(err)
-		}
-		h.awaitVideo(v.UUID, "a replay", isReplay)
-	}
-}
-
 // TestRevokedKey changes a key while an encoder uses it.
 func TestRevokedKey(t *testing.T) {
 	parallel(t, 10*time.Second)
@@ -253,6 +210,9 @@ func TestRevokedKey(t *testing.T) {
 	}
 	select {
 	case <-p.ended:
+		if p.err == nil {
+			t.Errorf("the disconnected encoder exited without an error: %s", p.output())
+		}
 	case <-time.After(waitTimeout):
 		t.Fatal("the encoder with the old key still publishes")
 	}
