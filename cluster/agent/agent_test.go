@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
+	"shoal/cluster/ca"
 	"shoal/cluster/members"
 	"shoal/cluster/state"
 	"shoal/internal/network/control"
@@ -107,6 +108,31 @@ func TestStandalone(t *testing.T) {
 	}
 }
 
+func TestRefusedJoin(t *testing.T) {
+	t.Parallel()
+	first, _ := start(t, "first", t.TempDir(), loopback)
+	second, _ := start(t, "second", t.TempDir(), loopback)
+	issued, err := first.Token(t.Context(), control.TokenRequest{})
+	must(t, err)
+	token, err := ca.ParseToken(issued.Token)
+	must(t, err)
+	foreign, forged := token, token
+	foreign.Digest[0] ^= 1
+	forged.Secret = make([]byte, len(token.Secret))
+	for want, request := range map[string]control.JoinRequest{
+		"invalid join token":             {Token: "SHOAL1-NONSENSE", Addresses: issued.Addresses},
+		"does not belong to the cluster": {Token: foreign.String(), Addresses: issued.Addresses},
+		"token is unknown":               {Token: forged.String(), Addresses: issued.Addresses},
+		"host:port":                      {Token: issued.Token},
+	} {
+		if err := second.Join(t.Context(), request, false); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	// The refusals have neither used up the token nor blocked the node.
+	must(t, second.Join(t.Context(), control.JoinRequest{Token: issued.Token, Addresses: issued.Addresses}, false))
+}
+
 func TestJoinDrainRemove(t *testing.T) {
 	t.Parallel()
 	first, _ := start(t, "first", t.TempDir(), loopback)
@@ -117,6 +143,12 @@ func TestJoinDrainRemove(t *testing.T) {
 	}
 	eventually(t, "both nodes are online", func() bool { online, _ := second.MediaNodes(); return len(online) == 2 })
 	must(t, second.renew(t.Context()))
+	eventually(t, "a second voter is refused, with advice to keep a standby", func() bool {
+		refusal := first.Promote(t.Context(), second.ID())
+		s, err := first.Status(t.Context(), false)
+		must(t, err)
+		return refusal != nil && strings.Contains(refusal.Error(), "Cannot have 2 voters") && strings.Contains(s.Advice, "standby")
+	})
 
 	must(t, first.SetDraining(t.Context(), second.ID(), true))
 	eventually(t, "the drained node gets no streams", func() bool { return second.RefusesEncoders() && len(first.Nodes()) == 0 })

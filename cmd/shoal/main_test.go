@@ -68,6 +68,7 @@ func TestExitStatus(t *testing.T) {
 		{"cluster status", 0, "leader"},
 		{"cluster token", 1, "clustering is disabled"},
 		{"cluster drain nobody", 1, `node "nobody" not found`},
+		{"cluster promote nobody", 1, `"shoal cluster status" lists the nodes`},
 		{"password nobody", 1, `user "nobody" not found`},
 		{"server", 2, `unknown command "server"`},
 		{"cluster list", 2, `Run "shoal cluster --help"`},

@@ -262,64 +262,26 @@ func TestThreeNodes(t *testing.T) {
 	}
 }
 
-// TestJoinErrors checks the error messages for invalid joins and promotions.
-func TestJoinErrors(t *testing.T) {
-	parallel(t, 10*time.Second)
+// TestJoinWithOwnVideos checks that a node gives up its own catalog only with --discard.
+func TestJoinWithOwnVideos(t *testing.T) {
+	parallel(t, 3*time.Second)
 	a, b := node.Start(t, node.Options{}), node.Start(t, node.Options{Lives: []string{"mine"}})
 	ctx := longContext(t)
-	token := func(args ...string) string {
-		out, err := a.Shoal(ctx, append([]string{"cluster", "token"}, args...)...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return strings.TrimSpace(out)
+	token, err := a.Shoal(ctx, "cluster", "token")
+	fatalIf(t, err)
+	join := []string{"cluster", "join", strings.TrimSpace(token), a.Cluster}
+	if _, err := b.Shoal(ctx, join...); err == nil || !strings.Contains(err.Error(), "has its own videos") {
+		t.Errorf("join without --discard: %v", err)
 	}
-	refused := func(want string, args ...string) {
-		t.Helper()
-		if _, err := b.Shoal(ctx, append([]string{"cluster", "join"}, args...)...); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("join %.40q: %v, want %q", args, err, want)
-		}
-	}
-	k := token()
-	refused("invalid join token", "SHOAL1-NONSENSE", a.Cluster)
-	refused("has its own videos", k, a.Cluster)
-	other := []byte(k)
-	other[10] = 'A' + (other[10]-'A'+1)%26
-	refused("does not belong to the cluster", string(other), a.Cluster, "--discard")
-	wrong := []byte(k)
-	wrong[len(wrong)-5] = 'A' + (wrong[len(wrong)-5]-'A'+1)%26
-	refused("token is unknown", string(wrong), a.Cluster, "--discard")
-	refused("host:port", k, "--discard")
-	if _, err := a.Shoal(ctx, "cluster", "promote", "nobody"); err == nil || !strings.Contains(err.Error(), "status") {
-		t.Errorf("promote nobody: %v", err)
-	}
-	if _, err := b.Shoal(ctx, "cluster", "join", k, a.Cluster, "--discard"); err != nil {
-		t.Fatal(err)
-	}
-	c := node.Start(t, node.Options{})
-	if _, err := c.Shoal(ctx, "cluster", "join", k, a.Cluster); err == nil || !strings.Contains(err.Error(), "usage limit") {
-		t.Errorf("join with a used token: %v", err)
-	}
-	// A second voter is refused with an explanation.
-	if err := node.Await(ctx, "two voters are refused", func() error {
+	_, err = b.Shoal(ctx, append(join, "--discard")...)
+	fatalIf(t, err)
+	fatalIf(t, node.Await(ctx, "both nodes are online", func() error {
 		s, err := a.ClusterStatus(ctx)
 		if err != nil || len(s.Nodes) != 2 || !s.Nodes[0].Alive || !s.Nodes[1].Alive {
 			return fmt.Errorf("%+v, %w", s, err)
 		}
-		for _, m := range s.Nodes {
-			if m.ID != s.Node {
-				if _, err := a.Shoal(ctx, "cluster", "promote", m.ID); err == nil || !strings.Contains(err.Error(), "Cannot have 2 voters") {
-					return fmt.Errorf("got %w", err)
-				}
-			}
-		}
-		if !strings.Contains(s.Advice, "standby") {
-			return errors.New(s.Advice)
-		}
 		return nil
-	}); err != nil {
-		t.Error(err)
-	}
+	}))
 }
 
 // TestStandby kills the only voter of two nodes and promotes the standby by force. The old voter
