@@ -294,14 +294,6 @@ func TestJoinWithoutUDP(t *testing.T) {
 	t.Logf("the next change took %v", u.timeWrite(2, waitTimeout))
 }
 
-func TestNoCarrierWithoutClusterPort(t *testing.T) {
-	parallel(t, time.Second)
-	n := node.Start(t, node.Options{Args: []string{"--cluster.listen="}})
-	if status, _, err := n.Get(waitContext(t), n.URL("/cluster/link")); status != http.StatusNotFound {
-		t.Errorf("status = %d, %v; want 404", status, err)
-	}
-}
-
 // A server without the TCP carrier keeps receiving over QUIC.
 func TestUplinkToOlderServer(t *testing.T) {
 	testenv.SoakOnly(t)

@@ -61,7 +61,11 @@ func TestStandaloneNode(t *testing.T) {
 			t.Errorf("%s listens on %v without being configured", name, addr)
 		}
 	}
-	for path, want := range map[string]int{"/feeds/videos.xml": http.StatusOK, "/.well-known/nodeinfo": http.StatusNotFound} {
+	for path, want := range map[string]int{
+		"/feeds/videos.xml":     http.StatusOK,
+		"/.well-known/nodeinfo": http.StatusNotFound,
+		"/cluster/link":         http.StatusNotFound,
+	} {
 		if got := status(t, n.URL+path); got != want {
 			t.Errorf("GET %s: status %d, want %d", path, got, want)
 		}
