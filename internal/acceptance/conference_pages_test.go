@@ -11,11 +11,12 @@ import (
 )
 
 // TestTalkPages imports a program, runs two talks while a guest follows, and moves the cut between them.
+// A second room then opens, with captions and an interpreter.
 func TestTalkPages(t *testing.T) {
-	parallel(t, 35*time.Second)
-	h := newSite(t, node.Options{})
+	parallelHeavy(t, 70*time.Second)
+	h := newSite(t, node.Options{Args: withMoQ("--webrtc", "127.0.0.1:0")})
 	v, in := h.createLive("Main hall", nil)
-	b := browser.Start(t)
+	b := browser.Start(t, interpreterFlags(t)...)
 	crew, guest := adminTab{b.Open(t, laptopWindow), t}, adminTab{b.Open(t, laptopWindow), t}
 	crew.Goto(h.node.URL("/login"))
 	crew.logIn()
@@ -41,24 +42,19 @@ func TestTalkPages(t *testing.T) {
 	if after := h.awaitTalks(v.UUID, title, second)[1]; after.Duration <= before.Duration {
 		t.Errorf("the second talk has %v s after the move, want more than %v s", after.Duration, before.Duration)
 	}
+
+	workshop, _ := h.createLive("Workshop", nil)
+	guest.Emulate(smallWindow)
+	checkGuestReadsAndListens(h, workshop, crew, guest)
+	guest.Emulate(laptopWindow)
+	checkRooms(h, v, workshop, crew, guest)
 }
 
-// TestRoomPages invites a crew member, who monitors two rooms and switches between their watch pages.
-func TestRoomPages(t *testing.T) {
-	parallelHeavy(t, 25*time.Second)
-	h := newSite(t, node.Options{})
-	hall, hallIngest := h.createLive("Main hall", nil)
-	workshop, workshopIngest := h.createLive("Workshop", nil)
-	b := browser.StartLowCPU(t)
-	owner, crew := adminTab{b.Open(t, laptopWindow), t}, adminTab{b.Open(t, laptopWindow), t}
-	owner.Goto(h.node.URL("/login"))
-	owner.logIn()
+// checkRooms invites a crew member, who monitors two live rooms and switches between their watch pages.
+func checkRooms(h *site, hall, workshop video, owner, crew adminTab) {
 	owner.Goto(h.node.URL("/studio"))
 	crew.Goto(h.node.URL(owner.addCrew()))
 	crew.joinCrew("camera")
-	source := h.tinyClip("-r 5 -g 5")
-	h.publishUntilEnd(hall.UUID, hallIngest, source.Loop())
-	h.publishUntilEnd(workshop.UUID, workshopIngest, source.Loop())
 	crew.watchAllRooms(2)
 	crew.Goto(h.node.URL("/w/" + workshop.UUID))
 	crew.switchRoom(hall.UUID)
@@ -70,22 +66,16 @@ func TestRoomPages(t *testing.T) {
 	owner.awaitText("#create-limit", "stream number 4, but only 3")
 }
 
-// TestGuestReadsAndListens follows a typed caption and an interpreter's voice to each of a guest's pages.
-func TestGuestReadsAndListens(t *testing.T) {
-	parallelHeavy(t, 30*time.Second)
-	h := newSite(t, node.Options{Args: withMoQ("--webrtc", "127.0.0.1:0")})
-	v, in := h.createLive("Main hall", nil)
-	b := browser.Start(t, interpreterFlags(t)...)
-	crew, guest := adminTab{b.Open(t, laptopWindow), t}, adminTab{b.Open(t, smallWindow), t}
-	crew.Goto(h.node.URL("/login"))
-	crew.logIn()
+// checkGuestReadsAndListens starts a stream, and follows a typed caption and an interpreter's voice
+// to each of a guest's pages.
+func checkGuestReadsAndListens(h *site, v video, crew, guest adminTab) {
 	crew.Goto(h.node.URL("/studio/" + v.UUID))
 	interpreterLink := addLanguage(crew.Page, "fr")
 	crew.press("#panel-captions summary")
 	crew.press("#panel-captions [type=submit]")
 	crew.awaitText("#open-captioner", "")
 	crew.Goto(browser.Eval[string](crew.Page, `document.querySelector("#open-captioner").href`))
-	h.publishUntilEnd(v.UUID, in, h.tinyClip("-r 5 -g 5").Loop())
+	h.publishUntilEnd(v.UUID, h.ingestOf(v.UUID), h.tinyClip("-r 5 -g 5").Loop())
 	crew.Wait(waitTimeout, `document.querySelector("[data-state=live]")`)
 
 	guest.Goto(h.node.URL("/w/" + v.UUID))
@@ -107,4 +97,6 @@ func TestGuestReadsAndListens(t *testing.T) {
 	awaitTone(guest.Page, true)
 	listenInRoom(guest.Page, "fr")
 	guest.awaitText("#status", "listening live")
+	guest.Goto("about:blank")
+	crew.press("#toggle") // leaving the page would ask for confirmation
 }
