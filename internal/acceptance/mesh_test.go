@@ -6,7 +6,6 @@ package acceptance
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"strings"
 	"syscall"
@@ -14,8 +13,6 @@ import (
 	"time"
 
 	"shoal/internal/testkit/browser"
-	"shoal/internal/testkit/mediacheck"
-	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -101,33 +98,27 @@ func (h *site) enableSharing() {
 }
 
 // TestViewersShare checks that the players of PeerTube 7 and 8 share a stream and its replay on a
-// remote instance's pages, and reject corrupt segments from a peer.
+// remote instance's pages, and reject corrupt segments from a peer. While the stream fills its
+// playlist, Shoal's player shares another replay with them.
 func TestViewersShare(t *testing.T) {
-	parallelHeavy(t, 60*time.Second)
+	parallelHeavy(t, 65*time.Second)
 	clip(t, "25")
-	pages, err := mediacheck.PlayerHandler()
-	if err != nil {
-		t.Fatal(err)
-	}
-	otherSite := httptest.NewServer(pages)
-	defer otherSite.Close()
-	h := newSite(t, node.Options{Replay: true})
-	h.enableSharing()
+	s := newSharedReplay(t)
+	h := s.site
 	v, in := h.createLive("Everybody has some of it", nil)
 	p := h.startEncoder(v, in, "25", 0)
+	s.checkSharingWithPeerTube()
+
 	v = h.video(v.UUID)
 	h.waitFor("the stream is long enough to play behind the live edge", func() bool {
 		_, text, _ := h.node.Get(waitContext(t), strings.Replace(v.StreamingPlaylists[0].PlaylistURL, "classic", "classic-main", 1))
 		return strings.Count(string(text), "#EXTINF") > 5
 	})
-	// Chromium hides local addresses behind mDNS, which needs multicast. The test machine may not
-	// have it.
-	b := browser.Start(t, "disable-features=WebRtcHideLocalIpsWithMdns")
 	run := func(name string, v video, old bool) {
 		t.Run(name, func(t *testing.T) {
 			in := *h
 			in.T = t
-			(&swarm{&in, b, otherSite.URL}).checkSharing(v, old, testenv.Scale(0, 20*time.Second))
+			(&swarm{&in, s.browser, s.pages}).checkSharing(v, old, testenv.Scale(0, 20*time.Second))
 		})
 	}
 	run("live, PeerTube 7", v, true)

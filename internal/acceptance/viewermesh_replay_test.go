@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/mediacheck"
@@ -68,9 +67,10 @@ func (s *sharedReplay) watchOnPeerTube() watcher {
 
 var statsWindow = browser.Emulation{Width: 640, Height: 400}
 
-func TestReplaySharing(t *testing.T) {
-	parallelHeavy(t, 15*time.Second)
-	s := newSharedReplay(t)
+// checkSharingWithPeerTube has Shoal's player and PeerTube's exchange the replay's segments. They
+// must be the node's only viewers.
+func (s *sharedReplay) checkSharingWithPeerTube() {
+	t := s.T
 	ours := s.watch(s.browser.Open(t, statsWindow))
 	ours.Do(`document.querySelector('video').currentTime = 200`)
 	theirs := s.watchOnPeerTube()
@@ -102,6 +102,8 @@ func TestReplaySharing(t *testing.T) {
 	for _, c := range ours.Errors() {
 		t.Errorf("page error: %s", c)
 	}
+	ours.Goto("about:blank")
+	theirs.Goto("about:blank")
 
 	for privacy, want := range map[int]bool{2: true, 3: false, 4: false, 5: false} {
 		change := map[string]any{"privacy": privacy}
