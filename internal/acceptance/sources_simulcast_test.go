@@ -4,8 +4,6 @@ package acceptance
 
 import (
 	"fmt"
-	"testing"
-	"time"
 
 	"shoal/internal/testkit/browser"
 )
@@ -34,17 +32,17 @@ const publishSimulcast = `(async (key) => {
 	window.finish = () => fetch(response.headers.get("Location"), { method: "DELETE" });
 })(%q)`
 
-func TestSimulcastFromBrowser(t *testing.T) {
-	parallelHeavy(t, 15*time.Second)
-	h := newSite(t, whepOptions())
-	p := h.openBrowserPanel(startCaptureBrowser(t, 10), browser.Emulation{Width: 360, Height: 740, Phone: true}, h.node.URL(""), nil)
+// checkSimulcast sends a new stream from a tab that is logged in, and stops its larger layer.
+func checkSimulcast(h *site, tab *browser.Page) {
+	tab.Emulate(browser.Emulation{Width: 360, Height: 740, Phone: true})
+	p := h.showBrowserPanel(tab, h.node.URL(""), nil)
 
 	// The same page has the other way to send several qualities.
 	p.Click("#tab-delivery")
 	p.Click("#panel-obs summary")
 	p.Do(`{ const s = document.querySelector("#obs-qualities"); s.selectedIndex = 1; s.dispatchEvent(new Event("change")); s.scrollIntoView(); }`)
 	p.Wait(waitTimeout, `JSON.parse(document.querySelector("#obs-config").value).encoder_configurations.length === 3 && document.documentElement.scrollWidth <= 360`)
-	keepScreenshot(t, "obs-phone.png", p.Page)
+	keepScreenshot(h.T, "obs-phone.png", p.Page)
 
 	p.Do(fmt.Sprintf(publishSimulcast, h.studioOf(p.stream.UUID).StreamKey))
 	p.Wait(waitTimeout, `window.finish`)

@@ -53,15 +53,21 @@ func startCaptureBrowser(t *testing.T, fps int) *browser.Browser {
 
 func (h *site) openBrowserPanel(b *browser.Browser, look browser.Emulation, origin string, settings map[string]any) browserPanel {
 	h.Helper()
-	v, _ := h.createLive("From the browser", settings)
 	p := b.Open(h.T, look)
 	p.AddInitScript(watchPublisher)
-	p.Goto(origin + "/studio/" + v.UUID)
+	p.Goto(origin + "/studio")
 	p.Wait(waitTimeout, `document.querySelector("#login-form button")`)
 	p.Do(`document.querySelector("#username").value = "root"`)
 	p.Click("#password")
 	p.Press(node.RootPassword + "\r")
 	p.Wait(waitTimeout, `location.pathname !== "/login"`)
+	return h.showBrowserPanel(p, origin, settings)
+}
+
+// showBrowserPanel creates a stream, and opens its panel in a tab that is logged in.
+func (h *site) showBrowserPanel(p *browser.Page, origin string, settings map[string]any) browserPanel {
+	h.Helper()
+	v, _ := h.createLive("From the browser", settings)
 	p.Goto(origin + "/studio/" + v.UUID)
 	p.Wait(waitTimeout, `document.querySelector("#source-browser")?.checkVisibility()`)
 	p.Click("#source-browser")
@@ -99,10 +105,11 @@ func (p browserPanel) finish(codecs string) string {
 	return url
 }
 
+// TestGoLiveFromBrowser sends one stream from the studio's panel, and another with simulcast.
 func TestGoLiveFromBrowser(t *testing.T) {
-	parallelHeavy(t, 15*time.Second)
+	parallelHeavy(t, 25*time.Second)
 	h := newSite(t, whepOptions())
-	p := h.openBrowserPanel(startCaptureBrowser(t, testenv.Scale(5, 30)), browser.Emulation{}, h.node.URL(""), nil)
+	p := h.openBrowserPanel(startCaptureBrowser(t, testenv.Scale(10, 30)), browser.Emulation{}, h.node.URL(""), nil)
 	p.Click("#browser-start")
 	p.awaitText("status", "You are live")
 	p.awaitRecorded(1)
@@ -121,6 +128,8 @@ func TestGoLiveFromBrowser(t *testing.T) {
 	}
 	p.finish(`^h264,.*\nopus,`)
 	p.Wait(waitTimeout, `!document.querySelector(".browser-preview").srcObject`)
+
+	checkSimulcast(h, p.Page)
 }
 
 func TestBrowserSources(t *testing.T) {
