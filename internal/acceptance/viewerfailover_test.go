@@ -53,13 +53,15 @@ type failoverCase struct {
 	// ingest is set if the encoder's node fails, and spare if the viewer's does not.
 	ingest, spare bool
 	kill          bool // the node's connections are reset; otherwise it fails silently
+	// thenWithoutHLS continues with checkFailoverWithoutHLS, whose nodes must push only over WebSocket.
+	thenWithoutHLS bool
 }
 
 // TestViewerFailover stops nodes under a player. Only the first case runs in CI.
 func TestViewerFailover(t *testing.T) {
-	parallelHeavy(t, 25*time.Second)
+	parallelHeavy(t, 35*time.Second)
 	cases := []failoverCase{
-		{name: "password", query: "?transport=hls", transport: "HLS", privacy: 5},
+		{name: "password", query: "?transport=hls", transport: "HLS", privacy: 5, thenWithoutHLS: true},
 		{name: "websocket", query: "?transport=websocket", transport: "WebSocket"},
 		{name: "webtransport", query: "?transport=webtransport", transport: "WebTransport", remote: true},
 		{name: "whep", query: "?transport=whep", transport: "WebRTC", remote: true},
@@ -81,8 +83,13 @@ func TestViewerFailover(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			c := &cluster{t: t}
 			for i := range 3 {
-				args := withMoQ("--cluster.name", fmt.Sprint("n", i), "--webrtc", "127.0.0.1:0", "--recordings.copies", "3",
-					"--ingest.max-bit-rate", "100000000", "--icecast", "127.0.0.1:0")
+				args := []string{
+					"--cluster.name", fmt.Sprint("n", i), "--moq.max-connections", "50", "--recordings.copies", "3",
+					"--ingest.max-bit-rate", "100000000", "--icecast", "127.0.0.1:0",
+				}
+				if !tt.thenWithoutHLS {
+					args = append(args, "--webtransport", "127.0.0.1:0", "--webrtc", "127.0.0.1:0")
+				}
 				c.nodes = append(c.nodes, node.Start(t, node.Options{Args: args}))
 				c.data = append(c.data, c.nodes[i].Data)
 			}
@@ -90,7 +97,12 @@ func TestViewerFailover(t *testing.T) {
 			// The leader becomes the last node, so that most failures also cause an election.
 			slices.Reverse(c.nodes)
 			slices.Reverse(c.data)
-			tt.run(t, c, b.Open(t, smallWindow))
+			p := b.Open(t, smallWindow)
+			tt.run(t, c, p)
+			if tt.thenWithoutHLS {
+				p.Goto("about:blank")
+				checkFailoverWithoutHLS(t, c, b.Open(t, smallWindow))
+			}
 		})
 	}
 }
@@ -195,24 +207,17 @@ func (tt failoverCase) run(t *testing.T, c *cluster, p *browser.Page) {
 	}
 }
 
-// TestViewerFailoverWithoutHLS stops the page's node before the player has downloaded hls.js.
-func TestViewerFailoverWithoutHLS(t *testing.T) {
-	parallelHeavy(t, 15*time.Second)
-	c := &cluster{t: t}
-	for i := range 3 {
-		args := []string{"--cluster.name", fmt.Sprint("n", i), "--moq.max-connections", "50"}
-		c.nodes = append(c.nodes, node.Start(t, node.Options{Args: args}))
-		c.data = append(c.data, c.nodes[i].Data)
-	}
-	c.joinAll()
+// checkFailoverWithoutHLS stops the page's node before the player has downloaded hls.js. The tab's
+// cache must be empty.
+func checkFailoverWithoutHLS(t *testing.T, c *cluster, p *browser.Page) {
 	c.awaitServers()
+	c.awaitConverged() // a node may just have resumed
 	h, home := logInAsRoot(t, c.nodes[0]), c.nodes[2]
 	v, in := h.createLive("stage", nil)
 	c.awaitConverged()
 	runPublisher(t, &encoder.Publisher{URL: c.nodes[0].Server() + "/" + in.Key, Source: clip(t, "25 small").Loop()})
 	h.awaitPlayable(v.UUID)
 
-	p := browser.Start(t, peerFlags...).Open(t, smallWindow)
 	// The download is due as late as possible, and there is no native HLS, as in Firefox.
 	p.AddInitScript(`{
 		const random = Math.random;
