@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"log/slog"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -32,7 +33,16 @@ type testCluster struct {
 // startCluster starts a cluster of voters. configure may change the defaults.
 func startCluster(t testing.TB, voters int, configure func(*testCluster)) *testCluster {
 	t.Helper()
-	c := &testCluster{t: t, net: newNetwork(), folder: t.TempDir, tune: func(*raft.Config) {}, program: func(int) *state.Registry { return registry() }}
+	c := &testCluster{t: t, net: newNetwork(), tune: func(*raft.Config) {}, program: func(int) *state.Registry { return registry() }}
+	// Clean-ups run in reverse order, so this folder is removed after the nodes have stopped.
+	root := t.TempDir()
+	c.folder = func() string {
+		dir, err := os.MkdirTemp(root, "node")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return dir
+	}
 	c.log = slog.New(slog.DiscardHandler)
 	if configure != nil {
 		configure(c)

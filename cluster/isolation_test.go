@@ -126,12 +126,13 @@ func TestLeaderWithFullDisk(t *testing.T) {
 	onSmallDisk(t, 48<<20, func(t *testing.T, folder string) {
 		small := true
 		c := startCluster(t, 3, func(c *testCluster) {
+			ordinaryFolder := c.folder
 			c.folder = func() string {
 				if small {
 					small = false
 					return folder
 				}
-				return t.TempDir()
+				return ordinaryFolder()
 			}
 		})
 		lead := func() {
