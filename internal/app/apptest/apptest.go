@@ -20,7 +20,8 @@ import (
 const RootPassword = "correct horse battery"
 
 // Config returns the configuration of a standalone node with a temporary data directory and free
-// loopback ports. The flags are those of shoal serve, and override these defaults.
+// loopback ports. Its password hashes are weak, which saves a quarter of the tests' CPU time. The
+// flags are those of shoal serve, and override these defaults.
 func Config(tb testing.TB, flags ...string) *config.Config {
 	tb.Helper()
 	defaults := []string{"--data", tb.TempDir(), "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0", "--cluster.listen="}
@@ -28,6 +29,7 @@ func Config(tb testing.TB, flags ...string) *config.Config {
 	if err != nil {
 		tb.Fatal(err)
 	}
+	cfg.Auth.WeakHashes = true
 	return cfg
 }
 

@@ -79,7 +79,7 @@ func New(o Options) *Auth {
 	a := &Auth{
 		cfg: o.Config, cat: o.Catalog, log: o.Log, now: o.Now,
 		catchUp: o.CatchUp, recordUse: o.OnAPITokenUse, mayBindMediaTokens: o.MayBindMediaTokens,
-		cost: defaultCost, dummySalt: randomBytes(saltSize),
+		cost: o.Config.hashCost(), dummySalt: randomBytes(saltSize),
 		logins: newThrottle(loginPolicy), unlocks: newThrottle(videoPolicy), verifiers: newVerifiers(),
 		metrics: newMetrics(o.Metrics),
 	}

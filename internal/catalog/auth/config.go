@@ -11,6 +11,16 @@ type Config struct {
 	AccessTTL  time.Duration `yaml:"access"`  // access tokens, which must then be refreshed
 	RefreshTTL time.Duration `yaml:"refresh"` // refresh tokens; an unused login ends after this
 	MediaTTL   time.Duration `yaml:"media"`   // tokens in links to non-public media
+	// WeakHashes makes new password hashes cheap to compute. It is for tests, and has no key or flag.
+	WeakHashes bool `yaml:"-"`
+}
+
+// hashCost returns the parameters of new password hashes.
+func (c Config) hashCost() argonParams {
+	if c.WeakHashes {
+		return argonParams{memory: 64, time: 1, threads: 1}
+	}
+	return defaultCost
 }
 
 // DefaultConfig has PeerTube's defaults (config/default.yaml, oauth2.token_lifetime,

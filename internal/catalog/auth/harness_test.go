@@ -46,9 +46,9 @@ func newFixture(t *testing.T) *fixture {
 
 // newAuth returns an Auth with cheap hash parameters.
 func newAuth(cat Catalog) *Auth {
-	a := New(Options{Catalog: cat, Config: DefaultConfig(), Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry()})
-	a.cost = argonParams{memory: 64, time: 1, threads: 1}
-	return a
+	cfg := DefaultConfig()
+	cfg.WeakHashes = true
+	return New(Options{Catalog: cat, Config: cfg, Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry()})
 }
 
 func (s *fixture) newUser(name string, role catalog.Role) catalog.User {

@@ -14,7 +14,7 @@ import (
 
 func TestHashAndVerify(t *testing.T) {
 	a := newAuth(nil)
-	a.cost = defaultCost
+	a.cost = DefaultConfig().hashCost()
 	hash, err := a.Hash(t.Context(), secret)
 	if err != nil {
 		t.Fatal(err)
