@@ -177,9 +177,11 @@ endif
 RACED := (ci || concurrent) && !norace
 
 # .ci/run sets SKIP_RACED, to run exactly the package tests that test-race will not.
+# The tests of whole nodes mostly wait, so more of them run at once than there are cores.
 test-go: deps-test test-binaries ## run the package tests and one end-to-end test for each kind of user (PKG, ARGS)
 	@$(COARSE_TIMERS) TEST_MACHINE='$(TEST_MACHINE)' \
-		$(call gotest,quick || !(e2e || pages || boards || $(if $(SKIP_RACED),$(RACED),ci)),$(PKG)) $(PACKAGE_FLAGS) $(ARGS)
+		$(call gotest,quick || !(e2e || pages || boards || $(if $(SKIP_RACED),$(RACED),ci)),$(PKG)) $(PACKAGE_FLAGS) \
+		-parallel $$(($(CORES) + 2)) $(ARGS)
 
 test-web: deps-npm ## run the web UI's unit tests
 	@mkdir -p build/test

@@ -214,6 +214,7 @@ func TestReadinessWaitsForPasswordFromCard(t *testing.T) {
 }
 
 func TestJoinFromCard(t *testing.T) {
+	t.Parallel()
 	clustered := []string{"--cluster.listen", "127.0.0.1:0"}
 	cfg := apptest.Config(t, clustered...)
 	first := apptest.Start(t, cfg)
@@ -273,6 +274,7 @@ func TestPortalLeadsToLiveStream(t *testing.T) {
 }
 
 func TestWelcomePage(t *testing.T) {
+	t.Parallel()
 	b := flash(t, "")
 	b.start()
 	chromium := browser.Start(t)

@@ -213,6 +213,7 @@ func TestUpdateNamesUnreachableServer(t *testing.T) {
 }
 
 func TestRollout(t *testing.T) {
+	t.Parallel()
 	signer := updatetest.NewSigner(t)
 	bundle := string(signer.Bundle("pi", "2", 6<<20)) // more than other request bodies may have
 	jar, _ := cookiejar.New(nil)

@@ -16,6 +16,7 @@ import (
 
 // A standby with a damaged database waits until its voter returns, or until it is promoted.
 func TestWaitingPage(t *testing.T) {
+	t.Parallel()
 	for _, promote := range []bool{false, true} {
 		t.Run(fmt.Sprint("promote ", promote), func(t *testing.T) {
 			client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 30 * time.Second}
