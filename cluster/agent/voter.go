@@ -106,7 +106,7 @@ func (a *Agent) choosePublicServer(ctx context.Context, address net.Addr) error 
 	if err != nil || !isPair || nodes.HasPublicAddress(a.addresses()) {
 		return err
 	}
-	if nodes.IsOnLink(listen.HostOf(address)) {
+	if nodes.ReadSubnets().Contains(listen.HostOf(address)) {
 		return nil
 	}
 	return a.ChooseVoter(ctx, others[0].ID)

@@ -101,8 +101,7 @@ func (c *call) addressForGuests() netip.Addr {
 		local = a.AddrPort().Addr().Unmap().WithZone("")
 	}
 	remote := api.RemoteAddr(c.Request)
-	isLocal := remote.IsPrivate() || remote.IsLinkLocalUnicast() || remote.IsLoopback()
-	if !isLocal && !nodes.OnLink(c.Request, remote) {
+	if !nodes.SenderInHall(c.Request, remote) {
 		return netip.Addr{}
 	}
 	if floating, ok := c.floatingIP(); ok {

@@ -81,7 +81,7 @@ func locate(r *http.Request, scope Scope) (location, bool) {
 	if err != nil || proxied || addr.IsLoopback() {
 		return location{isProxied: proxied}, scope.spansNetworks()
 	}
-	loc := location{onLAN: addr.IsPrivate() || addr.IsLinkLocalUnicast() || nodes.OnLink(r, addr)}
+	loc := location{onLAN: nodes.SenderInHall(r, addr)}
 	network := netip.PrefixFrom(addr, min(64, addr.BitLen())).Masked().String()
 	switch {
 	case scope != SameNetwork && loc.onLAN:

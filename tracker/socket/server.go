@@ -166,7 +166,7 @@ func locationOf(r *http.Request) swarm.Location {
 	if err != nil || len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0 {
 		return swarm.Location{}
 	}
-	if nodes.OnLink(r, remote.Addr()) {
+	if nodes.SenderInHall(r, remote.Addr()) {
 		return swarm.LocalLocationOf(remote.Addr())
 	}
 	return swarm.LocationOf(remote.Addr())

@@ -18,12 +18,3 @@ func HasPublicAddress(addresses []string) bool {
 		return !ip.Is6() && !IsLocalHost(host)
 	})
 }
-
-// IsOnLink reports whether this machine reaches an address without a router.
-func IsOnLink(ip netip.Addr) bool {
-	own, _ := net.InterfaceAddrs()
-	return slices.ContainsFunc(own, func(a net.Addr) bool {
-		subnet, ok := a.(*net.IPNet)
-		return ok && subnet.Contains(ip.AsSlice())
-	})
-}

@@ -87,19 +87,12 @@ func ViewerOf(r *http.Request) Viewer {
 	switch source := scopeOf(from); {
 	case v.proxied, source == noScope:
 		v.scope = publicScope
-	case source == publicScope && !OnLink(r, from):
+	case source == publicScope && !SenderInHall(r, from):
 		v.scope = publicScope
 	case source == loopbackScope && v.scope == localScope:
 		v.scope = loopbackScope // a proxy on this machine could be forwarding for any client
 	}
 	return v
-}
-
-// OnLink reports whether an IPv6 client is in the /64 of the address that it connected to. The
-// check is needed because devices on a local network use global IPv6 addresses.
-func OnLink(r *http.Request, from netip.Addr) bool {
-	local, ok := r.Context().Value(http.LocalAddrContextKey).(interface{ AddrPort() netip.AddrPort })
-	return ok && from.Unmap().Is6() && netip.PrefixFrom(from, 64).Contains(local.AddrPort().Addr())
 }
 
 // InSameScope reports whether the viewer and the server at origin are both on the Internet or both

@@ -59,7 +59,7 @@ func sourceOf(r *http.Request) netip.Addr {
 func (e *Endpoint) isOutsider(r *http.Request) bool {
 	source := sourceOf(r)
 	if nodes.IsPublic(source) {
-		return !nodes.IsOnLink(source)
+		return !nodes.InHall(source)
 	}
 	return e.router().HidesClient(source)
 }

@@ -52,6 +52,7 @@ func New(tb testing.TB, seed uint64) *Network {
 }
 
 // NewInternet is like New, but hosts get addresses in 203.0.113.0/24, which programs treat as public.
+// Each host has a subnet of its own.
 func NewInternet(tb testing.TB, seed uint64) *Network {
 	tb.Helper()
 	n := New(tb, seed)

@@ -56,6 +56,10 @@ func openTUN(a netip.Addr) (_ *os.File, err error) {
 
 // configure sets up lo and the TUN device in the thread's namespace (netdevice(7)).
 func configure(a netip.Addr) error {
+	mask := [4]byte{255, 255, 255, 0}
+	if !a.IsPrivate() {
+		mask[3] = 255 // hosts on the Internet are not each other's neighbors
+	}
 	sock, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err
@@ -87,7 +91,7 @@ func configure(a netip.Addr) error {
 	}{
 		{"lo", unix.SIOCSIFFLAGS, flags(unix.IFF_UP)},
 		{device, unix.SIOCSIFADDR, address(a.As4())},
-		{device, unix.SIOCSIFNETMASK, address([4]byte{255, 255, 255, 0})},
+		{device, unix.SIOCSIFNETMASK, address(mask)},
 		{device, unix.SIOCSIFMTU, func(req *unix.Ifreq) error { req.SetUint32(mtu); return nil }},
 		{device, unix.SIOCSIFFLAGS, flags(unix.IFF_UP | unix.IFF_MULTICAST)},
 	} {

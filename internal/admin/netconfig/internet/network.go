@@ -1,11 +1,10 @@
 package internet
 
 import (
-	"net"
 	"net/netip"
-	"slices"
 	"time"
 
+	"shoal/internal/network/nodes"
 	"shoal/internal/network/portmap"
 )
 
@@ -15,19 +14,13 @@ const localNetworkTTL = 2 * time.Second
 // localNetwork describes the node's surroundings at one time.
 type localNetwork struct {
 	gateway netip.Addr // zero if there is none
-	subnets []netip.Prefix
+	subnets nodes.Subnets
 	readAt  time.Time
 }
 
 func readLocalNetwork() *localNetwork {
-	n := &localNetwork{readAt: time.Now()}
+	n := &localNetwork{subnets: nodes.ReadSubnets(), readAt: time.Now()}
 	n.gateway, _ = portmap.DefaultGateway()
-	own, _ := net.InterfaceAddrs()
-	for _, a := range own {
-		if subnet, err := netip.ParsePrefix(a.String()); err == nil {
-			n.subnets = append(n.subnets, subnet)
-		}
-	}
 	return n
 }
 
@@ -46,17 +39,12 @@ func (n *localNetwork) isRouter(a netip.Addr) bool { return a.IsValid() && a == 
 
 // isNeighbor reports whether a client is on one of the node's own subnets, and is not the router.
 func (n *localNetwork) isNeighbor(a netip.Addr) bool {
-	return !n.isRouter(a) && slices.ContainsFunc(n.subnets, func(subnet netip.Prefix) bool {
-		return subnet.Contains(a.WithZone(""))
-	})
+	return !n.isRouter(a) && n.subnets.Contains(a)
 }
 
 // isOutside reports whether a client may be on the Internet. Other private subnets and VPNs are not.
 func (n *localNetwork) isOutside(a netip.Addr) bool {
-	if a.IsPrivate() || sharedSpace.Contains(a) {
-		return n.isRouter(a)
-	}
-	return !n.isNeighbor(a)
+	return n.isRouter(a) || !n.subnets.InHall(a)
 }
 
 // isNeighbor and isOutside read the network afresh, for the checks that guard the node.

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"shoal/internal/api"
+	"shoal/internal/network/nodes"
 	"shoal/internal/network/portmap"
 	"shoal/internal/network/webrtc"
 )
@@ -40,6 +41,14 @@ func (s *Service) IsOutsideAddr(client netip.Addr) bool {
 		return false
 	}
 	return s.localNetwork().isOutside(client)
+}
+
+// CrossesLine reports whether traffic to a client crosses the Internet line, opened or not.
+func (s *Service) CrossesLine(client netip.Addr) bool {
+	if s.IsOpen() {
+		return s.IsOutsideAddr(client)
+	}
+	return nodes.IsPublic(client) && !nodes.InHall(client)
 }
 
 // STUNState reports whether the Internet reaches the UDP port of WebRTC, which also answers STUN.
