@@ -28,6 +28,9 @@ type LineAccess struct {
 	Filling, HasPeers bool
 	Ask               bool // this viewer is asked
 	FullForSharers    bool // there is no room even if the viewer agrees
+	// StillSharing is true if nobody is asked, but those who agreed earlier continue. MayShare is true if
+	// this viewer may be one of them.
+	StillSharing, MayShare bool
 }
 
 // LineFunc returns the LineAccess of a request's sender, who may have no address.
@@ -54,6 +57,8 @@ func (l LineAccess) state() string {
 		return "sharing"
 	case l.Filling:
 		return "filling"
+	case l.StillSharing:
+		return "continuing"
 	}
 	return ""
 }
@@ -67,13 +72,14 @@ func (c *call) sharingOffers() (*shape.Mesh, *shape.Swarm) {
 	}
 	line := c.lineAccess()
 	path, preferred := c.api.Mesh.Offer(c.Request, media.LiveID(v.UUID))
-	if path == "" || line.Automatic && !line.Ask {
+	if path == "" || line.Automatic && !line.Ask && !line.MayShare {
 		return nil, nil
 	}
-	preferred = preferred && !line.Ask
+	isOptional := line.Ask || line.MayShare
+	preferred = preferred && !isOptional
 	switch {
 	case v.IsLive:
-		return &shape.Mesh{URL: path, Preferred: preferred, Ask: line.Ask, Full: line.FullForSharers, Prefill: line.Ask}, nil
+		return &shape.Mesh{URL: path, Preferred: preferred, Ask: line.Ask, Full: line.FullForSharers, Prefill: isOptional}, nil
 	case links.Playlist(v) == "":
 		return nil, nil
 	}

@@ -50,7 +50,9 @@ func TestHomeLineStation(t *testing.T) {
 func (h *homeLine) fillLine() string {
 	station := h.startStation()
 	station.mustCall(http.MethodPut, "/api/v1/shoal/settings/uplink", capacity.Uplink{BitRate: 100_000, InternetOnly: true}, nil)
-	h.expect(h.visitor(), homePublicOrigin+"/static/streaming-playlists/hls/"+station.uuid+"/master.m3u8", http.StatusServiceUnavailable)
+	// An idle line admits one listener, so each request leaves no room for the next.
+	playlist := homePublicOrigin + "/static/streaming-playlists/hls/" + station.uuid + "/master.m3u8"
+	h.expect(h.visitor(), playlist, http.StatusServiceUnavailable)
 	return station.uuid
 }
 

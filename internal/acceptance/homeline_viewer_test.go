@@ -43,7 +43,7 @@ type goViewer struct {
 // viewerStatus is the part of a stream's status that decides how a viewer plays.
 type viewerStatus struct {
 	Full bool
-	Mesh *struct{ Full, Prefill bool }
+	Mesh *struct{ Ask, Full, Prefill bool }
 }
 
 // watch downloads the page's files, and plays the stream until ctx ends.
@@ -108,7 +108,7 @@ func (v *goViewer) push(ctx context.Context) {
 			return
 		case <-changed:
 		}
-		if status := v.status(ctx); status.Mesh != nil {
+		if status := v.status(ctx); status.Mesh != nil && status.Mesh.Ask {
 			v.get(ctx, v.playlists+"master.m3u8?resume=1", io.Discard)
 			timeout := time.AfterFunc(prefillTimeout, stop)
 			v.joinMesh(ctx, status.Mesh.Prefill, func() {

@@ -28,6 +28,9 @@ window.RTCPeerConnection = class extends RTCPeerConnection {
 	isPlayingNow = `document.querySelector(".player[data-phase=playing]")`
 )
 
+// settlingTime is how long viewers must watch to count as having played well.
+const settlingTime = 7 * time.Second
+
 // fillingLine is a new site whose viewers are behind NATs on the Internet.
 type fillingLine struct {
 	*site
@@ -132,7 +135,10 @@ func TestFillingLine(t *testing.T) {
 	}
 	l.network.LimitUplink(l.server, 5*bitRate)
 	var others []*moqclient.Client
-	for _, from := range homes {
+	for i, from := range homes {
+		if i == 3 {
+			l.sleep(settlingTime)
+		}
 		if c := l.push(from); c != nil {
 			others = append(others, c)
 		}

@@ -40,9 +40,7 @@ type linePolicy struct {
 
 func (n *streams) newLinePolicy() *linePolicy {
 	p := &linePolicy{streams: n, entered: capacity.LineSpeed(n.cfg.Limits.Uplink, n.siteConfig), isOnInternet: hasPublicIPv4()}
-	p.meter = linemeter.New(func(client netip.Addr) (outside, known bool) {
-		return n.internet.IsOutsideAddr(client), n.internet.IsOpen()
-	})
+	p.meter = linemeter.New(n.internet.CrossesLine)
 	n.http.plain.Observe(p.watch)
 	if n.http.secure != nil {
 		n.http.secure.Observe(p.watch)
@@ -61,8 +59,8 @@ func (p *linePolicy) watch(c *net.TCPConn) {
 }
 
 // sample implements capacity.Options.Line.
-func (p *linePolicy) sample(ctx context.Context, viewerBitRate int64) capacity.LineSample {
-	p.meter.SetViewerBitRate(viewerBitRate)
+func (p *linePolicy) sample(ctx context.Context, policy linemeter.Policy) capacity.LineSample {
+	p.meter.SetPolicy(policy)
 	return capacity.LineSample{
 		Reading:   p.meter.Reading(),
 		Automatic: p.isAutomatic(),
@@ -77,6 +75,7 @@ func (p *linePolicy) isAutomatic() bool { return p.sharingSetting() == sharing.A
 func (p *linePolicy) pace(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if from := api.RemoteAddr(r); p.meter.IsOutside(from) {
+			defer p.meter.Mark(peerOf(r), linemeter.Bulk)()
 			w = p.capacity.PaceOnLine(r.Context(), w, from)
 		}
 		next.ServeHTTP(w, r)
@@ -85,10 +84,21 @@ func (p *linePolicy) pace(next http.Handler) http.Handler {
 
 // paceDownload implements vod.DownloadPacer.
 func (p *linePolicy) paceDownload(ctx context.Context, w http.ResponseWriter, bitRate int64) (http.ResponseWriter, func()) {
-	if p.capacity.Status().UplinkBudget == 0 && p.meter.IsOutside(vod.Downloader(ctx)) {
-		return p.capacity.PaceOnLine(ctx, w, netip.Addr{}), func() {}
+	peer := vod.DownloadPeer(ctx)
+	unmark := p.meter.Mark(peer, linemeter.Bulk)
+	if p.capacity.Status().UplinkBudget == 0 && p.meter.IsOutside(peer.Addr()) {
+		return p.capacity.PaceOnLine(ctx, w, netip.Addr{}), unmark
 	}
-	return p.capacity.PaceDownload(ctx, w, bitRate)
+	paced, done := p.capacity.PaceDownload(ctx, w, bitRate)
+	return paced, func() {
+		done()
+		unmark()
+	}
+}
+
+func peerOf(r *http.Request) netip.AddrPort {
+	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero value matches no connection
+	return peer
 }
 
 // stunReachable reports whether outside viewers can learn their public addresses from this node.
@@ -115,6 +125,11 @@ func hasPublicIPv4() bool {
 // isAsking reports whether outside viewers are currently asked to share.
 func (p *linePolicy) isAsking() bool {
 	return p.capacity.Status().Line.Filling && p.isAutomatic() && p.stunReachable()
+}
+
+// isStillSharing reports whether viewers who agreed earlier may share, although nobody is asked.
+func (p *linePolicy) isStillSharing() bool {
+	return p.capacity.Status().Line.StillSharing && p.isAutomatic() && p.stunReachable()
 }
 
 // isListed reports whether a video is public. Unlisted videos are not, because their viewers would
@@ -152,6 +167,8 @@ func (p *linePolicy) admit(c relay.Newcomer) bool { return p.capacity.AdmitViewe
 func (p *linePolicy) access(r *http.Request, id media.LiveID, bitRate func() int64) rest.LineAccess {
 	a := rest.LineAccess{Automatic: p.isAutomatic()}
 	status := p.capacity.Status()
+	a.StillSharing = p.isStillSharing() && p.isListed(id)
+	a.MayShare = a.StillSharing && p.meter.IsOutside(api.RemoteAddr(r))
 	if status.UplinkBudget == 0 && !status.Line.Filling && !status.Full {
 		return a // the video's bit rate is not needed
 	}
@@ -172,10 +189,14 @@ func (p *linePolicy) access(r *http.Request, id media.LiveID, bitRate func() int
 func (p *linePolicy) guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		stream := media.LiveID(r.PathValue("stream")) // the tracker's path names no video
-		isAsked := p.isAsking() && p.meter.IsOutside(api.RemoteAddr(r)) && (stream == "" || p.isListed(stream))
+		isSharing := p.isAsking() || p.isStillSharing()
+		isAsked := isSharing && p.meter.IsOutside(api.RemoteAddr(r)) && (stream == "" || p.isListed(stream))
 		if p.isAutomatic() && !isAsked {
 			httpd.WriteError(w, errNotAsked)
 			return
+		}
+		if stream != "" {
+			p.meter.Mark(peerOf(r), linemeter.Shared) // for as long as the WebSocket lasts
 		}
 		next.ServeHTTP(w, r)
 	})

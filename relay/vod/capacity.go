@@ -60,14 +60,17 @@ type DownloadPacer func(ctx context.Context, w http.ResponseWriter, bitRate int6
 type downloaderKey struct{}
 
 // Downloader returns the client's address, given the context that a DownloadPacer receives.
-func Downloader(ctx context.Context) netip.Addr {
-	addr, _ := ctx.Value(downloaderKey{}).(netip.Addr)
-	return addr
+func Downloader(ctx context.Context) netip.Addr { return DownloadPeer(ctx).Addr() }
+
+// DownloadPeer is like Downloader, and includes the port.
+func DownloadPeer(ctx context.Context) netip.AddrPort {
+	peer, _ := ctx.Value(downloaderKey{}).(netip.AddrPort)
+	return peer
 }
 
 func downloadContext(r *http.Request) context.Context {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	return context.WithValue(r.Context(), downloaderKey{}, from.Addr())
+	return context.WithValue(r.Context(), downloaderKey{}, from)
 }
 
 // PaceDownloads sets the pacer of downloads. It must be called before the server is used.

@@ -62,7 +62,7 @@ type Live struct {
 	Viewers      int        `json:"viewers"`
 	Views        int64      `json:"views"`
 	Full         bool       `json:"full,omitempty" doc:"Whether this node has no room for another viewer. Not set in lists."`
-	Line         string     `json:"line,omitempty" enum:"filling,sharing" doc:"Set while viewers on the Internet are asked to share: sharing once some do. When it changes, so may mesh, swarm and full."`
+	Line         string     `json:"line,omitempty" enum:"filling,sharing,continuing" doc:"Set while viewers on the Internet are asked to share: sharing once some do. It is continuing while those who agreed still share, but nobody is asked. When it changes, so may mesh, swarm and full."`
 	Uploaded     bool       `json:"uploaded,omitempty" doc:"Whether the video was uploaded rather than streamed. Not set in lists."`
 	Host         string     `json:"host,omitempty" doc:"Origin hostname of a remote video. Its playlists are absolute URLs on that instance."`
 	URL          string     `json:"url,omitempty" doc:"URL of a remote video's page on its origin instance."`

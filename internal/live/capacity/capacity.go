@@ -16,6 +16,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/network/linemeter"
 	"shoal/internal/sys/retry"
 )
 
@@ -31,9 +32,9 @@ type Options struct {
 	Memory int64 // budget in bytes
 	// Uplink returns the budget in bit/s, or 0 for none. It is called once a second.
 	Uplink func(context.Context) int64
-	// Line, if set, returns the state of the Internet line. It is called once a second, with the most
-	// that one viewer needs in bit/s.
-	Line func(ctx context.Context, viewerBitRate int64) LineSample
+	// Line, if set, returns the state of the Internet line. It is called once a second, with the policy
+	// for the line's meter.
+	Line func(context.Context, linemeter.Policy) LineSample
 	// Hall, if set, is like Uplink, but refuses only viewers on the local network. It must not block.
 	Hall func() int64
 	// HallViewers, if set, returns the most viewers that the local network may have, or 0 for no limit,
@@ -154,9 +155,9 @@ func (l *Limiter) readLine(ctx context.Context) LineSample {
 		return LineSample{}
 	}
 	l.mu.Lock()
-	bitRate := l.viewerBitRate()
+	policy := l.linePolicy()
 	l.mu.Unlock()
-	return l.o.Line(ctx, bitRate)
+	return l.o.Line(ctx, policy)
 }
 
 // Status returns the latest sample.

@@ -20,6 +20,8 @@ const (
 	meshCopies = 2
 	// A viewer who is fed by others needs 1/fedDivisor of a copy, for signaling and repairs.
 	fedDivisor = 8
+	// minSharers is the number of viewers that it takes to share.
+	minSharers = 2
 )
 
 // Sharing describes whether a newcomer passes the video on, and receives it, peer to peer.
@@ -60,11 +62,13 @@ type LineSample struct {
 
 // LineStatus describes the node's Internet line.
 type LineStatus struct {
-	Speed     int64 `json:"speed" doc:"In bit/s; 0 if it is unknown."`
-	Measured  bool  `json:"measured" doc:"Whether the speed was measured rather than entered."`
-	Used      int64 `json:"used" doc:"In bit/s."`
-	Filling   bool  `json:"filling" doc:"Whether the line is too slow to send each viewer a copy."`
-	Congested bool  `json:"congested" doc:"Whether viewers on the Internet are falling behind."`
+	Speed        int64 `json:"speed" doc:"In bit/s; 0 unless it was entered, or the line was lately seen to be full."`
+	Measured     bool  `json:"measured" doc:"Whether the speed was measured rather than entered."`
+	Used         int64 `json:"used" doc:"In bit/s."`
+	Filling      bool  `json:"filling" doc:"Whether the line is too slow to send each viewer a copy."`
+	Congested    bool  `json:"congested" doc:"Whether the line is making viewers on the Internet fall behind."`
+	Slowed       int   `json:"slowed" doc:"The latest viewers, who are slowed down so that the earlier ones can play."`
+	StillSharing bool  `json:"stillSharing" doc:"Whether viewers who agreed earlier still share, although the line is not known to be full."`
 }
 
 // line is the part of the uplink budget that concerns outside viewers. It is guarded by Limiter.mu.
@@ -75,17 +79,19 @@ type line struct {
 	downloads *downloads // see PaceOnLine
 	bitRate   int64      // of the latest outside newcomer's video
 
-	filling   bool
-	yieldedAt time.Time // see YieldLine
-	roomAt    time.Time // when the line last had room
-	neededAt  time.Time // when sharing was last needed
+	// needsSharing is true if the line cannot send each viewer a copy, at the speed that it last had.
+	needsSharing bool
+	filling      bool      // needsSharing, while that speed is current
+	yieldedAt    time.Time // see YieldLine
+	roomAt       time.Time // when the line last had room
+	neededAt     time.Time // when sharing was last needed
 }
 
 func newLine() line {
 	return line{
 		all:       rateMeter{span: lineSamples},
 		downloads: &downloads{meter: rateMeter{span: lineSamples}, pacer: newPacer()},
-		sustained: rateMeter{span: lineSamples, lag: int(linemeter.Warmup / sampleInterval)},
+		sustained: rateMeter{span: lineSamples},
 	}
 }
 
@@ -100,6 +106,23 @@ func (l *Limiter) lineUsage() (speed, committed int64) {
 	return l.line.Speed, l.line.sustained.expectedRate()
 }
 
+// measurement returns the meter's reading. It is empty if the owner has given a speed, which is believed.
+func (l *Limiter) measurement() linemeter.Reading {
+	if !l.isLineMeasured() {
+		return linemeter.Reading{}
+	}
+	return l.line.Reading
+}
+
+func (l *Limiter) isLineMeasured() bool { return l.line.Entered == 0 && l.status.UplinkBudget == 0 }
+
+func (l *Limiter) linePolicy() linemeter.Policy {
+	return linemeter.Policy{
+		ViewerBitRate: l.viewerBitRate(),
+		Throttles:     l.line.Automatic && l.isLineMeasured(),
+	}
+}
+
 // isLimitedByLine reports whether the line decides about a newcomer, instead of the uplink budget.
 func (l *Limiter) isLimitedByLine(v Viewer) bool {
 	return v.Outside && (l.line.Automatic || l.line.Entered > 0)
@@ -108,14 +131,16 @@ func (l *Limiter) isLimitedByLine(v Viewer) bool {
 // fitsLine reports whether a newcomer can be served without harm to the other viewers.
 func (l *Limiter) fitsLine(v Viewer) bool {
 	speed, committed := l.lineUsage()
+	measured := l.measurement()
+	isIdle := committed < minViewerBitRate
 	needed := committed + v.cost()
 	switch {
-	case l.line.Congested:
-		return false
-	case speed == 0:
+	case speed == 0, isIdle, measured.Tentative:
 		return true
 	case v.Sharing >= Seeds:
 		return needed <= speed
+	case measured.Surplus > 0:
+		return false // those who are slowed down come first
 	case v.Sharing == MayShare && l.line.filling:
 		needed += meshCopies * v.BitRate
 	}
@@ -134,21 +159,30 @@ func (l *Limiter) sampleLine(s LineSample, now time.Time) {
 	if speed == 0 || committed <= speed/100*pushPercent || l.line.roomAt.IsZero() {
 		l.line.roomAt = now
 	}
+	// When a speed expires, those who share must not all return to the line at once.
+	lastSpeed := speed
+	if speed == 0 && s.Sharers >= minSharers {
+		lastSpeed = s.LastSpeed
+	}
 	withoutSharing := max(committed, int64(s.Sharers)*l.viewerBitRate())
 	switch {
-	case s.Congested, now.Sub(l.line.roomAt) >= fillDelay:
-		l.line.filling = true
+	case lastSpeed == 0:
+		l.line.needsSharing = false
+	case l.measurement().Surplus > 0, now.Sub(l.line.roomAt) >= fillDelay:
+		l.line.needsSharing = true
 		l.line.neededAt = now
-	case speed > 0 && withoutSharing >= speed/100*calmPercent:
+	case withoutSharing >= lastSpeed/100*calmPercent:
 		l.line.neededAt = now
 	case now.Sub(l.line.neededAt) >= calmDelay:
-		l.line.filling = false
+		l.line.needsSharing = false
 	}
+	l.line.filling = l.line.needsSharing && speed > 0
 }
 
 // startFilling is called when a newcomer has been refused.
 func (l *Limiter) startFilling(now time.Time) {
 	if !l.line.filling {
+		l.line.needsSharing = true
 		l.line.filling = true
 		l.line.neededAt = now
 	}
@@ -160,10 +194,12 @@ func (l *Limiter) viewerBitRate() int64 { return max(l.maxBitRate, l.line.bitRat
 func (l *Limiter) lineStatus() LineStatus {
 	speed, _ := l.lineUsage()
 	s := LineStatus{
-		Speed:     speed,
-		Used:      l.line.all.rate,
-		Filling:   l.line.filling,
-		Congested: l.line.Congested,
+		Speed:        speed,
+		Used:         l.line.all.rate,
+		Filling:      l.line.filling,
+		Congested:    l.line.Congested,
+		Slowed:       l.line.Throttled,
+		StillSharing: l.line.needsSharing && !l.line.filling,
 	}
 	switch {
 	case l.line.Entered > 0:

@@ -15,6 +15,8 @@ const (
 	repairMarginPercent = 10
 	// Downloads get at least 1/minDownloadDivisor of the line, so that a newcomer's page can load.
 	minDownloadDivisor = 10
+	// retestPercent of the line is handed out while its speed is tested again.
+	retestPercent = 120
 	// yieldPeriod is long enough for repairs to show in the meters.
 	yieldPeriod = 2 * time.Second
 )
@@ -38,12 +40,17 @@ func (l *Limiter) spareLine(status LineStatus) int64 {
 func (l *Limiter) updateLineDownloadRate() {
 	status, pacer := l.lineStatus(), l.line.downloads.pacer
 	isWatched := status.Used-l.line.downloads.meter.rate >= minViewerBitRate
-	if !l.isLimitedByLine(Viewer{Outside: true}) || status.Speed == 0 || !isWatched {
+	isLimited := l.isLimitedByLine(Viewer{Outside: true}) && status.Speed > 0
+	if !isLimited || !isWatched {
 		pacer.setBitRate(0)
 		return
 	}
 	bitRate := status.Speed / minDownloadDivisor
-	if time.Since(l.line.yieldedAt) >= yieldPeriod {
+	switch {
+	case time.Since(l.line.yieldedAt) < yieldPeriod:
+	case l.measurement().Retesting:
+		bitRate = max(bitRate, l.spareLine(status)+status.Speed/100*(retestPercent-usablePercent))
+	default:
 		// Viewers who were just admitted do not show in the meters yet.
 		reserved := l.line.sustained.expectedRate() - l.line.sustained.rate
 		bitRate = max(bitRate, (l.spareLine(status)-reserved)/3*2)

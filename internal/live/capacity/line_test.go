@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"shoal/internal/network/linemeter"
 )
 
 var (
@@ -27,7 +29,7 @@ func newTestLine(t *testing.T, uplink int64) *testLine {
 	n := &testLine{testNode: newTestNode(t, 1000*mb, uplink)}
 	n.state.Automatic = true
 	n.state.Speed = 5_100_000
-	n.o.Line = func(context.Context, int64) LineSample { return n.state }
+	n.o.Line = func(context.Context, linemeter.Policy) LineSample { return n.state }
 	n.carry(0, 1)
 	return n
 }
@@ -68,7 +70,6 @@ func TestLineFillsAndCalms(t *testing.T) {
 				t.Fatalf("refused after %d viewers", viewers)
 			}
 		}
-		n.carry(0, 2) // the connections are new
 		n.carry(4, 60)
 		n.wantFilling(false, "with four viewers")
 		n.wantRoom("before a refusal", map[Viewer]bool{pushViewer: true})
@@ -95,19 +96,63 @@ func TestLineFillsAndCalms(t *testing.T) {
 	})
 }
 
-func TestCongestedLine(t *testing.T) {
+func TestOverfilledLine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestLine(t, 0)
-		n.state.Congested = true
-		n.carry(1, 1)
-		n.wantFilling(true, "congested")
-		n.wantRoom("congested", map[Viewer]bool{privateViewer: false, fedViewer: false, hallViewer: true})
+		n.state.Surplus = 1
+		n.carry(3, 5)
+		n.wantFilling(true, "with a viewer too many")
+		n.wantRoom("with a viewer too many", map[Viewer]bool{privateViewer: false, fedViewer: true, hallViewer: true})
 		if n.Status().Full {
 			t.Error("the node is full for the hall")
 		}
+		if !n.linePolicy().Throttles {
+			t.Error("the earlier viewers are not protected")
+		}
+		n.state.Tentative = true
+		n.carry(5, 5)
+		n.wantRoom("in doubt", map[Viewer]bool{privateViewer: true})
+		n.state.Tentative = false
+		n.carry(0, 5)
+		n.wantRoom("on an idle line", map[Viewer]bool{privateViewer: true})
+
+		n.state.Entered = 1000 * mbit
+		n.carry(5, 5)
+		n.wantRoom("with an entered speed", map[Viewer]bool{privateViewer: true})
+		if n.linePolicy().Throttles {
+			t.Error("viewers are slowed although a speed was entered")
+		}
+		n.state.Entered = 0
 		n.state.Automatic = false
 		n.carry(5, 10)
 		n.wantRoom("with another sharing mode", map[Viewer]bool{privateViewer: true})
+		if n.linePolicy().Throttles {
+			t.Error("viewers are slowed with another sharing mode")
+		}
+	})
+}
+
+func TestSharingOutlastsTheSpeed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newTestLine(t, 0)
+		n.AdmitViewer(pushViewer)
+		n.state.LastSpeed = n.state.Speed
+		n.state.Surplus = 1
+		n.carry(5, 5)
+		n.state.Surplus = 0
+		n.state.Sharers = 50
+		n.state.Speed = 0
+		n.carry(2, 120)
+		n.wantFilling(false, "after the speed has expired")
+		n.wantRoom("after the speed has expired", map[Viewer]bool{privateViewer: true})
+		if !n.Status().Line.StillSharing {
+			t.Error("fifty viewers return to a line for five")
+		}
+		n.state.LastSpeed = 100 * mbit
+		n.carry(2, 35)
+		if n.Status().Line.StillSharing {
+			t.Error("fifty viewers share a line for a hundred")
+		}
 	})
 }
 
@@ -145,7 +190,7 @@ func TestPagesYieldToOutsideViewers(t *testing.T) {
 			{0, false, false, 0, 100 * time.Millisecond},
 			{2, true, false, 7 * time.Second, 9 * time.Second},
 			{2, false, false, 2 * time.Second, 2500 * time.Millisecond},
-			{2, false, true, 3500 * time.Millisecond, 4 * time.Second},
+			{2, false, true, 3 * time.Second, 3500 * time.Millisecond},
 			{5, false, false, 7 * time.Second, 9 * time.Second},
 		} {
 			n.carry(step.copies, 2*lineSamples)

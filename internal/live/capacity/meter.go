@@ -13,7 +13,6 @@ const meterSamples = 10
 // fades as the average takes over.
 type rateMeter struct {
 	span int // at most meterSamples
-	lag  int // samples for which a new viewer's traffic is not counted; at most meterSamples-span
 
 	rate     int64
 	samples  [meterSamples + 1]sample // newest first
@@ -46,7 +45,7 @@ func (m *rateMeter) reserve(bitRate int64) { m.reserved[0] += bitRate }
 func (m *rateMeter) expectedRate() int64 {
 	total := m.rate
 	for age, bitRate := range m.reserved {
-		missing := min(max(0, m.span+m.lag-age), m.span) // samples without the viewer
+		missing := max(0, m.span-age) // samples without the viewer
 		total += bitRate * int64(missing) / int64(m.span)
 	}
 	return total

@@ -1,131 +1,165 @@
 package linemeter
 
-import "time"
-
-const (
-	// A queue gives a measurement once it has lasted for minBusy. A longer one gives another after
-	// each maxBusy.
-	minBusy = 180 * time.Millisecond
-	maxBusy = time.Second
-	// speedMemory is the total duration of the measurements that are averaged.
-	speedMemory = 3 * time.Second
-	// congestionDelay is how long most viewers must be behind for the line to count as congested.
-	congestionDelay = time.Second
-	// burstSpan and averageSpan are the periods of the two rates against which the speed is checked.
-	burstSpan   = 400 * time.Millisecond
-	averageSpan = 2 * time.Second
-	// If the line is mostly used for doubtTimeout without a queue, it is faster than measured.
-	doubtTimeout = 2 * time.Minute
-	// forgetTimeout is how long the speed of an unused line is remembered.
-	forgetTimeout = time.Hour
+import (
+	"math"
+	"slices"
+	"time"
 )
 
-// transfer is a number of bytes that were delivered in a time.
-type transfer struct {
-	bytes    float64
-	duration time.Duration
+const (
+	// Likely harm must last for harmDelay. Clear harm counts clearHarmWeight times as much.
+	harmDelay       = 2500 * time.Millisecond
+	clearHarmWeight = 5
+	// A speed is tested again after retestDelay, and expires after expiryTimeout. That leaves a waiting
+	// page 10 s to notice, if a newcomer is to be admitted within 45 s.
+	retestDelay   = 25 * time.Second
+	expiryTimeout = 35 * time.Second
+	// rateSpan is the period over which the line's rate is measured.
+	rateSpan = time.Second
+	// A full line confirms a speed with a rate from minMatch to maxMatch times that speed. A higher rate
+	// refutes it.
+	minMatch, maxMatch = 0.85, 1.25
+	// speedSmoothing is the weight of a sample that corrects the speed.
+	speedSmoothing = 0.1
+	// Throttling has failed if nobody has caught up after trialTime, on a line that is used to less than
+	// maxTrialUse.
+	trialTime   = 4 * time.Second
+	maxTrialUse = 0.75
+)
+
+// estimator decides whether the line is full, and how fast it is. It does no I/O.
+type estimator struct {
+	total history // of all traffic on the line
+
+	lastSpeed   float64   // see Reading.LastSpeed
+	confirmedAt time.Time // zero while lastSpeed limits nobody
+	concludedAt time.Time
+	congestedAt time.Time
+	isTentative bool
+	isRetesting bool
+
+	harmedFor   time.Duration // weighted; at most harmDelay
+	isCongested bool
+	throttle    throttle
 }
 
-func (t transfer) plus(u transfer) transfer {
-	return transfer{t.bytes + u.bytes, t.duration + u.duration}
-}
-
-// rate is in bit/s.
-func (t transfer) rate() float64 {
-	if t.duration <= 0 {
+// speed returns the line's speed while the evidence for it is fresh, and 0 otherwise.
+func (e *estimator) speed() float64 {
+	if e.confirmedAt.IsZero() {
 		return 0
 	}
-	return 8 * t.bytes / t.duration.Seconds()
+	return e.lastSpeed
 }
 
-// fade scales t down to at most the given duration, and keeps its rate.
-func (t transfer) fade(limit time.Duration) transfer {
-	if t.duration <= limit {
-		return t
+// update weighs the evidence after a sample.
+func (e *estimator) update(t *timeline, a audience, p Policy) {
+	now := t.now
+	isHarmed := e.weighHarm(a.harm(now), t.durations[t.index(0)])
+	e.isCongested = isHarmed || a.isCompeting(t, p.ViewerBitRate)
+
+	w := t.latest(rateSpan)
+	rate := w.summarize(&e.total).rate
+	// Acknowledgments come in steps, which matters on a very slow line.
+	uncertainty := bitRate(ackBytes, w.duration) * math.Sqrt(float64(len(a)))
+	switch {
+	case e.hasThrottledInVain(t, a):
+		for _, v := range a {
+			v.dismiss()
+		}
+		e.expire()
+	case e.isCongested:
+		e.conclude(rate, isHarmed, now)
+		e.confirm(a, p, now)
+	case e.lastSpeed > 0 && rate-uncertainty > maxMatch*e.lastSpeed:
+		e.lastSpeed = rate
+		e.expire()
+	case e.isFullAgain(t, a):
+		e.confirm(a, p, now)
+	case len(a) == 0, now.Sub(e.confirmedAt) >= expiryTimeout:
+		e.expire()
+	case now.Sub(e.confirmedAt) >= retestDelay && !e.isRetesting:
+		e.isRetesting = true
+		e.throttle.releaseFirst()
 	}
-	return transfer{t.bytes * limit.Seconds() / t.duration.Seconds(), limit}
+	if e.speed() > 0 && rate-uncertainty > e.lastSpeed {
+		e.lastSpeed += (rate - e.lastSpeed) * speedSmoothing
+	}
+	isFull := e.speed() > 0 && rate >= minMatch*e.speed()
+	for _, v := range a {
+		v.review(t, isFull)
+	}
+	if !p.Throttles {
+		e.throttle.stop()
+	}
+	e.throttle.adjust(a, e.speed(), p.ViewerBitRate, now)
 }
 
-// estimator derives the line's speed from samples. It does no I/O.
-type estimator struct {
-	sampledAt   time.Time
-	condition   condition
-	behindSince time.Time
-	usedAt      time.Time
-	unconfirmed time.Duration // see doubtTimeout
-
-	average  transfer // fading, of all intervals
-	burst    transfer // the latest intervals without a queue
-	busy     transfer // the latest intervals with a queue
-	measured transfer // fading, of the busy periods
+// weighHarm adds a sample's evidence, and reports whether it suffices.
+func (e *estimator) weighHarm(h harm, elapsed time.Duration) bool {
+	switch h {
+	case clearHarm:
+		e.harmedFor += clearHarmWeight * elapsed
+	case likelyHarm:
+		e.harmedFor += elapsed
+	case noHarm:
+		e.harmedFor -= elapsed
+	}
+	e.harmedFor = min(max(e.harmedFor, 0), harmDelay)
+	return e.harmedFor == harmDelay
 }
 
-func (e *estimator) speed() int64 { return int64(e.measured.rate()) }
-
-func (e *estimator) isCongested(now time.Time) bool {
-	return e.condition == behind && now.Sub(e.behindSince) >= congestionDelay
+// conclude takes the rate of a congested line for its speed.
+func (e *estimator) conclude(rate float64, isHarmed bool, now time.Time) {
+	if e.confirmedAt.IsZero() {
+		e.concludedAt = now
+		e.isTentative = true
+	}
+	if isHarmed {
+		e.isTentative = false
+	}
+	switch {
+	case len(e.throttle.viewers) == 0, now.Sub(e.congestedAt) >= recentSpan:
+		e.lastSpeed = rate
+	case rate >= minMatch*e.lastSpeed: // a lower rate may be the effect of throttling
+		e.lastSpeed += (rate - e.lastSpeed) * speedSmoothing
+	}
+	e.congestedAt = now
 }
 
-// add records the bytes delivered since the previous sample, and the viewers' common condition.
-func (e *estimator) add(now time.Time, bytes int64, c condition) {
-	interval := transfer{float64(bytes), min(now.Sub(e.sampledAt), averageSpan)}
-	previous := e.condition
-	e.sampledAt = now
-	e.condition = c
-	if previous != behind {
-		e.behindSince = now
+func (e *estimator) confirm(a audience, p Policy, now time.Time) {
+	e.confirmedAt = now
+	e.isRetesting = false
+	if len(a) > 0 && a[len(a)-1].arrivedAt.After(e.concludedAt) {
+		e.isTentative = false
 	}
-
-	// Data that is still waiting has waited throughout the interval, so the line was never idle.
-	if c >= queued {
-		e.busy = e.busy.plus(interval)
-		e.burst = transfer{}
-	} else if previous < queued {
-		e.burst = e.burst.plus(interval)
-	}
-	if c < queued || e.busy.duration >= maxBusy {
-		e.endBusyPeriod(now)
-	}
-	if e.burst.duration >= burstSpan {
-		e.endBurst()
-	}
-	e.average = e.average.plus(interval).fade(averageSpan)
-	e.age(now, interval.duration)
+	e.throttle.start(a, e.lastSpeed, p.ViewerBitRate, now)
 }
 
-func (e *estimator) endBusyPeriod(now time.Time) {
-	// A full line carries at least what it carried before. Less means that it has paused, as Wi-Fi
-	// does, unless viewers go on receiving too little.
-	isPlausible := e.busy.rate() >= 0.9*e.average.rate() || e.isCongested(now)
-	if e.busy.duration >= minBusy && isPlausible {
-		e.measured = e.measured.plus(e.busy).fade(speedMemory)
-		e.unconfirmed = 0
+// isFullAgain reports whether other traffic delays the witnesses at the speed that was measured before.
+func (e *estimator) isFullAgain(t *timeline, a audience) bool {
+	if e.lastSpeed == 0 {
+		return false
 	}
-	e.busy = transfer{}
+	w := t.latest(queueSpan)
+	match := w.summarize(&e.total).rate / e.lastSpeed
+	return match >= minMatch && match <= maxMatch && a.sharesQueue(w)
 }
 
-// endBurst corrects the speed if the line has carried clearly more without a queue.
-func (e *estimator) endBurst() {
-	if speed := e.measured.rate(); speed > 0 && e.burst.rate() > 1.2*speed {
-		e.measured = e.burst
+// hasThrottledInVain reports whether the viewers who kept their rate have gained nothing, which shows
+// that their own links are at fault.
+func (e *estimator) hasThrottledInVain(t *timeline, a audience) bool {
+	if len(e.throttle.viewers) == 0 || t.now.Sub(e.throttle.since) < trialTime {
+		return false
 	}
-	e.burst = transfer{}
+	if t.latest(recentSpan).summarize(&e.total).rate >= maxTrialUse*e.lastSpeed {
+		return false
+	}
+	return !slices.ContainsFunc(a, func(v *viewer) bool { return !v.isThrottled && !v.isBehind() })
 }
 
-// age keeps a speed that is too low from limiting the audience forever.
-func (e *estimator) age(now time.Time, elapsed time.Duration) {
-	if now.Sub(e.usedAt) > forgetTimeout {
-		e.measured = transfer{}
-	}
-	speed, used := e.measured.rate(), e.average.rate()
-	if used >= speed/10 {
-		e.usedAt = now
-	}
-	if used > 0.7*speed {
-		e.unconfirmed += elapsed
-	}
-	if e.unconfirmed > doubtTimeout {
-		e.measured.bytes *= 1.1
-		e.unconfirmed = 0
-	}
+func (e *estimator) expire() {
+	e.confirmedAt = time.Time{}
+	e.isRetesting = false
+	e.isCongested = false
+	e.throttle.stop()
 }

@@ -20,11 +20,11 @@ const (
 type ledger struct {
 	accounts  map[netip.Addr]*account
 	settledAt time.Time
-	recent    transfer // the sustained traffic of the last settlement
+	rate      float64 // of the last settlement's sustained traffic, in bit/s
 }
 
 type account struct {
-	flow
+	allowance
 	balance int64 // reported bytes, less those written to watched sockets
 	usedAt  time.Time
 }
@@ -37,7 +37,7 @@ func (l *ledger) add(addr netip.Addr, bytes int64, now time.Time) {
 	addr = addr.Unmap()
 	a := l.accounts[addr]
 	if a == nil {
-		a = &account{flow: flow{openedAt: now}}
+		a = new(account)
 		l.accounts[addr] = a
 	}
 	a.balance += bytes
@@ -54,15 +54,15 @@ func (l *ledger) settle(viewerBitRate int64, now time.Time) (total, sustained in
 		unwatched := max(a.balance, 0)
 		a.balance = max(a.balance-unwatched, -maxUnreported)
 		total += unwatched
-		sustained += a.sustain(unwatched, viewerBitRate, now)
+		sustained += a.sustain(unwatched, viewerBitRate, min(elapsed, 2*settleInterval))
 		if now.Sub(a.usedAt) > accountTimeout {
 			delete(l.accounts, addr)
 		}
 	}
 	l.settledAt = now
-	l.recent = transfer{float64(sustained), elapsed}
+	l.rate = bitRate(sustained, elapsed)
 	return total, sustained
 }
 
 // expected returns the unwatched bytes that cross the line in a time, at their recent rate.
-func (l *ledger) expected(d time.Duration) int64 { return int64(l.recent.rate() / 8 * d.Seconds()) }
+func (l *ledger) expected(d time.Duration) int64 { return int64(l.rate / 8 * d.Seconds()) }

@@ -1,131 +1,136 @@
-// Package linemeter measures a node's Internet line from the TCP connections of outside viewers. It
-// sends nothing itself. Other traffic to those viewers is counted as the outputs report it.
+// Package linemeter detects that a node's Internet line is full, and protects the viewers who were
+// there first. It watches the TCP connections of outside viewers, and sends nothing itself. Other
+// traffic to those viewers is counted as the outputs report it.
 //
-// A slow viewer delays only its own data, but a full line delays everyone's. While data waits for
-// most viewers at once, the sum of their delivery rates is therefore the line's speed. A keyframe or
-// a newcomer's backlog causes such a moment well before the line is full on average.
+// A backlog alone proves nothing, because a viewer's own link may be slow. But such a link runs at
+// its full speed while data is waiting. If several viewers who played well fall behind at once and
+// receive less than before, something that they share is full, and the total rate is its speed.
+// docs/design/limits.md has the rules.
 package linemeter
 
 import (
-	"context"
 	"net"
 	"net/netip"
-	"slices"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"shoal/internal/sys/retry"
 )
 
-const (
-	// The time between two samples grows with the number of sockets, which bounds the CPU cost.
-	minInterval       = 100 * time.Millisecond
-	maxInterval       = time.Second
-	intervalPerSocket = time.Millisecond
-	// Warmup is how long a new connection's bytes are left out of Reading.Sustained. They are a page
-	// or a backlog, which do not recur.
-	Warmup = 2 * time.Second
-)
-
-// Reading is the state of the line.
+// Reading is the state of the line. Speeds are in bit/s of TCP payload.
 type Reading struct {
-	// Speed is what the line carries to viewers, in bit/s of TCP payload. It is 0 if it is unknown.
+	// Speed is what the line carries to viewers. It is 0 unless the line was lately seen to be full.
 	Speed int64
+	// LastSpeed is the latest Speed, or any clearly higher rate since. It is too old to limit anyone.
+	LastSpeed int64
+	// Tentative reports that Speed comes from a crowd in which nobody had played well. The crowd may
+	// share a slow link far away, so a newcomer should be admitted to find out.
+	Tentative bool
+	// Retesting reports that Speed is about to expire. Pages and downloads should get a little more
+	// than it leaves, so that they confirm it if the line is still full.
+	Retesting bool
+	// Congested reports that the line is making viewers fall behind.
+	Congested bool
+	// Surplus is the number of viewers for whom Speed has no room.
+	Surplus int
+	// Throttled is the number of viewers who are slowed down to protect earlier ones.
+	Throttled int
 	// Delivered is the total number of bytes that outside viewers have acknowledged, or were sent
 	// without a watched connection.
 	Delivered int64
-	// Sustained is the part of Delivered that is not due to downloads or new connections.
+	// Sustained is the part of Delivered that is not due to pages, downloads or a player's first burst.
 	Sustained int64
-	// Congested reports that most outside viewers are falling behind.
-	Congested bool
+}
+
+// Policy is what the Meter needs to know about the node.
+type Policy struct {
+	// ViewerBitRate is the most that one viewer needs, in bit/s, or 0 if it is unknown.
+	ViewerBitRate int64
+	// Throttles is true if the Meter may slow the latest viewers of a full line.
+	Throttles bool
 }
 
 // Meter watches connections. It is safe for concurrent use.
 type Meter struct {
-	locate        Locator
-	viewerBitRate atomic.Int64
-	wake          chan struct{}
+	isOutside func(netip.Addr) bool
+	wake      chan struct{}
 
 	mu       sync.Mutex
-	added    []*socket
-	links    map[netip.Prefix]bool // the node's own networks, as seen in accepted connections
+	policy   Policy
+	sockets  map[netip.AddrPort]*socket // by peer
 	reading  Reading
 	reported map[netip.Addr]int64 // bytes since the last sample
 
 	// Owned by Run.
-	sockets   []*socket
+	timeline  timeline
+	viewers   map[netip.AddrPort]*viewer // see viewerOf
 	estimator estimator
 	ledger    ledger
 }
 
-// Locator reports whether a client is outside, if it knows the router better than the address tells.
-type Locator func(netip.Addr) (outside, known bool)
-
-// New returns a Meter. Call Run to keep it up to date.
-func New(locate Locator) *Meter {
+// New returns a Meter for the clients for which isOutside is true. Call Run to keep it up to date.
+func New(isOutside func(netip.Addr) bool) *Meter {
 	return &Meter{
-		locate:   locate,
-		wake:     make(chan struct{}, 1),
-		links:    map[netip.Prefix]bool{},
-		reported: map[netip.Addr]int64{},
-		ledger:   ledger{accounts: map[netip.Addr]*account{}},
+		isOutside: isOutside,
+		wake:      make(chan struct{}, 1),
+		sockets:   map[netip.AddrPort]*socket{},
+		reported:  map[netip.Addr]int64{},
+		viewers:   map[netip.AddrPort]*viewer{},
+		ledger:    ledger{accounts: map[netip.Addr]*account{}},
 	}
 }
 
 // IsOutside reports whether traffic to an address crosses the line.
-func (m *Meter) IsOutside(addr netip.Addr) bool {
-	addr = addr.Unmap()
-	if outside, known := m.locate(addr); known {
-		return outside
-	}
-	if !addr.IsGlobalUnicast() || addr.IsPrivate() {
-		return false
-	}
+func (m *Meter) IsOutside(addr netip.Addr) bool { return m.isOutside(addr.Unmap()) }
+
+// SetPolicy applies from the next sample.
+func (m *Meter) SetPolicy(p Policy) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return !m.links[networkOf(addr)]
+	m.policy = p
 }
-
-// networkOf returns an IPv4 address itself, or the /64 of an IPv6 address.
-func networkOf(addr netip.Addr) netip.Prefix {
-	addr = addr.Unmap().WithZone("")
-	return netip.PrefixFrom(addr, min(64, addr.BitLen())).Masked()
-}
-
-// viewerOf returns a key that is the same for connections that may share a slow link of their own.
-// A private address belongs to a router that hides its clients, so each connection counts there.
-func viewerOf(peer netip.AddrPort) netip.AddrPort {
-	if peer.Addr().Unmap().IsPrivate() {
-		return peer
-	}
-	return netip.AddrPortFrom(networkOf(peer.Addr()).Addr(), 0)
-}
-
-// SetViewerBitRate sets the most that one viewer needs, in bit/s. Beyond it, a connection is taken
-// for a download. With 0, none is.
-func (m *Meter) SetViewerBitRate(bitRate int64) { m.viewerBitRate.Store(bitRate) }
 
 // Watch measures an accepted connection until it is closed, if its peer is outside.
 func (m *Meter) Watch(c *net.TCPConn) {
-	local := networkOf(c.LocalAddr().(*net.TCPAddr).AddrPort().Addr())
-	peer := c.RemoteAddr().(*net.TCPAddr).AddrPort()
-	if local.Addr().Is6() || local == networkOf(peer.Addr()) {
-		m.mu.Lock()
-		m.links[local] = true
-		m.mu.Unlock()
-	}
-	if !m.IsOutside(peer.Addr()) {
-		return
-	}
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return // the connection is closed already
 	}
+	m.WatchConn(tcpConn{raw}, c.RemoteAddr().(*net.TCPAddr).AddrPort())
+}
+
+// WatchConn is like Watch, for any implementation of a connection.
+func (m *Meter) WatchConn(c Conn, peer netip.AddrPort) {
+	if !m.IsOutside(peer.Addr()) {
+		return
+	}
+	peer = unmap(peer)
 	m.mu.Lock()
-	m.added = append(m.added, &socket{flow: flow{openedAt: time.Now()}, raw: raw, peer: peer.Addr(), viewer: viewerOf(peer)})
+	m.sockets[peer] = &socket{conn: c, peer: peer}
 	m.mu.Unlock()
 	retry.Wake(m.wake)
+}
+
+// Mark declares the purpose of a peer's connection, until done is called and its data has drained.
+// It does nothing if the connection is not watched.
+func (m *Meter) Mark(peer netip.AddrPort, purpose Purpose) (done func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.sockets[unmap(peer)]
+	if s == nil {
+		return func() {}
+	}
+	s.marked = purpose
+	s.markedCount++
+	s.isNewlyMarked = true
+	return func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		s.markedCount--
+	}
+}
+
+func unmap(peer netip.AddrPort) netip.AddrPort {
+	return netip.AddrPortFrom(peer.Addr().Unmap(), peer.Port())
 }
 
 // Count records bytes that an output has sent to a viewer, by any transport. Bytes that pass a
@@ -145,59 +150,4 @@ func (m *Meter) Reading() Reading {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.reading
-}
-
-// Run samples the connections until ctx ends. It sleeps while the line is unused.
-func (m *Meter) Run(ctx context.Context) error {
-	for ctx.Err() == nil {
-		if len(m.sockets) == 0 && len(m.ledger.accounts) == 0 {
-			select {
-			case <-m.wake:
-			case <-ctx.Done():
-			}
-		}
-		m.sample(time.Now())
-		interval := time.Duration(len(m.sockets)) * intervalPerSocket
-		_ = retry.Sleep(ctx, min(max(interval, minInterval), maxInterval)) // the loop checks ctx
-	}
-	return nil
-}
-
-func (m *Meter) sample(now time.Time) {
-	m.mu.Lock()
-	m.sockets = append(m.sockets, m.added...)
-	m.added = nil
-	for addr, bytes := range m.reported {
-		m.ledger.add(addr, bytes, now)
-	}
-	clear(m.reported)
-	m.mu.Unlock()
-
-	var total, sustained int64
-	viewers := map[netip.AddrPort]condition{}
-	m.sockets = slices.DeleteFunc(m.sockets, func(s *socket) bool {
-		info, ok := readInfo(s.raw)
-		if !ok {
-			return true
-		}
-		m.ledger.add(s.peer, s.written-info.written, now)
-		s.written = info.written
-		delivered, c := s.update(info, now)
-		total += delivered
-		sustained += s.sustain(delivered, m.viewerBitRate.Load(), now)
-		if c != idle {
-			viewers[s.viewer] = max(viewers[s.viewer], c)
-		}
-		return false
-	})
-	unwatched, unwatchedSustained := m.ledger.settle(m.viewerBitRate.Load(), now)
-	elapsed := min(now.Sub(m.estimator.sampledAt), maxInterval)
-	m.estimator.add(now, total+m.ledger.expected(elapsed), commonCondition(viewers))
-
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.reading.Speed = m.estimator.speed()
-	m.reading.Congested = m.estimator.isCongested(now)
-	m.reading.Delivered += total + unwatched
-	m.reading.Sustained += sustained + unwatchedSustained
 }

@@ -112,7 +112,7 @@ export interface Live {
   /** The server that replied has no room for another viewer. */
   full?: boolean;
   /** Set while viewers on the Internet are asked to share: "sharing" once some do. */
-  line?: "filling" | "sharing";
+  line?: "filling" | "sharing" | "continuing";
   /** Where it is from, if that is another instance: its media is there, too. */
   host?: string;
   /** Its page there. */

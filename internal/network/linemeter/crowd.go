@@ -1,0 +1,70 @@
+package linemeter
+
+import (
+	"math"
+	"time"
+)
+
+const (
+	// The history is cut into blocks of blockSamples, and each is compared with the one before.
+	blockSamples = 4
+	comparisons  = historyLength/blockSamples - 1
+	// Changes cancel out if their sum is at most maxImbalance of their root sum square. On independent
+	// links, that happens in a quarter of the comparisons. A crowd competes if it happens in minBalanced,
+	// which is a chance of less than one in a million.
+	maxImbalance = 0.3
+	minBalanced  = 13
+)
+
+// isCompeting reports whether viewers who are behind take bandwidth from each other. It detects a
+// crowd that arrived together, so that nobody could play well first. The bit rate is the stream's.
+func (a audience) isCompeting(t *timeline, bitRate int64) bool {
+	var (
+		behind audience
+		rate   float64
+	)
+	for _, v := range a {
+		if v.isThrottled {
+			return false // the rates are not the line's doing
+		}
+		if v.isBehind() {
+			behind = append(behind, v)
+			rate += v.recent.rate
+		}
+	}
+	if len(behind) < minStarved || rate >= float64(len(behind))*float64(bitRate) || a.contradicts(behind) {
+		return false
+	}
+	balanced := 0
+	for block := range comparisons {
+		if a.isBalanced(t, block) {
+			balanced++
+		}
+	}
+	return balanced >= minBalanced
+}
+
+// isBalanced reports whether some viewers gained what others lost, from one block to the next.
+func (a audience) isBalanced(t *timeline, block int) bool {
+	var sum, squares float64
+	var duration time.Duration
+	for _, v := range a {
+		var before, after float64
+		before, _ = blockRate(t, &v.history, block+1)
+		after, duration = blockRate(t, &v.history, block)
+		sum += after - before
+		squares += (after - before) * (after - before)
+	}
+	least := bitRate(ackBytes, duration) // a smaller change may be due to the size of packets
+	return squares > float64(len(a))*least*least && math.Abs(sum) <= maxImbalance*math.Sqrt(squares)
+}
+
+// blockRate returns the bit rate and the duration of a block. The latest one has the number 0.
+func blockRate(t *timeline, h *history, block int) (rate float64, duration time.Duration) {
+	var bytes int64
+	for age := block * blockSamples; age < (block+1)*blockSamples; age++ {
+		bytes += h[t.index(age)].bytes
+		duration += t.durations[t.index(age)]
+	}
+	return bitRate(bytes, duration), duration
+}

@@ -1,0 +1,182 @@
+package linemeter
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math"
+	"net/netip"
+	"slices"
+	"time"
+
+	"shoal/internal/sys/retry"
+)
+
+const (
+	// The time between two samples grows with the number of sockets, which bounds the CPU cost.
+	minInterval       = 100 * time.Millisecond
+	maxInterval       = time.Second
+	intervalPerSocket = time.Millisecond
+)
+
+// Run samples the connections until ctx ends. It sleeps while the line is unused.
+func (m *Meter) Run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		if len(m.viewers) == 0 && len(m.ledger.accounts) == 0 {
+			select {
+			case <-m.wake:
+			case <-ctx.Done():
+			}
+		}
+		sockets := m.sample(time.Now())
+		_ = retry.Sleep(ctx, sampleInterval(sockets, m.timeline.count)) // the loop checks ctx
+	}
+	return nil
+}
+
+// sampleInterval varies with the number of the sample. At a fixed interval, every sample might fall
+// just after a batch of frames, and find a backlog.
+func sampleInterval(sockets, number int) time.Duration {
+	_, phase := math.Modf(float64(number) * math.Phi)
+	interval := min(max(time.Duration(sockets)*intervalPerSocket, minInterval), maxInterval)
+	return interval + time.Duration(phase*float64(minInterval))
+}
+
+// sample reads all connections, and returns their number.
+func (m *Meter) sample(now time.Time) int {
+	elapsed := m.timeline.advance(now)
+	policy, sockets := m.takeInput(now)
+	delivered := m.observe(sockets, now)
+
+	var (
+		watching  audience
+		sustained int64
+	)
+	for key, v := range m.viewers {
+		v.update(&m.timeline)
+		bytes := v.history[m.timeline.index(0)].bytes
+		sustained += v.allowance.sustain(bytes, int64(max(v.busy, 1))*policy.ViewerBitRate, elapsed)
+		switch {
+		case len(v.sockets) == 0 && v.hasLeft(now):
+			delete(m.viewers, key)
+		case !v.arrivedAt.IsZero() && (len(v.sockets) > 0 || v.isWatching()):
+			watching = append(watching, v)
+		}
+	}
+	slices.SortFunc(watching, func(v, w *viewer) int { return cmp.Or(v.arrivedAt.Compare(w.arrivedAt), v.key.Compare(w.key)) })
+
+	unwatched, unwatchedSustained := m.ledger.settle(policy.ViewerBitRate, now)
+	m.estimator.total[m.timeline.index(0)].bytes = delivered + m.ledger.expected(elapsed)
+	m.estimator.update(&m.timeline, watching, policy)
+	m.applyThrottle(sockets, policy)
+	m.publish(watching, policy, delivered+unwatched, sustained+unwatchedSustained)
+	return len(sockets)
+}
+
+// takeInput collects what the other goroutines have reported.
+func (m *Meter) takeInput(now time.Time) (Policy, []*socket) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for addr, bytes := range m.reported {
+		m.ledger.add(addr, bytes, now)
+	}
+	clear(m.reported)
+	for _, s := range m.sockets {
+		if s.markedCount == 0 && !s.isNewlyMarked && s.isDrained {
+			s.marked = Media
+		}
+		s.purpose = s.marked
+		s.isNewlyMarked = false
+	}
+	return m.policy, slices.Collect(maps.Values(m.sockets))
+}
+
+// observe adds a sample of each connection to its viewer's history. It returns the bytes delivered.
+func (m *Meter) observe(sockets []*socket, now time.Time) (delivered int64) {
+	for _, v := range m.viewers {
+		v.beginSample(&m.timeline)
+	}
+	for _, s := range sockets {
+		stats, ok := s.conn.Stats()
+		if !ok {
+			m.forget(s)
+			continue
+		}
+		m.ledger.add(s.peer.Addr(), s.written-stats.Written, now)
+		o := s.observe(stats, now)
+		delivered += o.bytes
+		key := viewerOf(s.peer)
+		if m.viewers[key] == nil {
+			m.viewers[key] = &viewer{key: key}
+		}
+		m.viewers[key].add(&m.timeline, s, o)
+	}
+	return delivered
+}
+
+func (m *Meter) forget(s *socket) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.sockets[s.peer] == s { // the peer may have used its port again
+		delete(m.sockets, s.peer)
+	}
+}
+
+// viewerOf returns a key that is the same for connections that may share a slow link of their own:
+// an IPv4 address or an IPv6 /64. A private address belongs to a router that hides its clients, so
+// each connection counts there.
+func viewerOf(peer netip.AddrPort) netip.AddrPort {
+	addr := peer.Addr().WithZone("")
+	if addr.IsPrivate() {
+		return peer
+	}
+	network := netip.PrefixFrom(addr, min(64, addr.BitLen())).Masked()
+	return netip.AddrPortFrom(network.Addr(), 0)
+}
+
+// applyThrottle divides the rest of a full line. Pages and downloads have a pacer of their own, but it
+// cannot hold back what they have written already.
+func (m *Meter) applyThrottle(sockets []*socket, p Policy) {
+	e := &m.estimator
+	limitsBulk := p.Throttles && e.speed() > 0 && !e.isRetesting
+	connections := len(e.throttle.viewers)
+	for _, s := range sockets {
+		if s.purpose == Bulk && !s.isDrained {
+			connections++
+		}
+	}
+	share := e.throttle.share(connections)
+	for _, v := range m.viewers {
+		for _, s := range v.sockets {
+			switch {
+			case s.purpose == Media && v.isThrottled:
+				s.setMaxRate(share)
+			case s.purpose == Bulk && limitsBulk && (!s.isDrained || e.throttle.rest == 0):
+				s.setMaxRate(share)
+			default:
+				s.setMaxRate(0)
+			}
+		}
+	}
+}
+
+func (m *Meter) publish(watching audience, p Policy, delivered, sustained int64) {
+	e := &m.estimator
+	var surplus audience
+	if e.speed() > 0 {
+		surplus, _ = watching.surplus(e.speed(), 0, p.ViewerBitRate)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.reading = Reading{
+		Speed:     int64(e.speed()),
+		LastSpeed: int64(e.lastSpeed),
+		Tentative: e.isTentative && e.speed() > 0,
+		Retesting: e.isRetesting,
+		Congested: e.isCongested,
+		Surplus:   len(surplus),
+		Throttled: len(e.throttle.viewers),
+		Delivered: m.reading.Delivered + delivered,
+		Sustained: m.reading.Sustained + sustained,
+	}
+}

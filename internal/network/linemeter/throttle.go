@@ -1,0 +1,132 @@
+package linemeter
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// The viewers who keep their rate may use freeShare of the line. Together with the throttled ones,
+	// they may use throttledShare.
+	freeShare      = 0.9
+	throttledShare = 0.95
+	catchUpShare   = 0.2
+	// minThrottledRate keeps a connection alive, so that the viewer can be asked to share.
+	minThrottledRate = 8_000
+	// minThrottleTime is how long a viewer stays throttled even if it seems to need less.
+	minThrottleTime = 2 * recentSpan
+)
+
+// need returns the bit rate that a viewer would use on a free line, given the stream's.
+func (v *viewer) need(bitRate int64) float64 {
+	switch {
+	case v.isSharing:
+		return v.recent.rate
+	case v.usualRate > 0:
+		return v.usualRate
+	case v.isUndisturbed() && !v.isThrottled:
+		return v.recent.rate
+	}
+	return max(v.recent.rate, float64(bitRate))
+}
+
+// byPriority puts those who have played well first. Otherwise it keeps the order of arrival.
+func (a audience) byPriority() audience {
+	rank := func(v *viewer) int {
+		if v.hasPlayed || v.isSharing {
+			return 0
+		}
+		return 1
+	}
+	return slices.SortedStableFunc(slices.Values(a), func(v, w *viewer) int { return rank(v) - rank(w) })
+}
+
+// surplus returns the viewers for whom a line has no room, in the order of their priority, and the
+// bit rate that the others need. The first viewer always has room. Those who have yet to play well
+// must also leave the fraction reserve of the line.
+func (a audience) surplus(speed, reserve float64, bitRate int64) (surplus audience, needed float64) {
+	for i, v := range a.byPriority() {
+		need := min(v.need(bitRate), allowedFactor*max(v.usualRate, float64(bitRate)))
+		share := freeShare
+		if !v.hasPlayed {
+			share -= reserve
+		}
+		later := float64(len(a)-i-1) * minThrottledRate
+		fits := len(surplus) == 0 && needed+need+later <= share*speed
+		if fits || i == 0 || v.isSharing {
+			needed += need
+		} else {
+			surplus = append(surplus, v)
+		}
+	}
+	return surplus, needed
+}
+
+// reserve returns the fraction of the line that is set aside for witnesses who are catching up.
+func (a audience) reserve() float64 {
+	if slices.ContainsFunc(a, (*viewer).isCatchingUp) {
+		return catchUpShare
+	}
+	return 0
+}
+
+// throttle protects the earlier viewers of a full line, by slowing the latest ones down to the rest.
+type throttle struct {
+	viewers audience // in the order of their priority
+	since   time.Time
+	rest    float64 // what the other viewers leave, in bit/s
+}
+
+// start throttles the viewers for whom the line has no room.
+func (t *throttle) start(a audience, speed float64, bitRate int64, now time.Time) {
+	surplus, _ := a.surplus(speed, a.reserve(), bitRate)
+	if slices.ContainsFunc(surplus, func(v *viewer) bool { return !v.isThrottled }) {
+		t.since = now
+	}
+	t.stop()
+	t.viewers = surplus
+	for _, v := range t.viewers {
+		v.isThrottled = true
+	}
+}
+
+// adjust releases the viewers who have room by now or need less, and finds the rest of the line.
+func (t *throttle) adjust(a audience, speed float64, bitRate int64, now time.Time) {
+	surplus, needed := a.surplus(speed, a.reserve(), bitRate)
+	t.viewers = slices.DeleteFunc(t.viewers, func(v *viewer) bool {
+		needsLess := now.Sub(t.since) >= minThrottleTime && v.recent.backlogged == 0
+		v.isThrottled = !needsLess && slices.Contains(surplus, v)
+		return !v.isThrottled
+	})
+	for _, v := range surplus {
+		if !v.isThrottled {
+			needed += v.recent.rate
+		}
+	}
+	t.rest = max(0, throttledShare*speed-needed)
+	if a.reserve() > 0 {
+		t.rest = 0
+	}
+}
+
+// share returns the bit rate for each of a number of connections that divide the rest of the line.
+func (t *throttle) share(connections int) int64 {
+	// Rounding spares system calls.
+	steps := int64(t.rest) / int64(max(1, connections)) / minThrottledRate
+	return max(1, steps) * minThrottledRate
+}
+
+// releaseFirst lets one viewer try the line.
+func (t *throttle) releaseFirst() {
+	if len(t.viewers) > 0 {
+		t.viewers[0].isThrottled = false
+		t.viewers = t.viewers[1:]
+	}
+}
+
+func (t *throttle) stop() {
+	for _, v := range t.viewers {
+		v.isThrottled = false
+	}
+	t.viewers = nil
+}

@@ -1,0 +1,201 @@
+package linemeter
+
+import (
+	"net/netip"
+	"time"
+)
+
+const (
+	// minMediaRate is the bit rate below which a client is not watching or listening.
+	minMediaRate = 24_000
+	// recentSpan is the period over which a viewer's current state is judged.
+	recentSpan = 2 * time.Second
+
+	// A viewer plays well if its data was backlogged for at most maxWellBacklog of wellSpan. That
+	// span includes two keyframes. It does not include startSpan, in which the player fills its buffer.
+	wellSpan       = 4 * time.Second
+	startSpan      = time.Second
+	maxWellBacklog = 0.75
+	// usualRateMemory is the time over which the usual rate is averaged.
+	usualRateMemory = 15 * time.Second
+
+	// A viewer is behind if its data was backlogged for at least minBehindBacklog of the time.
+	minBehindBacklog = 0.8
+	// minQueueDelay is the growth of the round trip that indicates a queue in some router.
+	minQueueDelay = 20 * time.Millisecond
+	// minLag is the delay from which a player's buffer is in danger.
+	minLag = 250 * time.Millisecond
+	// A link that delivers nothing for maxStall has paused, which says nothing about any speed.
+	maxStall = 700 * time.Millisecond
+	// A witness has a slow link of its own if it starves for maxStarvation while the line is not full, or
+	// fails to catch up within maxCatchUp.
+	maxCatchUp    = 30 * time.Second
+	maxStarvation = 8 * time.Second
+	// A client that is silent for leaveTimeout has left. That outlasts the pause between two segments.
+	leaveTimeout = 10 * time.Second
+)
+
+// viewer is the media traffic to one network, whose connections may share a slow link of their own.
+type viewer struct {
+	key       netip.AddrPort // see viewerOf
+	history   history
+	allowance allowance
+	arrivedAt time.Time // when its media began; zero while there is none
+	activeAt  time.Time // when it last had media
+
+	// These describe the latest sample.
+	sockets   []*socket
+	busy      int // sockets that carry media
+	isSharing bool
+	recent    summary // over recentSpan
+
+	// usualRate is the bit rate at which the viewer has played well, and which its own link therefore
+	// carries. It is 0 if there is none.
+	usualRate                 float64
+	usualDelay                time.Duration // the queue delay that goes with it; a mobile link always has some
+	playsWell                 bool
+	hasPlayed                 bool          // well, at any time since it arrived
+	unsteadyAt                time.Time     // when it arrived, or last had a lasting backlog
+	lag                       time.Duration // how far the viewer has fallen behind its usual rate
+	starvedFor, catchingUpFor time.Duration
+
+	isThrottled bool
+}
+
+func (v *viewer) beginSample(t *timeline) {
+	v.history[t.index(0)] = observation{}
+	v.sockets = v.sockets[:0]
+	v.busy = 0
+	v.isSharing = false
+}
+
+// add includes one of the viewer's connections in the current sample.
+func (v *viewer) add(t *timeline, s *socket, o observation) {
+	v.sockets = append(v.sockets, s)
+	if s.purpose == Bulk {
+		return
+	}
+	if s.purpose == Shared {
+		v.isSharing = true
+	}
+	if t.now.Sub(s.mediaAt) < recentSpan {
+		v.busy++
+	}
+	sum := &v.history[t.index(0)]
+	sum.bytes += o.bytes
+	sum.backlogged = sum.backlogged || o.backlogged
+	if o.bytes > 0 { // the round trip of a silent connection is out of date
+		sum.queueDelay = max(sum.queueDelay, o.queueDelay)
+	}
+}
+
+// isWatching reports whether the viewer receives media, or waits for some.
+func (v *viewer) isWatching() bool {
+	return v.recent.rate >= minMediaRate || v.isBehind() && v.recent.rate > 0
+}
+
+// isWitness reports whether the viewer has played well, so that a change can be evidence.
+func (v *viewer) isWitness() bool { return v.usualRate > 0 && !v.isThrottled }
+
+func (v *viewer) isBehind() bool { return v.recent.backlogged >= minBehindBacklog }
+
+// isUndisturbed reports whether the viewer's data meets no lasting queue.
+func (v *viewer) isUndisturbed() bool { return v.recent.backlogged < 0.5 && !v.isDelayed(v.recent) }
+
+// isDelayed reports whether all data in a period has passed a queue that is not usual for the viewer.
+func (v *viewer) isDelayed(s summary) bool { return s.leastDelay >= v.usualDelay+minQueueDelay }
+
+// isStarved reports whether a witness is falling behind, and receives less than it used to. A slow
+// link never causes that, because it runs at its full speed while data is waiting.
+func (v *viewer) isStarved() bool {
+	if !v.isWitness() || !v.isBehind() || v.recent.longestStall >= maxStall {
+		return false
+	}
+	return v.recent.rate < v.usualRate && v.lag >= minLag
+}
+
+// isCatchingUp reports whether a witness has yet to receive media that is overdue.
+func (v *viewer) isCatchingUp() bool {
+	return v.isWitness() && (v.isBehind() && v.lag >= minLag || v.recent.backlogged == 1)
+}
+
+// update judges the viewer after a sample.
+func (v *viewer) update(t *timeline) {
+	v.recent = t.latest(recentSpan).summarize(&v.history)
+	switch {
+	case v.isWatching() && v.arrivedAt.IsZero():
+		v.arrivedAt = t.now
+		v.unsteadyAt = t.now
+		v.activeAt = t.now
+	case v.isWatching(), v.isBehind():
+		v.activeAt = t.now
+	case v.hasLeft(t.now):
+		v.arrivedAt = time.Time{}
+		v.hasPlayed = false
+		v.dismiss()
+	}
+	v.updateUsualRate(t)
+	v.updateLag(t)
+}
+
+func (v *viewer) hasLeft(now time.Time) bool { return now.Sub(v.activeAt) > leaveTimeout }
+
+func (v *viewer) updateUsualRate(t *timeline) {
+	w := t.latest(wellSpan)
+	s := w.summarize(&v.history)
+	if v.recent.backlogged == 1 {
+		v.unsteadyAt = t.now // it may be idle later only because it has skipped media
+	}
+	isSteady := !v.arrivedAt.IsZero() && t.now.Sub(v.unsteadyAt) >= startSpan+w.duration
+	v.playsWell = isSteady && s.rate >= minMediaRate && s.backlogged <= maxWellBacklog && !v.isBehind()
+	switch {
+	case !v.playsWell || v.isThrottled:
+	case v.usualRate == 0:
+		v.usualRate = s.rate
+		v.usualDelay = s.meanDelay
+		v.hasPlayed = true
+	default:
+		weight := t.durations[t.index(0)].Seconds() / usualRateMemory.Seconds()
+		v.usualRate += weight * (s.rate - v.usualRate)
+		v.usualDelay = min(v.usualDelay, s.meanDelay)
+	}
+}
+
+func (v *viewer) updateLag(t *timeline) {
+	if v.usualRate == 0 {
+		return
+	}
+	w := t.latest(recentSpan)
+	elapsed := t.durations[t.index(0)]
+	shortfall := 1 - w.rateAt(&v.history, 0)/v.usualRate
+	v.lag = max(0, v.lag+time.Duration(shortfall*float64(elapsed)))
+	if v.recent.backlogged < 0.5 && !v.history[t.index(0)].backlogged {
+		v.lag = 0 // the stream itself has slowed down
+	}
+}
+
+// review dismisses a witness whose own link has become too slow.
+func (v *viewer) review(t *timeline, isLineFull bool) {
+	elapsed := t.durations[t.index(0)]
+	if v.playsWell {
+		v.starvedFor = 0
+	} else if v.isStarved() && !isLineFull {
+		v.starvedFor += elapsed
+	}
+	if v.isCatchingUp() {
+		v.catchingUpFor += elapsed
+	} else {
+		v.catchingUpFor = 0
+	}
+	if v.starvedFor > maxStarvation || v.catchingUpFor > maxCatchUp {
+		v.dismiss()
+	}
+}
+
+// dismiss makes the viewer no witness, until it has played well again.
+func (v *viewer) dismiss() {
+	v.usualRate = 0
+	v.lag = 0
+	v.starvedFor = 0
+	v.catchingUpFor = 0
+}
