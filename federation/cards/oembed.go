@@ -162,6 +162,9 @@ func (e *oEmbed) scaleToFit(maxWidth, maxHeight int) {
 	if maxWidth != 0 && maxWidth < e.ThumbnailWidth || maxHeight != 0 && maxHeight < e.ThumbnailHeight {
 		e.Thumbnail, e.ThumbnailWidth, e.ThumbnailHeight = "", 0, 0
 	}
-	e.HTML = fmt.Sprintf(`<iframe width="%d" height="%d" src="%s" title="%s" style="border: 0" allow="autoplay; fullscreen; picture-in-picture" allowfullscreen sandbox="allow-same-origin allow-scripts allow-popups allow-forms"></iframe>`,
-		e.Width, e.Height, html.EscapeString(e.HTML), html.EscapeString(e.Title))
+	// WordPress keeps only the attributes on the first line, and adds a stricter sandbox.
+	const frame = `<iframe width="%d" height="%d" src="%s" title="%s" frameborder="0"` +
+		` style="border: 0" allow="autoplay; fullscreen; picture-in-picture" allowfullscreen` +
+		` sandbox="allow-same-origin allow-scripts allow-popups allow-forms"></iframe>`
+	e.HTML = fmt.Sprintf(frame, e.Width, e.Height, html.EscapeString(e.HTML), html.EscapeString(e.Title))
 }

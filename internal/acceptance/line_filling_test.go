@@ -224,7 +224,12 @@ func TestListenersShareWithoutHLS(t *testing.T) {
 		return c == nil
 	})
 
-	second := l.watch(b)
+	// The newcomer is on another site, in a sandboxed frame.
+	tab := b.Open(t, wordPressWindow)
+	tab.AddInitScript(countPeerConnections)
+	second := adminTab{pasteIntoWordPress(tab, l.node.URL("/w/"+l.stream)), t}
+	second.Wait(waitTimeout, questionText+`.includes("The server is full") && peerConnections === 0`)
+	keepScreenshot(t, "wordpress-full.png", tab)
 	for _, p := range []adminTab{first, second} {
 		p.Wait(waitTimeout, `document.querySelector("#share-agree")?.checkVisibility()`)
 		p.Click("#share-agree")

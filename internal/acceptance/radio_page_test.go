@@ -63,6 +63,10 @@ func TestRadioPage(t *testing.T) {
 	keepScreenshot(t, "radio-embed.png", embed)
 	embed.Click(".begin")
 	embed.Wait(waitTimeout, radioPlays+` && document.querySelector('video').src.includes('/listen/')`)
+	frame := pasteIntoWordPress(embed, h.node.URL("/w/"+v.UUID))
+	frame.Wait(waitTimeout, showsRadioTitle(second))
+	frame.Click(".begin")
+	frame.Wait(waitTimeout, radioPlays)
 	leavePage(t, embed)
 
 	if *keep != "" {

@@ -134,4 +134,8 @@ func (h *Handler) allowMedia(w http.ResponseWriter, r *http.Request, refs ...str
 // because "frame-ancestors *" would still refuse pages opened from a file.
 func (h *Handler) allowFraming(header http.Header, r *http.Request) {
 	header.Set("Content-Security-Policy", h.policy(r, nil))
+	if r.Method == http.MethodHead {
+		// ui/boot.ts makes this request before it reloads the page, also from a sandboxed frame.
+		header.Set("Access-Control-Allow-Origin", "*")
+	}
 }

@@ -97,6 +97,8 @@ func (h *Handler) asset(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
+	// A sandboxed frame has an opaque origin, so it loads even its own modules with CORS.
+	w.Header().Set("Access-Control-Allow-Origin", "*")
 	h.send(w, r, asset, http.StatusOK)
 }
 

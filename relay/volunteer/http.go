@@ -77,9 +77,26 @@ func (r *Relay) Mount(mux *http.ServeMux, store *Store) {
 		mux.Handle("PUT "+statusPath, store.edit(r.opts.Invitation))
 		mux.Handle("DELETE "+statusPath, store.edit(r.opts.Invitation))
 	}
-	mux.Handle("GET /api/v1/shoal/lives/{id}", httpd.HandlerFunc(r.servePlayback))
+	mux.Handle("GET /api/v1/shoal/lives/{id}", allowOrigins(r.servePlayback))
 	mux.Handle(livecaptions.FeedPattern, r.captions)
-	mux.Handle("POST /api/v1/videos/{id}/views", httpd.HandlerFunc(r.serveView))
+	mux.Handle("POST /api/v1/videos/{id}/views", allowOrigins(r.serveView))
+	mux.Handle("OPTIONS /api/v1/videos/{id}/views", allowOrigins(servePreflight))
+}
+
+// allowOrigins opens a route to any origin, such as that of a player in a sandboxed frame.
+func allowOrigins(next httpd.HandlerFunc) httpd.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		return next(w, r)
+	}
+}
+
+// servePreflight allows a cross-origin request with a JSON body.
+func servePreflight(w http.ResponseWriter, _ *http.Request) error {
+	w.Header().Set("Access-Control-Allow-Headers", "Content-Type")
+	w.Header().Set("Access-Control-Max-Age", "86400")
+	w.WriteHeader(http.StatusNoContent)
+	return nil
 }
 
 // playback mimics a node's reply to GET /api/v1/shoal/lives/{id}. It has only the fields that the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -32,6 +33,12 @@ func TestRelayServesItsNetworkUntilRevoked(t *testing.T) {
 		await(t, "the stream", r.plays)
 		if reply := r.call("GET", "/api/v1/shoal/lives/"+string(streamID), nil).Body.String(); !strings.Contains(reply, `"state":"live"`) {
 			t.Errorf("playback details: %s", reply)
+		}
+		for method, path := range map[string]string{"GET": "shoal/lives/%s", "OPTIONS": "videos/%s/views", "POST": "videos/%s/views"} {
+			reply := r.call(method, "/api/v1/"+fmt.Sprintf(path, streamID), strings.NewReader(`{"viewEvent":"leave"}`))
+			if reply.Header().Get("Access-Control-Allow-Origin") != "*" {
+				t.Errorf("%s %s is closed to a player in a sandboxed frame", method, path)
+			}
 		}
 		if s, _ := r.Streams.Hub.Stream(streamID); s.CaptionLanguage() != "fr" {
 			t.Errorf("the captions' language is %q, want fr", s.CaptionLanguage())

@@ -71,7 +71,10 @@ func (s *Store) Operations(throttle func(*api.Call) error) []api.Operation {
 			func(c *api.Call, _, _ *api.None) (api.None, error) {
 				return api.None{}, s.Remove(c.Context(), pluginName(c))
 			}),
-		api.Handle(api.Operation{ID: "getVideoPlugins", Method: "GET", Path: "/videos/{id}/plugins", Subject: api.VideoSubject, Summary: "List the enabled plugins with their data for a video."}, s.getVideoPlugins),
+		api.Handle(api.Operation{
+			ID: "getVideoPlugins", Method: "GET", Path: "/videos/{id}/plugins", Subject: api.VideoSubject, CORS: true,
+			Summary: "List the enabled plugins with their data for a video.",
+		}, s.getVideoPlugins),
 		api.HandleJSON(api.Operation{ID: "putPluginData", Method: "PUT", Path: "/videos/{id}/plugins/{name}", Subject: api.VideoSubject, Access: api.Owner, Summary: "Replace a plugin's data for a video with any JSON value. Null deletes it."},
 			MaxDataSize, func(c *api.Call, body json.RawMessage) error {
 				if err := throttle(c); err != nil {

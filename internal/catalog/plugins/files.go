@@ -46,6 +46,7 @@ func (s *Store) ServeFile(w http.ResponseWriter, r *http.Request) {
 	}
 	h.Set("Content-Type", cmp.Or(assetTypes[strings.ToLower(path.Ext(name))], "text/plain; charset=utf-8"))
 	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Access-Control-Allow-Origin", "*") // for the modules and fonts of a player in a sandboxed frame
 	h.Set("Content-Security-Policy", "sandbox; default-src 'none'; style-src 'unsafe-inline'")
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))
 }

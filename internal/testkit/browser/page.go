@@ -43,17 +43,21 @@ type Page struct {
 	bidi *bidiTab // nil in Chromium
 	// closeTab ends ctx, and so every action that is under way.
 	closeTab context.CancelFunc
+	// These are set only in a Page that Frame has returned.
+	parent *Page
+	frame  cdp.FrameID
 
 	mu         sync.Mutex
 	pageErrors []string
 	requests   []string
+	contexts   map[cdp.FrameID]runtime.ExecutionContextID // of each frame's current document
 }
 
 // Open creates a tab that emulates the given device and preferences. It is closed when the test
 // ends.
 func (b *Browser) Open(tb testing.TB, look Emulation) *Page {
 	tb.Helper()
-	p := &Page{tb: tb}
+	p := &Page{tb: tb, contexts: map[cdp.FrameID]runtime.ExecutionContextID{}}
 	ctx, cancel := chromedp.NewContext(b.ctx, chromedp.WithNewBrowserContext(), chromedp.WithListener(p.handleEvent))
 	tb.Cleanup(cancel)
 	p.ctx = ctx
@@ -145,7 +149,7 @@ func evaluate[T any](p *Page, timeout time.Duration, expression string) (v T, er
 		err = p.bidi.eval(expression, &v)
 		return v, err
 	}
-	return run(p, timeout, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
+	return run(p, timeout, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise, p.inFrame))
 }
 
 // run runs an action, and closes the tab if the action takes longer than timeout.
@@ -167,7 +171,7 @@ func (p *Page) Do(expression string) {
 		}
 		return
 	}
-	p.do("evaluate "+expression, chromedp.Evaluate[chromedp.Void](expression, chromedp.EvalAwaitPromise))
+	p.do("evaluate "+expression, chromedp.Evaluate[chromedp.Void](expression, chromedp.EvalAwaitPromise, p.inFrame))
 }
 
 // Wait waits until a JavaScript expression is true, and fails the test if the time limit passes
@@ -272,6 +276,10 @@ func (p *Page) click(selector string) {
 		p.bidi.click(selector)
 		return
 	}
+	if p.parent != nil {
+		p.clickInFrame(selector)
+		return
+	}
 	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
 	defer cancel()
 	for range 3 {
@@ -326,6 +334,7 @@ func (p *Page) Screenshot() []byte {
 // Errors lists the page's errors so far: exceptions, console and log errors (including
 // Content-Security-Policy violations) and failed requests.
 func (p *Page) Errors() []string {
+	p = cmp.Or(p.parent, p)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.pageErrors)
@@ -333,6 +342,7 @@ func (p *Page) Errors() []string {
 
 // Requests lists the URLs that the page has requested, in order.
 func (p *Page) Requests() []string {
+	p = cmp.Or(p.parent, p)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.requests)
@@ -342,6 +352,8 @@ func (p *Page) Requests() []string {
 // question whether to leave the page.
 func (p *Page) handleEvent(event any) {
 	switch e := event.(type) {
+	case *runtime.EventExecutionContextCreated:
+		p.recordContext(e.Context)
 	case *runtime.EventExceptionThrown:
 		p.recordError("exception: " + exceptionText(e.ExceptionDetails))
 	case *runtime.EventConsoleAPICalled:

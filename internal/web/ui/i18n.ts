@@ -206,12 +206,14 @@ export function percent(n: number): string {
   return new Intl.NumberFormat(current, { style: "percent", maximumFractionDigits: n < 10 ? 1 : 0 }).format(n / 100);
 }
 
-/** Storage may be forbidden, as in a frame of another site: then nothing is remembered. */
+/** Holds choices until the page is closed, where storage is forbidden, as in a sandboxed frame. */
+const unsaved = new Map<string, string>();
+
 export function remember(key: string, value: string): void {
   try {
     localStorage.setItem(key, value);
   } catch {
-    // The choice holds until the page is closed.
+    unsaved.set(key, value);
   }
 }
 
@@ -219,7 +221,7 @@ export function remembered(key: string): string | null {
   try {
     return localStorage.getItem(key);
   } catch {
-    return null;
+    return unsaved.get(key) ?? null;
   }
 }
 
@@ -227,6 +229,6 @@ export function forget(key: string): void {
   try {
     localStorage.removeItem(key);
   } catch {
-    // Nothing was remembered.
+    unsaved.delete(key);
   }
 }

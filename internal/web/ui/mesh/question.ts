@@ -32,7 +32,9 @@ export function sharingQuestion(player: Player, answered: () => void): HTMLEleme
     say(agree, `player.ask.${question}.agree`);
   };
   const answer = (agreed: boolean) => {
+    const isWaiting = player.phase === "full";
     player.lineSharing.answer(agreed);
+    if (isWaiting) void player.play(); // the button promises it, and an embed starts paused
     answered();
   };
   agree.addEventListener("click", () => answer(true));

@@ -55,6 +55,8 @@ export class Controls {
     this.audioButton.root.classList.add("listen");
     this.statsButton.root.classList.add("stats");
     this.fullButton.root.classList.add("always");
+    // compat: Document.fullscreenEnabled is undefined on iPhones, and false in a frame that may not use full screen.
+    this.fullButton.root.hidden = document.fullscreenEnabled === false;
     this.statsButton.root.setAttribute("aria-expanded", "false");
     this.statsButton.root.setAttribute("aria-controls", panel.root.id);
     // compat: Document.pictureInPictureEnabled is undefined where unsupported, which hides the button.

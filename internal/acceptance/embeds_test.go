@@ -18,18 +18,32 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// TestPlaylistEmbed plays a playlist in full screen, and its oEmbed code on another site.
-func TestPlaylistEmbed(t *testing.T) {
-	testenv.SoakOnly(t)
-	parallelHeavy(t, 10*time.Second)
-	h := newSite(t, node.Options{})
+// TestEmbeds plays a stream, its replay and a playlist on other sites.
+func TestEmbeds(t *testing.T) {
+	parallelHeavy(t, 30*time.Second)
+	h := newSite(t, node.Options{Args: withMoQ()})
+	checkWordPressStream(t, h)
+
 	playlist := h.solidPlaylist("Shades", 60, 130, 200)
-	p := browser.Shared(t).Open(t, browser.Emulation{Width: 360, Height: 240})
-	current := func(name string) string {
-		return fmt.Sprintf(`document.querySelector("#playlist-menu [aria-current] span")?.textContent === %q && document.title.startsWith(%[1]q)`, name)
+	frame := playInWordPress(browser.Shared(t).Open(t, wordPressWindow), h.node.URL("/w/p/"+playlist))
+	frame.Wait(waitTimeout, showsPlaylistEntry("Gray 130"))
+	awaitFrames(frame, 5)
+	frame.Goto("about:blank")
+	if testenv.Soak() {
+		checkPlaylistEmbed(t, h, playlist)
 	}
+}
+
+func showsPlaylistEntry(name string) string {
+	return fmt.Sprintf(`document.querySelector("#playlist-menu [aria-current] span")?.textContent === %q &&
+		document.title.startsWith(%[1]q)`, name)
+}
+
+// checkPlaylistEmbed plays a playlist in full screen, and its oEmbed code on another site.
+func checkPlaylistEmbed(t *testing.T, h *site, playlist string) {
+	p := browser.Shared(t).Open(t, browser.Emulation{Width: 360, Height: 240})
 	p.Goto(h.node.URL("/video-playlists/embed/" + playlist + "?muted=1&playlistPosition=2"))
-	p.Wait(waitTimeout, current("Gray 130"))
+	p.Wait(waitTimeout, showsPlaylistEntry("Gray 130"))
 	p.Do(`window.ends = []; document.querySelector("video").addEventListener("ended", () => ends.push(document.title), true)`)
 	p.Press("f")
 	p.Wait(waitTimeout, `document.fullscreenElement`)
@@ -38,7 +52,7 @@ func TestPlaylistEmbed(t *testing.T) {
 	keepScreenshot(t, "playlist-embed.png", p)
 	p.Click("#playlist-menu li:first-child button")
 	p.Wait(waitTimeout, `ends.length === 3`)
-	p.Wait(waitTimeout, current("Gray 200")+` && ends.map((title) => title.split(" ")[1]).join() === "60,130,200"`)
+	p.Wait(waitTimeout, showsPlaylistEntry("Gray 200")+` && ends.map((title) => title.split(" ")[1]).join() === "60,130,200"`)
 	p.Wait(waitTimeout, `document.fullscreenElement && location.search.includes("playlistPosition=3")`)
 
 	var oembed struct{ HTML string }
