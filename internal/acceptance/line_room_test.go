@@ -99,7 +99,6 @@ func (l *fillingLine) recordReplay(media *encoder.Clip) string {
 		"-v", "error", "-nostdin", "-readrate", "8", "-stream_loop", "2", "-i", file, "-c", "copy", "-f", "flv", in.address())
 	fatalIf(l.T, l.server.Start(cmd))
 	fatalIf(l.T, cmd.Wait())
-	l.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
 	v, _ = l.awaitVideo(v.UUID, "a replay", isReplay)
 	return v.StreamingPlaylists[0].Files[0].Download
 }
