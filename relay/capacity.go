@@ -31,9 +31,10 @@ const shareKey = "share"
 // Newcomer describes a viewer who starts to watch.
 type Newcomer struct {
 	Video   media.LiveID
-	BitRate int64      // in bit/s
-	From    netip.Addr // the zero value if it is unknown
-	Shares  bool       // set by AdmitNewcomer from the query
+	BitRate int64        // in bit/s
+	From    netip.Addr   // the zero value if it is unknown
+	Shares  bool         // set by AdmitNewcomer from the query
+	Sender  httpd.Sender // empty for a protocol other than HTTP
 }
 
 // Capacity is a node's admission control. It checks new viewers against the node's memory, uplink

@@ -9,6 +9,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/network/httpd"
 )
 
 // refreshInterval is how often a subscription checks its stream and access while no media arrives.
@@ -27,7 +28,8 @@ type Request struct {
 	Query  string // raw URL query, which carries the access token
 	// Transport names the protocol in viewer counts. Requests without it are not counted.
 	Transport string
-	From      netip.Addr // the viewer's IP address
+	From      netip.Addr   // the viewer's IP address
+	Sender    httpd.Sender // empty for a protocol other than HTTP
 }
 
 // Source gives access to live streams for the protocols that push media to viewers, such as RTSP
@@ -93,7 +95,8 @@ func (s *Source) Admit(ctx context.Context, r Request, bitRateOf func(*live.Stre
 			return nil, err
 		}
 	}
-	if err := s.Capacity.AdmitNewcomer(r.Query, Newcomer{Video: r.Stream, BitRate: bitRate, From: r.From}); err != nil {
+	newcomer := Newcomer{Video: r.Stream, BitRate: bitRate, From: r.From, Sender: r.Sender}
+	if err := s.Capacity.AdmitNewcomer(r.Query, newcomer); err != nil {
 		return nil, err
 	}
 	if p, ok := s.Lives.(Preloader); ok {

@@ -36,7 +36,17 @@ type LineFunc func(*http.Request, *catalog.Video) LineAccess
 // UseLine sets the function that decides about room and sharing. It replaces Options.Full.
 func (a *API) UseLine(f LineFunc) { a.line = f }
 
+// lineAccess returns the caller's LineAccess. There is always room for a caller who manages the video.
 func (c *call) lineAccess() LineAccess {
+	access := c.guestLineAccess()
+	if c.CanManage(&c.Video) {
+		access.Full = false
+		access.FullForSharers = false
+	}
+	return access
+}
+
+func (c *call) guestLineAccess() LineAccess {
 	switch a := c.api; {
 	case c.Video.Remote != nil:
 	case a.line != nil:

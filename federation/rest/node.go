@@ -148,6 +148,7 @@ func (c *call) renderPlayback(preview bool) (shape.Live, error) {
 	reply.Credit, reply.Languages = c.credit(reply.State), c.hasLanguages()
 	line := c.lineAccess()
 	reply.Full, reply.Line = line.Full, line.state()
+	reply.Exempt = c.CanManage(&c.Video)
 	if err == nil && !preview {
 		reply.Rooms, err = c.rooms()
 	}

@@ -33,7 +33,7 @@ func (c *call) pushOffer() (*shape.Push, error) {
 	if err != nil {
 		return nil, err
 	}
-	endpoint := c.api.MoQ(c.Request, c.Video.LiveID(), query)
+	endpoint := c.moqEndpoint(c.Video.LiveID(), query)
 	if endpoint == nil {
 		return nil, nil
 	}

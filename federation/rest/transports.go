@@ -18,8 +18,28 @@ func (c *call) addTransports(l *shape.Live, query string) {
 		}
 	}
 	if c.api.MoQ != nil && !c.shared {
-		l.MoQ = c.api.MoQ(c.Request, media.LiveID(l.UUID), query)
+		l.MoQ = c.moqEndpoint(media.LiveID(l.UUID), query)
 	}
+}
+
+// moqEndpoint returns the caller's URLs for push playback, or nil. A full node recognizes the crew by
+// their login, which browsers do not send over WebTransport. That URL therefore carries the parameter
+// with which a viewer who is already watching is admitted.
+func (c *call) moqEndpoint(id media.LiveID, query string) *shape.MoQ {
+	endpoint := c.api.MoQ(c.Request, id, query)
+	if endpoint == nil || endpoint.WebTransportURL == "" || c.User == nil {
+		return endpoint
+	}
+	if c.Video.LiveID() != id || !c.CanManage(&c.Video) {
+		return endpoint
+	}
+	separator := "?"
+	if query != "" {
+		separator = "&"
+	}
+	marked := *endpoint
+	marked.WebTransportURL += separator + "resume=1"
+	return &marked
 }
 
 // viewersByTransport counts a stream's viewers by transport. All viewers that the other transports

@@ -258,6 +258,7 @@ func (a *API) postView(c *call, _ *None, b *shape.View) (None, error) {
 	if b.Transport != nil {
 		heartbeat.Transport = audience.ParseTransport(*b.Transport)
 	}
+	heartbeat.Crew = c.CanManage(&c.Video)
 	heartbeat.Freezing = valueOr(b.Freezing, false)
 	heartbeat.Counted, heartbeat.Session = valueOr(b.Counted, false), valueOr(b.SessionID, "")
 	switch {

@@ -27,7 +27,7 @@ import (
 	"shoal/internal/testkit/whepclient"
 )
 
-// TestHallFull sets an uplink budget below the stream's bit rate, so that nobody new fits.
+// TestHallFull sets an uplink budget below the stream's bit rate, so that no second guest fits.
 func TestHallFull(t *testing.T) {
 	parallel(t, 10*time.Second)
 	h := newSite(t, node.Options{Args: withMoQ("--webrtc", "127.0.0.1:0", "--rtsp", "127.0.0.1:0")})
@@ -43,7 +43,9 @@ func TestHallFull(t *testing.T) {
 	defer current.Close()
 	full := func(uuid string) bool {
 		var shown struct{ Full bool }
-		h.mustCall(http.MethodGet, "/api/v1/shoal/lives/"+uuid, nil, &shown)
+		if err := json.Unmarshal(h.mustGet(t.Context(), h.node.URL("/api/v1/shoal/lives/"+uuid)), &shown); err != nil {
+			t.Fatal(err)
+		}
 		return shown.Full
 	}
 	if full(v.UUID) {
@@ -85,14 +87,20 @@ func TestHallFull(t *testing.T) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
+	h.expectCrewAdmitted(hls+"master.m3u8", hls+"classic.m3u8", hls+"dvr.m3u8", "/listen/"+v.UUID)
+	h.expectCrewPlaysRealtime(v.UUID)
 	received := videoOf(current)
 	h.waitFor("the current viewer receives video", func() bool { return len(received()) > 0 })
 
 	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
 	h.waitFor("there is a replay", func() bool { all := h.sessions(v.UUID); return len(all) > 0 && all[0].Replay != nil })
 	replay := h.video(h.sessions(v.UUID)[0].Replay.UUID).StreamingPlaylists[0]
+	keepWatching(t, h.node, v.UUID)
+	h.waitFor("the node is full for the replay", func() bool { return full(h.sessions(v.UUID)[0].Replay.UUID) })
 	for _, url := range []string{replay.PlaylistURL, replay.Files[0].Download} {
-		wantFull(strings.TrimPrefix(url, h.node.URL("")))
+		path := strings.TrimPrefix(url, h.node.URL(""))
+		wantFull(path)
+		h.expectCrewAdmitted(path)
 	}
 	h.mustCall(http.MethodDelete, "/api/v1/shoal/settings/uplink", nil, nil)
 	h.waitFor("the replay plays", func() bool { _, err := getBody(http.DefaultClient, replay.PlaylistURL); return err == nil })
@@ -286,7 +294,10 @@ func TestHallAnotherNode(t *testing.T) {
 	c.awaitServers()
 	full := c.nodes[0]
 	publishDemo(t, full.PublishURL("stage"))
-	logInAsRoot(t, full).awaitSegments(c.id("stage"), 1)
+	root := logInAsRoot(t, full)
+	root.awaitSegments(c.id("stage"), 1)
+	keepWatching(t, full, c.id("stage"))
+	root.awaitFull()
 	p := browser.Start(t).Open(t, smallWindow)
 	p.Goto(full.URL("/w/" + c.id("stage")))
 	p.Wait(waitTimeout, `document.querySelector('.player[data-phase=playing]')`)

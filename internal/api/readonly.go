@@ -16,7 +16,7 @@ var readOnlyOperations = []string{
 	"listSubscriptions", "listSubscriptionVideos", "getSubscription",
 	// Streams and stations.
 	"getStudio", "listStreamStatuses", "listStudioProblems", "listLiveSessions", "getLine", "getLineUse",
-	"getOnAir", "listTracks",
+	"getOnAir", "listTracks", "listAudienceLimits",
 	// Reports and recordings.
 	"getAudience", "getSummary", "getEventReport", "exportEventReport", "listPlays", "exportPlayLog",
 	"getListenerHours", "getListeners", "exportListenerHours",

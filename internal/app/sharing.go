@@ -127,6 +127,9 @@ func (p *linePolicy) isListed(id media.LiveID) bool {
 // classify tells the limiter what kind of viewer a newcomer is.
 func (p *linePolicy) classify(c relay.Newcomer) capacity.Viewer {
 	v := capacity.Viewer{BitRate: c.BitRate, Outside: p.meter.IsOutside(c.From)}
+	v.From = c.From
+	v.Crew = p.isCrew(c.Sender, c.Video)
+	v.Proxied = c.Sender.Proxied
 	switch {
 	case !v.Outside || !p.isAsking() || !p.isListed(c.Video):
 		v.Sharing = capacity.CannotShare
@@ -183,12 +186,7 @@ func (p *linePolicy) guard(next http.Handler) http.Handler {
 
 // lineAccess implements rest.LineFunc.
 func (n *outputs) lineAccess(r *http.Request, v *catalog.Video) rest.LineAccess {
-	return n.line.access(r, media.LiveID(v.UUID), func() int64 {
-		if stream, ok := n.hub.Stream(v.LiveID()); ok && v.IsLive {
-			return relay.BitRate(stream)
-		}
-		return n.replays.BitRate(v.UUID)
-	})
+	return n.line.access(r, media.LiveID(v.UUID), func() int64 { return n.bitRateOf(v) })
 }
 
 // lineReport describes the line and a stream's sharing for the studio.

@@ -115,9 +115,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	n.source = relay.Source{
 		Lives: n.hub, Gate: lookup.Gate{Library: n.library},
 		Capacity: relay.Capacity{ReserveFor: n.line.admit, Sent: &n.capacity.Sent, OnSent: n.line.meter.Count, ReserveCPU: n.capacity.ReserveCPU},
-		OnViewer: func(r relay.Request) (release func()) {
-			return n.audience.Join(string(n.languages.Store.Parent(r.Stream)), audience.ParseTransport(r.Transport), r.From)
-		},
+		OnViewer: n.joinAudience,
 	}
 	if !n.agent.Standalone() {
 		n.source.Lives = n.relay
@@ -169,6 +167,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		Memory: n.cfg.Limits.MemoryBytes(), Uplink: capacity.UplinkBudget(n.cfg.Limits.Uplink, n.siteConfig),
 		Line: n.line.sample,
 		Hall: n.hallBudget.BitRate, HallViewers: n.hallViewers,
+		Guests: n.guestCount, IsOnAir: n.isOnAir,
 		Shed: func(id media.LiveID) bool { return n.lives.Shed(id) },
 		Hub:  n.hub, Window: n.cfg.Live, Log: n.log, Metrics: n.metrics,
 	})

@@ -29,6 +29,6 @@ func (s *Server) refusesNewViewer(req *Request, a *Answer) bool {
 	if !ok {
 		return false
 	}
-	viewer := relay.Newcomer{Video: id, BitRate: relay.BitRate(stream), From: req.From}
+	viewer := relay.Newcomer{Video: id, BitRate: relay.BitRate(stream), From: req.From, Sender: req.Sender}
 	return s.capacity.AdmitNewcomer(req.Query, viewer) != nil
 }

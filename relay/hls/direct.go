@@ -15,6 +15,7 @@ func (s *Server) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.RawRe
 	}
 	a := s.Answer(ctx, &Request{
 		Method: h.Method, Path: h.Path, Query: h.Query, AcceptEncoding: h.AcceptEncoding, Range: h.Range, From: h.From,
+		Sender: h.Sender,
 	})
 	if a.tryArchive {
 		return false

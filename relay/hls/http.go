@@ -13,6 +13,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	req := Request{
 		Method: r.Method, Path: r.URL.Path, Query: r.URL.RawQuery,
 		AcceptEncoding: headerValue(r.Header, "Accept-Encoding"), Secure: r.TLS != nil, From: from.Addr(),
+		Sender: httpd.SenderOf(r),
 	}
 	if len(r.Header["If-Range"]) == 0 {
 		req.Range = headerValue(r.Header, "Range")

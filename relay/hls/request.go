@@ -8,6 +8,7 @@ import (
 
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/network/httpd"
 )
 
 // Prefix starts every path that this package serves. PeerTube uses the same prefix. The stream's
@@ -38,6 +39,7 @@ type Request struct {
 	Range          string
 	Secure         bool       // received over TLS
 	From           netip.Addr // the client; the zero value if it is unknown
+	Sender         httpd.Sender
 }
 
 // target is a parsed request whose resource has not been looked up yet.

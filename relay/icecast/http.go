@@ -72,6 +72,7 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
 	// Cloning the query lets the rest of the request line be freed.
 	request := relay.Request{Stream: id, Query: strings.Clone(r.URL.RawQuery), Transport: Transport, From: from.Addr()}
+	request.Sender = httpd.SenderOf(r)
 	// Shoal's player is counted by its requests to the REST API, and a relay is not a listener.
 	if r.URL.Query().Has("heartbeat") || audience.IsRelay(r.UserAgent()) {
 		request.Transport = ""

@@ -157,7 +157,7 @@ func (s *Server) accept(r *http.Request, transport string, upgrade func() (Conn,
 		return relay.ErrNotLive
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	viewer := relay.Request{Stream: id, Query: r.URL.RawQuery, From: from.Addr()}
+	viewer := relay.Request{Stream: id, Query: r.URL.RawQuery, From: from.Addr(), Sender: httpd.SenderOf(r)}
 	query := r.URL.Query()
 	// Shoal's player is already counted by the heartbeats that it sends to the REST API.
 	if !query.Has("heartbeat") {

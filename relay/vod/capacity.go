@@ -8,6 +8,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/network/forward"
+	"shoal/internal/network/httpd"
 	"shoal/relay"
 )
 
@@ -38,7 +39,7 @@ func (s *Server) admitNewViewer(r *http.Request, res *resource) error {
 		return nil
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	viewer := relay.Newcomer{Video: media.LiveID(res.uuid), From: from.Addr()}
+	viewer := relay.Newcomer{Video: media.LiveID(res.uuid), From: from.Addr(), Sender: httpd.SenderOf(r)}
 	ranges := r.Header.Get("Range")
 	switch fromStart := ranges == "" || strings.HasPrefix(ranges, "bytes=0-"); {
 	case res.kind == masterKind, res.kind == downloadKind && fromStart:

@@ -132,7 +132,7 @@ func (s *Server) find(id media.LiveID, sessionID string) (*session, error) {
 
 func viewerRequest(r *http.Request, id media.LiveID) relay.Request {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	request := relay.Request{Stream: id, Query: r.URL.RawQuery, From: from.Addr()}
+	request := relay.Request{Stream: id, Query: r.URL.RawQuery, From: from.Addr(), Sender: httpd.SenderOf(r)}
 	if token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok && m3u8.IsToken(token) {
 		request.Query = m3u8.TokenKey + "=" + token
 	}

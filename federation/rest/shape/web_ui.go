@@ -62,6 +62,7 @@ type Live struct {
 	Viewers      int        `json:"viewers"`
 	Views        int64      `json:"views"`
 	Full         bool       `json:"full,omitempty" doc:"Whether this node has no room for another viewer. Not set in lists."`
+	Exempt       bool       `json:"exempt,omitempty" doc:"Whether the caller is admitted even by a full node. Not set in lists."`
 	Line         string     `json:"line,omitempty" enum:"filling,sharing" doc:"Set while viewers on the Internet are asked to share: sharing once some do. When it changes, so may mesh, swarm and full."`
 	Uploaded     bool       `json:"uploaded,omitempty" doc:"Whether the video was uploaded rather than streamed. Not set in lists."`
 	Host         string     `json:"host,omitempty" doc:"Origin hostname of a remote video. Its playlists are absolute URLs on that instance."`

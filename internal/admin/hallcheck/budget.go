@@ -59,6 +59,9 @@ func (f *BudgetFile) Phones() int {
 	return 0
 }
 
+// Remove removes the budget, if there is one.
+func (f *BudgetFile) Remove() error { return f.set(nil) }
+
 // set stores a budget, or none if it is nil.
 func (f *BudgetFile) set(budget *Budget) error {
 	data, err := json.Marshal(budget)

@@ -36,6 +36,8 @@ type Heartbeat struct {
 	Counted bool
 	// Freezing is true if playback has frozen since the previous heartbeat.
 	Freezing bool
+	// Crew is true for a viewer who manages the video, and so takes no guest's place.
+	Crew bool
 }
 
 // Audience counts viewers and views. It is safe for concurrent use.
@@ -101,7 +103,11 @@ func (a *Audience) Watch(heartbeat Heartbeat, at time.Time) (isNewViewer bool) {
 		return false
 	}
 	if v == nil {
-		a.viewers.add(&viewer{key: key, video: heartbeat.Video, lastHeartbeat: at, position: heartbeat.Position, transport: heartbeat.Transport, freezing: heartbeat.Freezing, local: heartbeat.From.isLocal(), counted: heartbeat.Counted || a.counted.has(key)})
+		a.viewers.add(&viewer{
+			key: key, video: heartbeat.Video, lastHeartbeat: at, position: heartbeat.Position,
+			transport: heartbeat.Transport, freezing: heartbeat.Freezing, counted: heartbeat.Counted || a.counted.has(key),
+			local: heartbeat.From.isLocal() && !heartbeat.Crew, crew: heartbeat.Crew,
+		})
 		return true
 	}
 	v.addWatchTime(heartbeat.Position, at)
@@ -149,12 +155,20 @@ func (a *Audience) Total(at time.Time) int {
 	return a.viewers.len()
 }
 
-// Local is like Total, but leaves out the viewers on the Internet.
+// Local is like Total, but leaves out the crew and the viewers on the Internet.
 func (a *Audience) Local(at time.Time) int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.advance(at)
 	return a.viewers.local
+}
+
+// Guests returns the current number of viewers who are not crew, across all videos.
+func (a *Audience) Guests(at time.Time) int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.advance(at)
+	return a.viewers.len() - a.viewers.crew
 }
 
 // TakeViews returns the views counted since the last call, by video, or nil if there are none. A

@@ -20,7 +20,17 @@ type joinedViewers struct {
 
 // Join counts a viewer whose player sends no heartbeats, until release is called.
 func (a *Audience) Join(video string, t Transport, from netip.Addr) (release func()) {
-	heartbeat, now := &Heartbeat{Video: video, Session: rand.Text(), From: a.Address(from), Transport: t}, time.Now()
+	return a.join(&Heartbeat{Video: video, From: a.Address(from), Transport: t})
+}
+
+// JoinAsCrew is like Join, for a viewer who manages the video.
+func (a *Audience) JoinAsCrew(video string, t Transport, from netip.Addr) (release func()) {
+	return a.join(&Heartbeat{Video: video, From: a.Address(from), Transport: t, Crew: true})
+}
+
+func (a *Audience) join(heartbeat *Heartbeat) (release func()) {
+	heartbeat.Session = rand.Text()
+	now := time.Now()
 	a.Watch(*heartbeat, now)
 	j := &a.joined
 	j.mu.Lock()

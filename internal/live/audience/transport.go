@@ -76,6 +76,9 @@ func (l *viewerList) countPlayback(v *viewer, delta int) {
 	if v.local {
 		l.local += delta
 	}
+	if v.crew {
+		l.crew += delta
+	}
 	if v.freezing {
 		l.freezing[v.video] += delta
 		if l.freezing[v.video] == 0 {
@@ -85,9 +88,10 @@ func (l *viewerList) countPlayback(v *viewer, delta int) {
 }
 
 func (l *viewerList) setPlayback(v *viewer, h Heartbeat) {
-	if v.transport != h.Transport || v.freezing != h.Freezing || v.local != h.From.isLocal() {
+	isLocal := h.From.isLocal() && !v.crew
+	if v.transport != h.Transport || v.freezing != h.Freezing || v.local != isLocal {
 		l.countPlayback(v, -1)
-		v.transport, v.freezing, v.local = h.Transport, h.Freezing, h.From.isLocal()
+		v.transport, v.freezing, v.local = h.Transport, h.Freezing, isLocal
 		l.countPlayback(v, 1)
 	}
 }

@@ -13,7 +13,8 @@ type viewer struct {
 
 	transport Transport
 	freezing  bool
-	local     bool
+	local     bool // is a guest who is not on the Internet
+	crew      bool
 
 	older, newer *viewer
 }
@@ -42,7 +43,8 @@ type viewerList struct {
 	perVideo       map[string]int // number of viewers, by video
 	perTransport   map[videoTransport]int
 	freezing       map[string]int // number of freezing viewers, by video
-	local          int            // number of viewers who are not on the Internet
+	local          int            // number of guests who are not on the Internet
+	crew           int
 	oldest, newest *viewer
 	peak           int // peak size since the maps were allocated
 }

@@ -57,6 +57,18 @@ func LineSpeed(configured int64, settings *siteconfig.Store) func(context.Contex
 	}
 }
 
+// RemoveUplink removes the instance's setting if it is of the given kind: UplinkLimit or EnteredLine.
+func RemoveUplink(ctx context.Context, settings *siteconfig.Store, kind Kind) error {
+	u, err := siteconfig.Get[Uplink](ctx, settings, uplinkSetting)
+	if err != nil {
+		return err
+	}
+	if u == nil || u.InternetOnly != (kind == EnteredLine) {
+		return nil
+	}
+	return settings.Delete(ctx, uplinkSetting)
+}
+
 // Routes serves the uplink setting and the status of a node's budgets.
 type Routes struct {
 	Limiter          *Limiter

@@ -37,8 +37,13 @@ type Options struct {
 	// Hall, if set, is like Uplink, but refuses only viewers on the local network. It must not block.
 	Hall func() int64
 	// HallViewers, if set, returns the most viewers that the local network may have, or 0 for no limit,
-	// and how many it has. It is called once a second.
+	// and how many it has, without the crew. It is called once a second.
 	HallViewers func() (limit, watching int)
+	// Guests, if set, returns how many viewers other than crew have reported that they are watching.
+	// The first guest is then admitted beyond the uplink and memory budgets. It is called once a second.
+	Guests func() int
+	// IsOnAir reports whether a stream has a broadcast, on any node. Only Lift needs it.
+	IsOnAir func(media.LiveID) bool
 	// InUse returns the bytes of memory in use. The default measures the process.
 	InUse func() int64
 	// Shed disconnects a stream's source, or returns false if the stream has no source on this
@@ -72,6 +77,7 @@ type Limiter struct {
 	refused     *prometheus.CounterVec
 	warnLimiter rate.Sometimes
 	downloads   downloads
+	refusals    *refusals
 	firstSeen   map[media.LiveID]time.Time // when each running stream was first seen; owned by Run
 
 	mu         sync.Mutex
@@ -79,7 +85,10 @@ type Limiter struct {
 	maxBitRate int64 // highest bit rate among the live streams
 	uplink     rateMeter
 	line       line
-	hall       hallPlaces
+	hall       hall
+	guests     guests
+	arrivals   arrivals
+	lifts      map[Kind]lift
 	cpu        cpuBudget
 	starting   map[media.LiveID]time.Time // admitted streams, which may not be in the hub yet
 
@@ -102,6 +111,7 @@ func New(o Options) *Limiter {
 		firstSeen: map[media.LiveID]time.Time{}, shedStreams: map[media.LiveID]shedStream{},
 		status: Status{MemoryBudget: o.Memory, Window: o.Window.Window}, cpu: newCPUBudget(),
 		uplink: rateMeter{span: meterSamples}, line: newLine(),
+		refusals: newRefusals(), lifts: map[Kind]lift{},
 	}
 	l.downloads.meter.span = meterSamples
 	l.downloads.pacer = newPacer()
@@ -131,6 +141,12 @@ func (l *Limiter) sample(ctx context.Context) {
 	l.o.Hub.LimitWindows(window)
 	line := l.readLine(ctx)
 	hallLimit, inHall := l.o.HallViewers()
+	var onNode int
+	if l.o.Guests != nil {
+		onNode = l.o.Guests()
+	}
+	l.expireLifts()
+	l.refusals.expire(time.Now())
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -142,11 +158,14 @@ func (l *Limiter) sample(ctx context.Context) {
 	l.uplink.sample(l.Sent.Load(), now)
 	l.downloads.meter.sample(l.downloads.sent.Load(), now)
 	l.cpu.sample(ProcessCPU(), now)
-	l.hall.sample(hallLimit, inHall, now)
 	l.status.MemoryUsed, l.status.Window = used, window
-	l.status.UplinkBudget, l.status.UplinkUsed = uplink, l.uplink.rate
+	l.status.UplinkBudget, l.status.UplinkUsed = l.unlessLifted(UplinkLimit, uplink), l.uplink.rate
+	line.Entered = l.unlessLifted(EnteredLine, line.Entered)
 	l.updateDownloadRate()
 	l.sampleLine(line, now)
+	l.hall.limit = hallLimit
+	l.hall.sample(inHall, l.hallRate(), now)
+	l.guests.sample(onNode, l.committedRate(), now)
 }
 
 func (l *Limiter) readLine(ctx context.Context) LineSample {
@@ -164,7 +183,7 @@ func (l *Limiter) Status() Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.status
-	s.Full = l.exhaustedBudget(Viewer{BitRate: l.maxBitRate}) != ""
+	s.Full = l.refusingLimit(Viewer{BitRate: l.maxBitRate}) != ""
 	s.Line = l.lineStatus()
 	return s
 }
@@ -174,14 +193,16 @@ func (l *Limiter) Status() Status {
 func (l *Limiter) IsFullFor(v Viewer) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	budget := l.exhaustedBudget(v)
+	budget := l.budgetOf(l.refusingLimit(v), v)
 	return budget != "" && (budget != "line" || l.line.filling)
 }
 
 // AdmitViewer reports whether there is room for a new viewer. If so, it reserves that bandwidth.
 func (l *Limiter) AdmitViewer(v Viewer) bool {
 	l.mu.Lock()
-	budget := l.exhaustedBudget(v)
+	kind := l.refusingLimit(v)
+	budget := l.budgetOf(kind, v)
+	l.arrivals.add(v)
 	switch budget {
 	case "":
 		l.reserve(v)
@@ -190,6 +211,7 @@ func (l *Limiter) AdmitViewer(v Viewer) bool {
 	}
 	l.mu.Unlock()
 	if budget != "" {
+		l.refusals.add(kind, v.From, "")
 		l.refuse("viewer", budget)
 	}
 	return budget == ""
@@ -197,37 +219,24 @@ func (l *Limiter) AdmitViewer(v Viewer) bool {
 
 // reserve sets a viewer's bandwidth aside until it shows in the meters. The caller holds mu.
 func (l *Limiter) reserve(v Viewer) {
+	l.guests.admit(v, l.committedRate())
+	if !v.Outside {
+		l.hall.admit(v, l.hallRate())
+	}
 	l.uplink.reserve(v.cost())
-	l.hall.reserve(v)
 	if v.Outside {
 		l.line.sustained.reserve(v.cost())
 		l.line.bitRate = v.BitRate
 	}
 }
 
-// exhaustedBudget names the budget that has no room for a viewer, or returns "". The caller holds
-// mu.
-func (l *Limiter) exhaustedBudget(v Viewer) string {
-	switch s := &l.status; {
-	case s.MemoryUsed >= s.MemoryBudget/100*fullPercent:
-		return "memory"
-	case l.isLimitedByLine(v):
-		if !l.fitsLine(v) {
-			return "line"
-		}
-	case s.UplinkBudget > 0 && l.committedRate()+v.BitRate > s.UplinkBudget:
-		return "uplink"
-	case !v.Outside && !l.fitsHall(v):
-		return "hall"
+// budgetOf returns the name in the metrics of the limit that refuses a viewer, or "" for no limit.
+// The caller holds mu.
+func (l *Limiter) budgetOf(kind Kind, v Viewer) string {
+	if kind != "" && kind != MemoryLimit && l.isLimitedByLine(v) {
+		return "line"
 	}
-	return ""
-}
-
-// fitsHall reports whether the hall's budget has room for a viewer. The caller holds mu.
-func (l *Limiter) fitsHall(v Viewer) bool {
-	local := l.committedRate() - l.line.sustained.expectedRate()
-	budget := l.o.Hall()
-	return l.hall.fits(v) && (budget == 0 || local+v.BitRate <= budget)
+	return string(kind)
 }
 
 // refuse counts a refused viewer or stream, and logs it at most once a minute.

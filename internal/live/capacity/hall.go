@@ -1,39 +1,35 @@
 package capacity
 
-import (
-	"slices"
-	"time"
-)
-
-// arrivalTimeout is how long an admitted viewer holds a place without being counted as watching.
-const arrivalTimeout = 15 * time.Second
-
-// hallPlaces limits the number of local viewers. Their traffic alone would not, because it is low
-// during a still slide, and each phone costs CPU and airtime at any bit rate.
-type hallPlaces struct {
-	limit    int // 0 for none
-	watching int
-	arriving []time.Time // when those who are not yet counted were admitted, oldest first
+// hall limits the number of local guests. Their traffic alone would not, because it is low during a
+// still slide, and each phone costs CPU and airtime at any bit rate.
+type hall struct {
+	guests
+	limit int // 0 for none
 }
 
-// sample lets each newly counted viewer replace one who was arriving.
-func (h *hallPlaces) sample(limit, watching int, now time.Time) {
-	arrived := min(max(0, watching-h.watching), len(h.arriving))
-	h.arriving = slices.DeleteFunc(h.arriving[arrived:], func(admitted time.Time) bool {
-		return now.Sub(admitted) > arrivalTimeout
-	})
-	h.limit, h.watching = limit, watching
+// hallRate returns the traffic on the local network. The caller holds mu.
+func (l *Limiter) hallRate() int64 {
+	return max(0, l.committedRate()-l.line.sustained.expectedRate())
 }
 
-// needsPlace is false without a bit rate, as when a viewer waits for a broadcast to start.
-func (h *hallPlaces) needsPlace(v Viewer) bool { return h.limit > 0 && !v.Outside && v.BitRate > 0 }
-
-func (h *hallPlaces) fits(v Viewer) bool {
-	return !h.needsPlace(v) || h.watching+len(h.arriving) < h.limit
-}
-
-func (h *hallPlaces) reserve(v Viewer) {
-	if h.needsPlace(v) {
-		h.arriving = append(h.arriving, time.Now())
+// fitsHall reports whether the hall's budget has room for a viewer. The caller holds mu.
+func (l *Limiter) fitsHall(v Viewer) bool {
+	budget := l.o.Hall()
+	switch {
+	case budget == 0, l.hall.isEmpty():
+		return true
+	case v.BitRate == 0: // the viewer waits for a broadcast to start, and needs no place yet
+		return l.hallRate() <= budget
 	}
+	return l.hallPlacesLeft(budget, v.BitRate) > 0
+}
+
+// hallPlacesLeft returns how many more guests the hall's number of phones and its traffic allow. The
+// caller holds mu.
+func (l *Limiter) hallPlacesLeft(budget, bitRate int64) int64 {
+	places := (budget - l.hallRate()) / bitRate
+	if l.hall.limit > 0 {
+		places = min(places, int64(l.hall.limit-l.hall.places()))
+	}
+	return max(0, places)
 }

@@ -1,6 +1,7 @@
 package capacity
 
 import (
+	"net/netip"
 	"time"
 
 	"shoal/internal/network/linemeter"
@@ -38,6 +39,10 @@ type Viewer struct {
 	BitRate int64 // of the video, in bit/s
 	Outside bool  // is reached through the Internet line
 	Sharing Sharing
+
+	Crew    bool       // runs the stream or the site, and is never refused
+	Proxied bool       // arrives through a proxy
+	From    netip.Addr // only a hash is kept, to count the people who were refused
 }
 
 // cost returns the bit rate that the viewer takes from the node.

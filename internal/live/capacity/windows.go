@@ -129,7 +129,7 @@ func (l *Limiter) reserveStream(id media.LiveID, usage hubUsage) bool {
 			return false
 		}
 	}
-	if l.exhaustedBudget(Viewer{}) == "memory" {
+	if l.isMemoryFull() {
 		return false
 	}
 	l.starting[id] = time.Now()

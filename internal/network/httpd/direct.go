@@ -30,6 +30,7 @@ type Head struct {
 	AcceptEncoding string
 	Range          string     // empty if the request has an If-Range header
 	From           netip.Addr // the client; see Options.Proxies
+	Sender         Sender
 }
 
 // RawResponse is a response in wire format.

@@ -43,6 +43,7 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 			return r, false
 		}
 		value = strings.Trim(value, " \t")
+		r.Sender.readField(name, value)
 		var field *string
 		switch len(name) { // few fields matter, and the length rules out most
 		case len("Host"):
@@ -56,7 +57,7 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 			if strings.EqualFold(name, "Range") {
 				field = &r.Range
 			}
-		case len("Expect"): // same length as "Cookie", which is ignored
+		case len("Expect"):
 			if strings.EqualFold(name, "Expect") {
 				return r, false
 			}

@@ -21,7 +21,14 @@ func TestPlainHeads(t *testing.T) {
 		},
 		{
 			"query and fields", "HEAD /media/a.m3u8?_HLS_msn=1&x=?y HTTP/1.1\r\nhost:x\r\nACCEPT-ENCODING: gzip, br \r\nRange: bytes=0-1\r\nUser-Agent: x\r\nCookie: a=b\r\n\r\n",
-			plainRequest{Head: Head{Method: "HEAD", Path: "/media/a.m3u8", Query: "_HLS_msn=1&x=?y", AcceptEncoding: "gzip, br", Range: "bytes=0-1"}},
+			plainRequest{Head: Head{
+				Method: "HEAD", Path: "/media/a.m3u8", Query: "_HLS_msn=1&x=?y", AcceptEncoding: "gzip, br", Range: "bytes=0-1",
+				Sender: Sender{Cookie: "a=b"},
+			}},
+		},
+		{
+			"sender", "GET /media/a HTTP/1.1\r\nHost: x\r\ncookie: a=b\r\nCookie: c=d\r\nAuthorization: Bearer e\r\nX-Real-IP: ::1\r\n\r\n",
+			plainRequest{Head: Head{Method: "GET", Path: "/media/a", Sender: Sender{Authorization: "Bearer e", Cookie: "a=b; c=d", Proxied: true}}},
 		},
 		{
 			"range with a validator", "GET /media/a HTTP/1.1\r\nRange: bytes=0-1\r\nIf-Range: \"x\"\r\nHost: x\r\n\r\n",

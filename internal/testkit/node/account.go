@@ -21,6 +21,9 @@ type Account struct {
 	token string
 }
 
+// Token returns the account's access token.
+func (a *Account) Token() string { return a.token }
+
 // LogIn logs in as PeerTube's clients do.
 func (n *Node) LogIn(ctx context.Context, user, password string) (*Account, error) {
 	var client struct {

@@ -1,0 +1,119 @@
+package limits
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"slices"
+
+	"shoal/cluster/state"
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+	"shoal/internal/live/capacity"
+	"shoal/internal/media"
+)
+
+var (
+	errUnreachable = api.CodeErrorf(http.StatusServiceUnavailable, "limit_unreachable",
+		"The server with this limit is unreachable. Open the studio on that server.")
+	errConfigured = api.CodeErrorf(http.StatusConflict, "limit_configured",
+		"This limit is set in the server's configuration. Change limits.uplink_bit_rate there, and restart the server.")
+	errOffAir = api.CodeErrorf(http.StatusConflict, "limit_off_air",
+		"Right now this limit can be lifted only for a running broadcast. Try again once you are live.")
+)
+
+type limitsReply struct {
+	BitRate int64        `json:"bitRate" doc:"The average of the stream or its rehearsal, in bit/s; 0 if there is none."`
+	Nodes   []NodeLimits `json:"nodes" doc:"This node, and then the other reachable ones."`
+}
+
+type liftBody struct {
+	Node string        `json:"node" rule:"max=100" doc:"The default is this node."`
+	Kind capacity.Kind `json:"kind" rule:"required" enum:"hall,uplink,entered,measured"`
+}
+
+type waitingBody struct {
+	SessionID string `json:"sessionId" rule:"required,min=1,max=64" doc:"A random name that is the same in each report."`
+}
+
+// Operations implements api.Routes.
+func (s *Service) Operations() []api.Operation {
+	return []api.Operation{
+		api.Handle(api.Operation{
+			ID: "listAudienceLimits", Method: "GET", Path: "/studio/{id}/limits", Subject: api.LiveSubject, Access: api.Owner,
+			Summary: "List the limits on a stream's audience, with the places left and the people refused.",
+		}, s.list),
+		api.Handle(api.Operation{
+			ID: "liftAudienceLimit", Method: "POST", Path: "/studio/{id}/limits/lift", Subject: api.LiveSubject, Access: api.Admin,
+			Summary: "Remove a limit. The measured line, and any setting that needs a missing quorum, return after the broadcast.",
+		}, s.lift),
+		api.Handle(api.Operation{
+			ID: "reportWaitingViewer", Method: "POST", Path: "/lives/{id}/waiting", Subject: api.VideoSubject, CORS: true,
+			Summary: "Report that a page shows its viewer that this node is full.",
+		}, s.countWaiting),
+	}
+}
+
+func (s *Service) list(c *api.Call, _, _ *api.None) (limitsReply, error) {
+	request := peerRequest{Stream: c.Video.LiveID()}
+	if !s.isOnAir(request.Stream) {
+		request.Stream = catalog.RehearsalID(request.Stream)
+	}
+	request.BitRate = s.bitRate(request.Stream)
+	return limitsReply{BitRate: request.BitRate, Nodes: s.askAll(c.Context(), request)}, nil
+}
+
+func (s *Service) isOnAir(id media.LiveID) bool {
+	status, ok := s.Broadcast(id)
+	return ok && status.State.IsOpen()
+}
+
+// bitRate returns the bit rate of a stream on any node, or 0 if it is not running.
+func (s *Service) bitRate(id media.LiveID) int64 {
+	status, ok := s.Broadcast(id)
+	if !ok || !status.State.IsOpen() {
+		return 0
+	}
+	return cmp.Or(s.heldBitRate(id), int64(status.Info.Rates[media.Main].Average))
+}
+
+func (s *Service) lift(c *api.Call, _ *api.None, body *liftBody) (api.None, error) {
+	node := cmp.Or(body.Node, s.Self)
+	if node != s.Self && !slices.Contains(s.Peers(), node) {
+		return api.None{}, errUnreachable
+	}
+	request := peerRequest{Stream: c.Video.LiveID(), Lift: body.Kind}
+	if body.Kind == capacity.UplinkLimit || body.Kind == capacity.EnteredLine {
+		// A board that is cut off cannot change the setting, but must still let its guests in.
+		err := s.removeUplink(c, node, body.Kind)
+		if !errors.Is(err, state.ErrUnavailable) && !errors.Is(err, state.ErrUnknownOutcome) {
+			return api.None{}, err
+		}
+	}
+	if body.Kind != capacity.HallLimit && !s.isOnAir(request.Stream) {
+		return api.None{}, errOffAir
+	}
+	_, err := s.ask(c.Context(), node, request)
+	return api.None{}, err
+}
+
+// removeUplink removes the instance's uplink setting, unless that would not lift the node's limit.
+func (s *Service) removeUplink(c *api.Call, node string, kind capacity.Kind) error {
+	limits, err := s.ask(c.Context(), node, peerRequest{})
+	switch {
+	case err != nil:
+		return err
+	case limits.UplinkConfigured:
+		return errConfigured
+	case !s.HasQuorum():
+		return state.ErrUnavailable
+	}
+	return capacity.RemoveUplink(c.Context(), c.Server.SiteConfig, kind)
+}
+
+func (s *Service) countWaiting(c *api.Call, _ *api.None, body *waitingBody) (api.None, error) {
+	if c.Video.Remote == nil {
+		s.Limiter.CountWaiting(s.Viewer(c.Request, &c.Video), body.SessionID)
+	}
+	return api.None{}, nil
+}

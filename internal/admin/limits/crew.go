@@ -1,0 +1,42 @@
+package limits
+
+import (
+	"context"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/media"
+	"shoal/internal/network/httpd"
+)
+
+// loginTimeout limits how long a request for media waits for its login to be checked.
+const loginTimeout = 2 * time.Second
+
+// Crew recognizes the viewers whom no limit refuses.
+type Crew struct {
+	Auth *auth.Auth
+	// Video returns the video whose rules apply to a stream, a rehearsal or a language.
+	Video func(uuid string) (*catalog.Video, bool)
+}
+
+// Includes reports whether a request's sender is logged in as someone who may manage a video. It
+// looks nothing up for a sender without a login.
+func (c Crew) Includes(sender httpd.Sender, id media.LiveID) bool {
+	request := sender.Request()
+	if request == nil {
+		return false
+	}
+	token := auth.AccessTokenFromRequest(request)
+	if token == "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), loginTimeout)
+	defer cancel()
+	user, err := c.Auth.Check(ctx, token)
+	if err != nil {
+		return false // the sender may still watch as a guest
+	}
+	video, ok := c.Video(string(id))
+	return ok && auth.CanEdit(user, video)
+}

@@ -1,0 +1,64 @@
+package capacity
+
+import (
+	"slices"
+	"time"
+)
+
+// arrivalTimeout is how long an admitted guest holds a place without being counted as watching.
+const arrivalTimeout = 15 * time.Second
+
+// guests tracks the viewers who are not crew, in the hall or on the whole node.
+//
+// Pages report that they are watching, but players such as VLC and downloads do not. Such uncounted
+// guests are taken to be present until the traffic has returned to its level before they came.
+// Traffic alone would not do, because it includes the crew's previews, page loads and restreams.
+type guests struct {
+	watching int
+	arriving []time.Time // when those who are not yet counted were admitted, oldest first
+
+	hasUncounted bool
+	otherRate    int64 // the traffic that is not for guests, in bit/s
+	bitRate      int64 // of the latest guest's video
+}
+
+// sample lets each newly counted guest replace one who was arriving. The rate is the current traffic.
+func (g *guests) sample(watching int, rate int64, now time.Time) {
+	arrived := min(max(0, watching-g.watching), len(g.arriving))
+	g.watching = watching
+	g.arriving = g.arriving[arrived:]
+
+	expected := len(g.arriving)
+	g.arriving = slices.DeleteFunc(g.arriving, func(admitted time.Time) bool {
+		return now.Sub(admitted) > arrivalTimeout
+	})
+	if len(g.arriving) < expected {
+		g.hasUncounted = true
+	}
+	g.otherRate = min(g.otherRate, rate)
+	if rate < g.otherRate+g.bitRate/2 {
+		g.hasUncounted = false
+	}
+}
+
+// admit records a newcomer. The rate is the traffic without the newcomer.
+func (g *guests) admit(v Viewer, rate int64) {
+	switch {
+	case v.Crew:
+		g.otherRate += v.BitRate
+	case v.BitRate > 0: // otherwise the guest waits for a broadcast to start
+		if g.isEmpty() {
+			g.otherRate = rate
+		}
+		g.bitRate = v.BitRate
+		g.arriving = append(g.arriving, time.Now())
+	}
+}
+
+// places returns how many places the counted and the arriving guests take.
+func (g *guests) places() int { return g.watching + len(g.arriving) }
+
+func (g *guests) isEmpty() bool { return g.places() == 0 && !g.hasUncounted }
+
+// isUnwatched reports whether the node has no guests. The caller holds mu.
+func (l *Limiter) isUnwatched() bool { return l.o.Guests != nil && l.guests.isEmpty() }
