@@ -2,6 +2,7 @@
 // page, and says nothing of who watches.
 import { tellView, type View } from "./api/lives.ts";
 import type { Player } from "./player/player.ts";
+import { reportWaiting } from "./waiting.ts";
 
 const every = 10_000; // ms
 
@@ -29,6 +30,7 @@ function leave(): void {
 
 export function countIn(player: Player): void {
   const name = randomName();
+  reportWaiting(player, name);
   let last = -Infinity;
   let uuid = "";
   let sent = 0;

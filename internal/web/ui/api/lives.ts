@@ -111,6 +111,8 @@ export interface Live {
   uploaded?: boolean;
   /** The server that replied has no room for another viewer. */
   full?: boolean;
+  /** Set for the owner and the crew, whom a full server admits. */
+  exempt?: boolean;
   /** Set while viewers on the Internet are asked to share: "sharing" once some do. */
   line?: "filling" | "sharing";
   /** Where it is from, if that is another instance: its media is there, too. */

@@ -6,6 +6,7 @@ import { changeVideo, deleteVideo, getVideo, stateOf, type Video, type VideoDeta
 import { fillChannels, PrivacyChoice } from "../choices.ts";
 import { confirmed } from "../confirm.ts";
 import { find } from "../dom.ts";
+import { explainRefusal } from "../download.ts";
 import { explain, showFailure } from "../failure.ts";
 import { entries, field, Mistake, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
@@ -96,6 +97,8 @@ function tags(): string[] {
   if (typed.length > 5 || typed.some((t) => t.length < 2 || t.length > 30)) throw new Mistake(field(form, "tags"), "video.tags.wrong");
   return typed;
 }
+
+explainRefusal(find("#download"), find("#download-failure"));
 
 async function showDownload({ uuid }: Video): Promise<void> {
   const { downloadUrl = "" } = (await getLive(uuid).catch(() => undefined)) ?? {};

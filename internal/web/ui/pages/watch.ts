@@ -6,6 +6,7 @@ import { sayWhen } from "../card.ts";
 import { creditLine } from "../credit.ts";
 import { showDiscussion } from "../discussion.ts";
 import { el, find, refill } from "../dom.ts";
+import { explainRefusal } from "../download.ts";
 import { face } from "../face.ts";
 import { Gate } from "../gate.ts";
 import { offerEncryption, offerHallWifi } from "../hallwifi.ts";
@@ -171,6 +172,7 @@ function download(url: string): HTMLElement {
   return el("a", { class: "button", id: "download", href: url, download: true }, icon("download"), words);
 }
 
+explainRefusal(find("#download-place"), find("#download-failure"));
 player.onChange(show);
 document.addEventListener("shoal:language", show);
 

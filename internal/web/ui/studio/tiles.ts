@@ -3,6 +3,7 @@ import { type Capacity, getCapacity } from "../api/capacity.ts";
 import type { Studio } from "../api/studio.ts";
 import { find } from "../dom.ts";
 import { bitRate, bytes, count, fps, hush, number, say, span } from "../i18n.ts";
+import { Limits } from "./limits.ts";
 import { LineUseTile } from "./line-use.ts";
 import { diskSeconds } from "./status.ts";
 
@@ -15,9 +16,12 @@ export class Tiles {
   private capacity: Capacity | undefined;
   private nextCapacity = 0;
   private readonly lineUse = new LineUseTile();
+  private readonly limits: Limits;
 
   /** @param admin only administrators may read the node's real traffic */
-  constructor(private readonly admin: boolean) {}
+  constructor(private readonly admin: boolean) {
+    this.limits = new Limits(admin);
+  }
 
   show(s: Studio, radio: boolean): void {
     count(find("#viewers"), radio ? "listeners" : "viewers", s.viewers);
@@ -33,6 +37,7 @@ export class Tiles {
     find("#incoming-format").textContent = sending ? format.filter(Boolean).join(" · ") : "";
     this.showUplink(s);
     this.lineUse.show(s);
+    this.limits.show(s);
     showRecording(s);
   }
 
@@ -57,7 +62,7 @@ export class Tiles {
     if (!capacity) say(note, "room.uplink.estimate");
     else if (capacity.full) say(note, "room.uplink.full");
     else if (budget > 0) say(note, "room.uplink.budget", { budget: bitRate(budget) });
-    else say(note, "room.uplink.unlimited");
+    else say(note, this.limits.applies ? "room.limits.apply" : "room.uplink.unlimited");
   }
 }
 

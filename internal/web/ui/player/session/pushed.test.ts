@@ -24,3 +24,7 @@ test("a viewer who is logged in keeps what guests cannot see", () => {
   const personal = { push: { moq, partial: true }, nextRef: "private" };
   assert.deepEqual(complete({ state: "ended" }, { ...personal, moq }), { ...personal, state: "ended", bitrate: 1 });
 });
+
+test("a full server stays open to the crew", () => {
+  assert.deepEqual(complete({ full: true }, { exempt: true }), { exempt: true, full: false, bitrate: 1 });
+});

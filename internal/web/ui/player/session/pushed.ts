@@ -12,6 +12,7 @@ export function completeStatus({ details, figures }: PushedState, previous: Live
   const live: Live = { ...details.status, ...figures };
   Object.assign(live, { push, mesh, cdn });
   if (push?.partial) Object.assign(live, { rooms, nextRef });
+  if (previous.exempt) Object.assign(live, { exempt: true, full: false });
   if (push && live.state === "live") live.moq = push.moq;
   for (const key of mediaUrls) {
     if (live[key]) live[key] += queryOf(previous.classicUrl);
