@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"shoal/federation/rest/shape"
 	"shoal/internal/admin/limits"
 	"shoal/internal/testkit/moqclient"
 	"shoal/internal/testkit/node"
@@ -62,10 +61,13 @@ func (h *site) expectCrewAdmitted(paths ...string) {
 // expectCrewPlaysRealtime checks that a full node serves WebTransport and WHEP to the site's account.
 func (h *site) expectCrewPlaysRealtime(uuid string) {
 	h.Helper()
-	var status shape.Live
+	var status struct {
+		Full, Exempt bool
+		MoQ          struct{ WebTransportURL string }
+	}
 	h.waitFor("WebTransport is offered", func() bool {
 		h.mustCall(http.MethodGet, "/api/v1/shoal/lives/"+uuid, nil, &status)
-		return status.MoQ != nil && status.MoQ.WebTransportURL != ""
+		return status.MoQ.WebTransportURL != ""
 	})
 	if status.Full || !status.Exempt {
 		h.Errorf("the crew's status has full = %t and exempt = %t", status.Full, status.Exempt)
@@ -81,6 +83,31 @@ func (h *site) expectCrewPlaysRealtime(uuid string) {
 		h.Fatalf("WHEP: %v", err)
 	}
 	session.Close()
+}
+
+// TestFullHallAdmitsCrew previews a rehearsal in a full hall, as a crew member and as another user.
+func TestFullHallAdmitsCrew(t *testing.T) {
+	parallel(t, 10*time.Second)
+	h := newSite(t, node.Options{})
+	member := &site{T: t, Account: h.addRegularUser("crew"), node: h.node}
+	onAir, in := h.createLive("Main hall", nil)
+	publishDemo(t, in.address())
+	rehearsed, in := h.createLive("Side room", map[string]any{"rehearsal": true})
+	publishDemo(t, in.address())
+	h.awaitSegments(onAir.UUID, 1)
+	keepWatching(t, h.node, onAir.UUID)
+	h.mustCall(http.MethodPut, "/api/v1/shoal/hall-check/budget", map[string]any{"phones": 1, "bitRate": 1_000_000}, nil)
+	h.awaitFull()
+
+	playlist := "/static/streaming-playlists/hls/" + onAir.UUID + "/master.m3u8"
+	h.expectStatus(member.Account, http.StatusServiceUnavailable, http.MethodGet, playlist, nil)
+	member.mustCall(http.MethodPost, h.inviteCrew("crew")+"/accept", nil, nil)
+	var preview struct{ State, LowLatencyURL string }
+	h.waitFor("the rehearsal runs", func() bool {
+		member.mustCall(http.MethodGet, "/api/v1/shoal/lives/"+rehearsed.UUID+"?preview=true", nil, &preview)
+		return preview.State == "live"
+	})
+	member.expectCrewAdmitted(playlist, preview.LowLatencyURL)
 }
 
 // limitsOn returns a node's limits as the studio on the site's node lists them, each as "kind state refused".

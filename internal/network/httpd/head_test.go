@@ -28,7 +28,9 @@ func TestPlainHeads(t *testing.T) {
 		},
 		{
 			"sender", "GET /media/a HTTP/1.1\r\nHost: x\r\ncookie: a=b\r\nCookie: c=d\r\nAuthorization: Bearer e\r\nX-Real-IP: ::1\r\n\r\n",
-			plainRequest{Head: Head{Method: "GET", Path: "/media/a", Sender: Sender{Authorization: "Bearer e", Cookie: "a=b; c=d", Proxied: true}}},
+			plainRequest{Head: Head{
+				Method: "GET", Path: "/media/a", Sender: Sender{Authorization: "Bearer e", Cookie: "a=b; c=d", Proxied: true},
+			}},
 		},
 		{
 			"range with a validator", "GET /media/a HTTP/1.1\r\nRange: bytes=0-1\r\nIf-Range: \"x\"\r\nHost: x\r\n\r\n",
