@@ -17,7 +17,7 @@ import (
 // guest and the crew.
 func TestAudienceLimits(t *testing.T) {
 	t.Parallel() // it mostly waits
-	s := ownSite(t)
+	s := ownSite(t, "--moq.max-connections", "50")
 	owner := s.newUser(roleUser)
 	live := owner.newStream("Winter concert", object{"saveReplay": true, "permanentLive": true})
 	limitHall := func() { s.root.put("/shoal/hall-check/budget", object{"phones": 1, "bitRate": 16_000}) }
@@ -55,8 +55,12 @@ func TestAudienceLimits(t *testing.T) {
 		second.Wait(waitTimeout, status("The server is full"))
 	})
 	t.Run("the owner plays in a full hall", func(t *testing.T) {
+		playlists := s.count(".m3u8")
 		studio.Goto(watchURL)
 		studio.Wait(waitTimeout, playing)
+		if s.count(".m3u8") > playlists {
+			t.Error("the owner's player had to fall back from WebSocket to HLS")
+		}
 		studio.Goto(s.URL + "/studio/" + live.uuid)
 		studio.Wait(waitTimeout, playing+` && `+contains(hall, "No places left")+` && `+contains(hall, "1 person refused"))
 		studio.Wait(waitTimeout, contains(hall, "An administrator can lift")+` && !`+visible(hall+" button"))
