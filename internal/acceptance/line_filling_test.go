@@ -129,6 +129,11 @@ func TestFillingLine(t *testing.T) {
 		t.Fatalf("sharing is offered on an empty line: %+v", live.Mesh)
 	}
 
+	studio := adminTab{browser.StartInNamespace(t, l.server.Namespace(), "no-proxy-server").Open(t, laptopWindow), t}
+	studio.Goto(l.node.URL("/login"))
+	studio.logIn()
+	studio.Goto(l.node.URL("/studio/" + l.stream))
+
 	var homes []*testnet.Host
 	for range 6 {
 		homes = append(homes, l.newHome())
@@ -146,6 +151,16 @@ func TestFillingLine(t *testing.T) {
 	filledAt := time.Now()
 	l.waitFor("the line is filling", func() bool { return l.line().Filling })
 	t.Logf("after %v with %d viewers of %d bit/s: %+v", time.Since(filledAt), 1+len(others), bitRate, l.line())
+
+	const measuredLimit = `#limit-list [data-kind=measured]`
+	studio.awaitText(measuredLimit, "slowed down")
+	studio.checkLayout("studio-measured-line")
+	studio.Click(measuredLimit + " button")
+	studio.awaitText(measuredLimit, "Lifted until the broadcast ends")
+	l.waitFor("nobody is slowed", func() bool { return l.line().Slowed == 0 })
+	if live := l.status(home, l.stream); live.Full {
+		t.Error("the line refuses viewers after it was lifted")
+	}
 
 	// From here on, an entered speed keeps the line exactly full: two copies, and less than one for push.
 	for _, c := range others[1:] {
@@ -188,10 +203,6 @@ func TestFillingLine(t *testing.T) {
 		return use.Saved > 0
 	})
 
-	studio := adminTab{b.Open(t, laptopWindow), t}
-	studio.Goto(l.node.URL("/login"))
-	studio.logIn()
-	studio.Goto(l.node.URL("/studio/" + l.stream))
 	studio.Wait(waitTimeout, `/Sharing saves \d.*2 taking part/.test(document.querySelector("#line-saved")?.textContent)`)
 	studio.awaitText("#line-advice", "is asked to share")
 	studio.checkLayout("studio-line")

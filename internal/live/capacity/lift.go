@@ -12,7 +12,7 @@ type lift struct {
 	bitRate int64 // of the setting that is suspended; 0 for the measured line
 }
 
-// Lift makes a limit refuse nobody on this node until a stream's broadcast ends, or the node restarts.
+// Lift makes a limit refuse and slow nobody on this node until a stream's broadcast ends, or the node restarts.
 // A lifted uplink budget or entered speed also returns when its value changes. Lift has no effect on
 // the other kinds.
 func (l *Limiter) Lift(kind Kind, stream media.LiveID) {

@@ -20,7 +20,8 @@ type Limit struct {
 	State      string `json:"state" enum:"active,lifted,past" doc:"Lifted lasts until the broadcast ends. A past limit has refused people."`
 	BitRate    int64  `json:"bitRate" doc:"In bit/s: for each phone in the hall, and otherwise for all viewers. 0 if there is none."`
 	Phones     int    `json:"phones,omitempty" doc:"How many guests the hall may have."`
-	PlacesLeft *int64 `json:"placesLeft,omitempty" doc:"Absent unless the limit is active and the stream's bit rate is known."`
+	PlacesLeft *int64 `json:"placesLeft,omitempty" doc:"Absent unless the limit is active and the number is known."`
+	Slowed     int    `json:"slowed,omitempty" doc:"How many of the latest viewers are slowed down, so that the earlier ones can play."`
 	Refused    int    `json:"refused" doc:"How many people the limit has refused in the last hour, for any video."`
 }
 
@@ -71,20 +72,15 @@ func (l *Limiter) describe(kind Kind, bitRate int64) (Limit, bool) {
 		return Limit{PlacesLeft: placesLeft(0, l.isUnwatched())}, true
 	}
 	line := l.lineStatus()
-	isSet := l.lineKind() == kind && line.Speed > 0
-	isCongested := kind == MeasuredLine && l.lineLimit(Viewer{BitRate: bitRate, Outside: true}) == kind
-	switch {
-	case !l.isLimitedByLine(Viewer{Outside: true}):
+	if !l.isLimitedByLine(Viewer{Outside: true}) || l.lineKind() != kind || line.Speed == 0 {
 		return Limit{}, false
-	case isSet && bitRate == 0:
-		return Limit{BitRate: line.Speed}, true
-	case isSet:
-		mayAdmitFirst := kind == EnteredLine && l.isUnwatched()
-		return Limit{BitRate: line.Speed, PlacesLeft: placesLeft(l.linePlacesLeft(bitRate), mayAdmitFirst)}, true
-	case isCongested:
-		return Limit{PlacesLeft: placesLeft(0, false)}, true
 	}
-	return Limit{}, false
+	limit := Limit{BitRate: line.Speed, Slowed: line.Slowed}
+	if bitRate > 0 && !l.measurement().Tentative {
+		mayAdmitFirst := kind == EnteredLine && l.isUnwatched()
+		limit.PlacesLeft = placesLeft(l.linePlacesLeft(bitRate), mayAdmitFirst)
+	}
+	return limit, true
 }
 
 func (l *Limiter) describeHall(bitRate int64) (Limit, bool) {
@@ -178,10 +174,6 @@ func (l *Limiter) lineLimit(v Viewer) Kind {
 		return ""
 	}
 	kind := l.lineKind()
-	speed, committed := l.lineUsage()
-	if l.lineStatus().Congested && committed+v.cost() <= speed {
-		kind = MeasuredLine // the speed that was set has room
-	}
 	if _, isLifted := l.lifts[MeasuredLine]; isLifted && kind == MeasuredLine {
 		return ""
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/network/linemeter"
 )
 
 var (
@@ -30,7 +31,7 @@ type limitedNode struct {
 func newLimitedNode(t *testing.T) *limitedNode {
 	n := &limitedNode{testNode: newTestNode(t, 1000*mb, 0), isOnAir: true}
 	n.o.Uplink = func(context.Context) int64 { return n.uplink }
-	n.o.Line = func(context.Context, int64) LineSample { return n.line }
+	n.o.Line = func(context.Context, linemeter.Policy) LineSample { return n.line }
 	n.o.Hall = func() int64 { return int64(n.phones) * mbit }
 	n.o.HallViewers = func() (int, int) { return n.phones, n.watching }
 	n.o.Guests = func() int { return n.watching }
@@ -189,6 +190,9 @@ func TestMeasuredLineIsLiftedUntilTheBroadcastEnds(t *testing.T) {
 		n.run(1)
 		n.wantAdmitted(outsideGuest, true, "a guest after the lift")
 		n.wantLimits("measured lifted - 1")
+		if n.linePolicy().Throttles {
+			t.Error("viewers are slowed after the lift")
+		}
 
 		n.isOnAir = false
 		n.run(1)

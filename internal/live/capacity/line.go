@@ -122,9 +122,10 @@ func (l *Limiter) measurement() linemeter.Reading {
 func (l *Limiter) isLineMeasured() bool { return l.line.Entered == 0 && l.status.UplinkBudget == 0 }
 
 func (l *Limiter) linePolicy() linemeter.Policy {
+	_, isLifted := l.lifts[MeasuredLine]
 	return linemeter.Policy{
 		ViewerBitRate: l.viewerBitRate(),
-		Throttles:     l.line.Automatic && l.isLineMeasured(),
+		Throttles:     l.line.Automatic && l.isLineMeasured() && !isLifted,
 	}
 }
 

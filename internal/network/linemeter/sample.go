@@ -139,20 +139,20 @@ func viewerOf(peer netip.AddrPort) netip.AddrPort {
 func (m *Meter) applyThrottle(sockets []*socket, p Policy) {
 	e := &m.estimator
 	limitsBulk := p.Throttles && e.speed() > 0 && !e.isRetesting
-	connections := len(e.throttle.viewers)
+	backloggedBulk := 0
 	for _, s := range sockets {
 		if s.purpose == Bulk && !s.isDrained {
-			connections++
+			backloggedBulk++
 		}
 	}
-	share := e.throttle.share(connections)
+	viewerRate, bulkRate := e.throttle.rates(e.speed(), backloggedBulk)
 	for _, v := range m.viewers {
 		for _, s := range v.sockets {
 			switch {
 			case s.purpose == Media && v.isThrottled:
-				s.setMaxRate(share)
+				s.setMaxRate(viewerRate)
 			case s.purpose == Bulk && limitsBulk && (!s.isDrained || e.throttle.rest == 0):
-				s.setMaxRate(share)
+				s.setMaxRate(bulkRate)
 			default:
 				s.setMaxRate(0)
 			}

@@ -10,7 +10,10 @@ const (
 	// they may use throttledShare.
 	freeShare      = 0.9
 	throttledShare = 0.95
-	catchUpShare   = 0.2
+	// catchUpShare is set aside while witnesses receive media that is overdue.
+	catchUpShare = 0.2
+	// Pages and downloads always get minBulkShare, so that a newcomer or the owner can load a page.
+	minBulkShare = 0.05
 	// minThrottledRate keeps a connection alive, so that the viewer can be asked to share.
 	minThrottledRate = 8_000
 	// minThrottleTime is how long a viewer stays throttled even if it seems to need less.
@@ -20,7 +23,7 @@ const (
 // need returns the bit rate that a viewer would use on a free line, given the stream's.
 func (v *viewer) need(bitRate int64) float64 {
 	switch {
-	case v.isSharing:
+	case v.isSharing, v.isVisitor(bitRate):
 		return v.recent.rate
 	case v.usualRate > 0:
 		return v.usualRate
@@ -28,6 +31,11 @@ func (v *viewer) need(bitRate int64) float64 {
 		return v.recent.rate
 	}
 	return max(v.recent.rate, float64(bitRate))
+}
+
+// isVisitor reports whether a client has so far only made a few requests, as before playback.
+func (v *viewer) isVisitor(bitRate int64) bool {
+	return !v.hasPlayed && !v.isThrottled && v.recent.backlogged < 0.5 && v.recent.rate < float64(bitRate)/4
 }
 
 // byPriority puts those who have played well first. Otherwise it keeps the order of arrival.
@@ -53,7 +61,7 @@ func (a audience) surplus(speed, reserve float64, bitRate int64) (surplus audien
 		}
 		later := float64(len(a)-i-1) * minThrottledRate
 		fits := len(surplus) == 0 && needed+need+later <= share*speed
-		if fits || i == 0 || v.isSharing {
+		if fits || i == 0 || v.isSharing || v.isVisitor(bitRate) {
 			needed += need
 		} else {
 			surplus = append(surplus, v)
@@ -109,11 +117,17 @@ func (t *throttle) adjust(a audience, speed float64, bitRate int64, now time.Tim
 	}
 }
 
-// share returns the bit rate for each of a number of connections that divide the rest of the line.
-func (t *throttle) share(connections int) int64 {
-	// Rounding spares system calls.
-	steps := int64(t.rest) / int64(max(1, connections)) / minThrottledRate
-	return max(1, steps) * minThrottledRate
+// rates divides the rest of the line. It returns the bit rate for each connection of a throttled
+// viewer, and for each of a number of pages and downloads.
+func (t *throttle) rates(speed float64, bulkConnections int) (viewer, bulk int64) {
+	share := t.rest / float64(max(1, len(t.viewers)+bulkConnections))
+	leastForBulk := minBulkShare * speed / float64(max(1, bulkConnections))
+	return roundRate(share), roundRate(max(share, leastForBulk))
+}
+
+// roundRate spares system calls for small changes.
+func roundRate(bitRate float64) int64 {
+	return max(1, int64(bitRate/minThrottledRate)) * minThrottledRate
 }
 
 // releaseFirst lets one viewer try the line.

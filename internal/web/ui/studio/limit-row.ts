@@ -25,12 +25,14 @@ export class LimitRow {
   private readonly server = el("span");
   private readonly places = el("span", { class: "limit-places" });
   private readonly refused = el("span", { class: "limit-refused" });
+  private readonly slowed = el("span", { class: "limit-slowed" });
   private readonly warning = el("p", { class: "limit-warning" });
   private readonly advice = el("p", { class: "hint limit-advice" });
 
   constructor(private readonly lift: HTMLButtonElement) {
     lift.setAttribute("aria-describedby", this.title.id);
     const figures = el("p", { class: "limit-figures" }, this.title, this.server, this.places, this.refused);
+    figures.append(this.slowed);
     this.root.append(el("div", {}, figures, this.warning, this.advice), lift);
   }
 
@@ -42,6 +44,8 @@ export class LimitRow {
     this.showPlaces(limit);
     if (limit.refused === 0) say(this.refused, "room.limits.refused.none");
     else count(this.refused, "room.limits.refused", limit.refused);
+    this.slowed.hidden = !limit.slowed;
+    count(this.slowed, "room.limits.slowed", limit.slowed ?? 0);
 
     this.warning.hidden = limit.kind !== "hall" || context.streamRate <= bitRateTolerance * limit.bitRate;
     say(this.warning, "room.limits.bitrate", { rate: bitRate(context.streamRate), checked: bitRate(limit.bitRate) });
