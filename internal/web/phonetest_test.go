@@ -7,6 +7,16 @@ import (
 	"shoal/internal/testkit/browser"
 )
 
+// expectOnePage prints the page on A4 and on US Letter.
+func expectOnePage(t *testing.T, p *browser.Page) {
+	t.Helper()
+	for _, inches := range [][2]float64{{8.27, 11.69}, {8.5, 11}} {
+		if pages := p.PrintedPages(inches[0], inches[1]); pages != 1 {
+			t.Errorf("printed %d pages of %v inches", pages, inches)
+		}
+	}
+}
+
 // TestPhoneTestPage checks the poster's advice and the hall check's code, and runs the phone test. It
 // skips the steps that take minutes, which the soak suite follows.
 func TestPhoneTestPage(t *testing.T) {
@@ -16,8 +26,16 @@ func TestPhoneTestPage(t *testing.T) {
 	live := owner.newStream("Harbour festival", nil)
 	p := s.openAs(owner, browser.Emulation{Width: 390, Height: 844, Phone: true})
 	p.Goto(s.URL + "/poster/" + live.uuid)
-	p.Wait(waitTimeout, `document.querySelector('#poster-offline').checkVisibility()`)
+	p.Wait(waitTimeout, `document.querySelector('#poster-offline').checkVisibility() && `+contains("#poster-offline", "Nearby devices"))
 	saveScreenshot(t, p, "poster")
+	expectOnePage(t, p)
+	p.Click("#wifi summary")
+	p.Click("#wifi-name")
+	p.Press("Harbour guests\tlighthouse")
+	p.Wait(waitTimeout, contains("#poster-wifi-password", "lighthouse"))
+	expectOnePage(t, p)
+	p.Do(`document.querySelector('#poster-name').textContent = 'The annual general meeting of the friends of the harbour and its lighthouse'`)
+	expectOnePage(t, p)
 
 	p.Goto(s.URL + "/my/hall-check?stream=" + live.uuid)
 	p.Wait(waitTimeout, `document.querySelector('#code .qr + code')?.textContent.endsWith('/phone-test')`)

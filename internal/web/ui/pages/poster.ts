@@ -88,7 +88,8 @@ function showWifi(): void {
   const name = find<HTMLInputElement>("#wifi-name").value;
   const password = find<HTMLInputElement>("#wifi-password").value;
   find("#poster-wifi").hidden = name === "";
-  // Android keeps using mobile data on a Wi-Fi without Internet. A hall's own link is plain HTTP.
+  // Android keeps using mobile data on a Wi-Fi without Internet, and since version 17 its browsers need
+  // a permission to reach the local network. A hall's own link is plain HTTP.
   find("#poster-offline").hidden = name === "" && !find("#poster-url").textContent?.startsWith("http:");
   find(".poster-sheet").classList.toggle("with-wifi", name !== "");
   const code = qrCode(wifiCode(name, password));
