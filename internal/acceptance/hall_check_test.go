@@ -30,13 +30,14 @@ type checkedHall struct {
 	spots  []*testnet.Host // for each of volunteerSpots
 	stream string
 	ingest string
+	seated int // the first spots, which the estimate covers
 }
 
 // newCheckedHall takes the speeds of the access points in bit/s. Without a second one, all spots share
 // the first.
 func newCheckedHall(t *testing.T, front, back int64) *checkedHall {
 	lan := testnet.NewLAN(t)
-	h := &checkedHall{board: lan.Host("board")}
+	h := &checkedHall{board: lan.Host("board"), seated: len(volunteerSpots)}
 	h.board.UseCUBIC(t)
 	accessPoint := lan.Host("front")
 	lan.LimitDownlink(accessPoint, front)
@@ -44,6 +45,7 @@ func newCheckedHall(t *testing.T, front, back int64) *checkedHall {
 	if back > 0 {
 		h.spots[2] = lan.Host("back")
 		lan.LimitDownlink(h.spots[2], back)
+		h.seated = 2
 	}
 	o := node.Options{Binary: node.Binary(t), HTTP: h.board.HTTP(), Args: []string{"--http", h.board.Addr.String() + ":0"}}
 	var n *node.Node
@@ -71,6 +73,8 @@ func (h *checkedHall) check(wantAnswer string, cores float64) hallcheck.Limit {
 	organizer.Wait(waitTimeout, `document.querySelector('#hall-advice a').checkVisibility()`)
 	organizer.Goto(browser.Eval[string](organizer.Page, `document.querySelector('#hall-advice a').href`))
 	began := time.Now()
+	organizer.Click("#guests")
+	organizer.Press("10")
 	organizer.Click("#start")
 	organizer.awaitText("#code", "/phone-test#")
 	link := browser.Eval[string](organizer.Page, `document.querySelector('#code code').textContent`)
@@ -96,6 +100,12 @@ func (h *checkedHall) check(wantAnswer string, cores float64) hallcheck.Limit {
 	report := browser.Eval[string](organizer.Page, `document.querySelector('#report').textContent`)
 	h.Logf("after %v:\n%s", time.Since(began).Round(time.Second), report)
 	organizer.awaitText("#answer", wantAnswer)
+	organizer.awaitText("#verdict", "Yes, that is enough for 10 phones")
+	wantResult := "with the others"
+	if h.seated < len(h.spots) {
+		organizer.awaitText("#weak-spots", "Weak spot: “<b>Back</b>”")
+		wantResult = "too slow to join the others"
+	}
 	h.Log(h.node.AwaitLog(waitContext(h.T), "measured the CPU"))
 	_, key, _ := strings.Cut(link, "#")
 	for _, private := range []string{"Back", "Assembly", key, h.board.Addr.String()} {
@@ -104,7 +114,7 @@ func (h *checkedHall) check(wantAnswer string, cores float64) hallcheck.Limit {
 		}
 	}
 
-	phone.awaitText("#volunteer-result", "with the others")
+	phone.awaitText("#volunteer-result", wantResult)
 	phone.Wait(waitTimeout, `document.querySelector('#start').checkVisibility()`)
 	phone.checkLayout("hall-check-volunteer")
 	phone.Reload()
@@ -124,7 +134,7 @@ func (h *checkedHall) check(wantAnswer string, cores float64) hallcheck.Limit {
 	return status.Limits[0]
 }
 
-// hallGuests are simulated viewers, who are spread through the hall as the volunteers were.
+// hallGuests are simulated viewers, who are spread over the spots that the estimate covers.
 type hallGuests struct {
 	hall     *checkedHall
 	ctx      context.Context
@@ -152,7 +162,7 @@ func (h *checkedHall) goLive() *hallGuests {
 // arrive adds guests during two seconds. Those who are refused leave.
 func (g *hallGuests) arrive(count int) {
 	for range count {
-		spot := g.arrived % len(g.counters)
+		spot := g.arrived % g.hall.seated
 		g.arrived++
 		guest := &simulated.Push{
 			URL:    "ws://" + g.hall.node.HTTP + "/moq/" + g.hall.stream,
@@ -189,7 +199,7 @@ func (g *hallGuests) watch(loops int) hallPlayback {
 	sampler := proc.Start(g.hall.node.PID())
 	g.hall.sleep(length)
 	p := hallPlayback{bitRate: 1e9, cores: sampler.Stop().Cores()}
-	for i := range g.counters {
+	for i := range g.hall.seated {
 		c := &g.counters[i]
 		c.Off()
 		guests := g.watching[i].Load()
@@ -212,7 +222,8 @@ func TestHallCheck(t *testing.T) {
 		front, back  int64
 		cores        float64
 	}{
-		{name: "weak spot", answer: "The Wi-Fi at “<b>Back</b>” is the limit.", front: 40e6, back: 6e6},
+		// On a busy machine, two browsers may not fill the link, so either cause is right.
+		{name: "weak spot", answer: "phones at 1.0", front: 40e6, back: 6e6},
 		{name: "20 Mbit", answer: "The Wi-Fi is the limit.", front: 20e6},
 		{name: "80 Mbit", answer: "The Wi-Fi is the limit.", front: 80e6},
 		// A much faster machine needs a smaller share, or the Wi-Fi becomes the limit.

@@ -41,7 +41,8 @@ func (n *features) attachAlerts(deadAir *deadair.Monitor) {
 			return cmp.Or(settings.Name, catalog.DefaultSettings().Name)
 		},
 	}
-	if doctor := n.opts.Doctor; doctor != nil {
+	skipDoctor := n.opts.Demo != nil && n.opts.Demo.SkipDoctor
+	if doctor := n.opts.Doctor; doctor != nil && !skipDoctor {
 		o.Doctor = func(ctx context.Context, thorough bool) []alerts.Problem { return doctor(ctx, n.cfg, thorough) }
 	}
 	if n.opts.AdjustAlerts != nil {

@@ -22,6 +22,10 @@ type Demo struct {
 	// Encoder is the stream whose key the tour shows to every visitor.
 	Encoder rest.Encoder
 	Handler http.Handler
+	// Loops are the streams that the demo itself sends.
+	Loops []media.LiveID
+	// SkipDoctor is set on all nodes but one, because they would report the same computer's faults.
+	SkipDoctor bool
 }
 
 // optInMesh offers P2P sharing without making it the default, because it adds latency.

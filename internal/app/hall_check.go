@@ -1,6 +1,8 @@
 package app
 
 import (
+	"net/http"
+	"slices"
 	"time"
 
 	"shoal/internal/admin/hallcheck"
@@ -10,7 +12,7 @@ import (
 func (n *streams) attachHallCheck() *hallcheck.Service {
 	cpu := hallcheck.CPU{MeasureCost: n.opts.MeasureCost, Sandbox: n.sandbox, Encoders: n.encoders, Log: n.log}
 	service := hallcheck.New(hallcheck.Options{
-		OnAir:      n.lives.IsOnAir,
+		Broadcasts: n.broadcastNames,
 		IsOutside:  n.line.meter.IsOutside,
 		MeasureCPU: cpu.Measure,
 		Budget:     n.hallBudget,
@@ -18,8 +20,22 @@ func (n *streams) attachHallCheck() *hallcheck.Service {
 	})
 	n.mount(service)
 	n.mux.Handle(hallcheck.SocketPath, service)
+	n.mux.Handle("POST "+hallcheck.UnconnectedPath, http.HandlerFunc(service.ServeUnconnected))
 	n.serve(untilCanceled("hall check", service.Run))
 	return service
+}
+
+// broadcastNames implements hallcheck.Options.Broadcasts. It leaves out rehearsals, and a demo's
+// loops, which never end.
+func (n *streams) broadcastNames() []string {
+	var names []string
+	for _, s := range n.lives.Running() {
+		isLoop := n.opts.Demo != nil && slices.Contains(n.opts.Demo.Loops, s.ID)
+		if s.RehearsalOf == "" && !isLoop {
+			names = append(names, s.Name)
+		}
+	}
+	return names
 }
 
 // hallViewers implements capacity.Options.HallViewers.

@@ -130,14 +130,17 @@ func (d *demo) start(ctx context.Context, dir string) error {
 		d.nodes = append(d.nodes, &node{cfg: cfg, resume: make(chan struct{}, 1)})
 	}
 	d.nodes[0].takeOver = d.takeOver
-	hooks := &app.Demo{
-		Encoder: rest.Encoder{Live: media.LiveID(d.yours.UUID), Key: d.yours.Key},
-		Handler: d.handler(),
-	}
-	build := func(cfg *config.Config) (*app.Node, error) {
-		return d.opts.NewNode(ctx, cfg, app.Options{Log: d.opts.Log, Demo: hooks})
-	}
-	for _, n := range d.nodes {
+	handler := d.handler()
+	for i, n := range d.nodes {
+		hooks := &app.Demo{
+			Encoder:    rest.Encoder{Live: media.LiveID(d.yours.UUID), Key: d.yours.Key},
+			Handler:    handler,
+			Loops:      []media.LiveID{media.LiveID(d.stage.UUID), media.LiveID(d.radio.UUID)},
+			SkipDoctor: i > 0,
+		}
+		build := func(cfg *config.Config) (*app.Node, error) {
+			return d.opts.NewNode(ctx, cfg, app.Options{Log: d.opts.Log, Demo: hooks})
+		}
 		d.workers.Go(func() { d.fail(n.run(ctx, build)) })
 	}
 	first, err := d.openEvent(ctx)

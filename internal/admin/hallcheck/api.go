@@ -26,6 +26,10 @@ type Status struct {
 	Spots    []Spot   `json:"spots"`
 	Limits   []Limit  `json:"limits" doc:"The estimate, with the lowest limit first; empty until the check is done."`
 	Failure  *Failure `json:"failure"`
+
+	Broadcasts  []string           `json:"broadcasts" doc:"The names of the broadcasts that prevent a measurement."`
+	WeakSpots   []WeakSpot         `json:"weakSpots" doc:"The spots that the limits do not cover."`
+	Unconnected []UnconnectedPhone `json:"unconnected" doc:"The phones whose WebSocket did not open."`
 }
 
 type statusQuery struct {
@@ -87,7 +91,16 @@ func (s *Service) Operations() []api.Operation {
 
 // status also renews the link's lease if the user is its author.
 func (s *Service) status(user, bitRate int64) Status {
-	status := Status{Phase: Closed, OnAir: s.o.OnAir(), Spots: []Spot{}, Limits: []Limit{}}
+	broadcasts := s.o.Broadcasts()
+	status := Status{
+		Phase:       Closed,
+		OnAir:       len(broadcasts) > 0,
+		Broadcasts:  append([]string{}, broadcasts...),
+		Spots:       []Spot{},
+		Limits:      []Limit{},
+		WeakSpots:   []WeakSpot{},
+		Unconnected: []UnconnectedPhone{},
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.check
@@ -95,6 +108,9 @@ func (s *Service) status(user, bitRate int64) Status {
 		status.Phase = Done
 		status.Spots = c.result.Spots
 		status.Limits = c.result.Limits(bitRate)
+		status.WeakSpots = c.result.WeakSpots(bitRate)
+		status.Unconnected = append(status.Unconnected, c.unconnected...)
+		return status
 	}
 	if c == nil || c.link.Err() != nil {
 		return status
@@ -105,6 +121,7 @@ func (s *Service) status(user, bitRate int64) Status {
 	status.Phase = c.phase
 	status.Key = c.key
 	status.Failure = c.failure
+	status.Unconnected = append(status.Unconnected, c.unconnected...)
 	phones := c.phones
 	if c.phase != Waiting {
 		phones = c.measured

@@ -30,9 +30,15 @@ type Limit struct {
 	BeforeMargin int    `json:"beforeMargin"`
 }
 
-// Limits estimates the audience for a bit rate in bit/s. The lowest limit is first.
+// Limits estimates the audience for a bit rate in bit/s. The lowest limit is first. The network has
+// none if no phone measured it.
 func (r *Result) Limits(bitRate int64) []Limit {
-	limits := []Limit{r.networkLimit(bitRate), r.cpuLimit(bitRate)}
+	var limits []Limit
+	counted := slices.DeleteFunc(slices.Clone(r.Spots), func(s Spot) bool { return s.Excluded != "" })
+	if len(counted) > 0 {
+		limits = append(limits, networkLimit(counted, bitRate))
+	}
+	limits = append(limits, r.cpuLimit(bitRate))
 	slices.SortStableFunc(limits, func(a, b Limit) int { return cmp.Compare(a.Phones, b.Phones) })
 	return limits
 }
@@ -47,16 +53,16 @@ func (r *Result) cpuLimit(bitRate int64) Limit {
 	}
 }
 
-// networkLimit assumes that the guests are spread through the hall as the volunteers were.
-func (r *Result) networkLimit(bitRate int64) Limit {
+// networkLimit assumes that the guests are spread over the spots as the volunteers were.
+func networkLimit(spots []Spot, bitRate int64) Limit {
 	var viewers, airtime float64
-	for _, spot := range r.Spots {
+	for _, spot := range spots {
 		viewers += float64(spot.Together) / float64(bitRate)
 		airtime += min(1, float64(spot.Together)/float64(spot.Alone))
 	}
 	// The phones' shares of airtime add up to the number of access points that they kept busy.
 	accessPoints := max(1, airtime)
-	kind, spot := r.networkCause()
+	kind, spot := networkCause(spots)
 	if kind == "phones" {
 		accessPoints = 1 // the phones' own speeds say nothing about airtime
 	}
@@ -85,15 +91,15 @@ func inCrowd(streams float64) float64 {
 }
 
 // networkCause says what held the phones back when they downloaded together.
-func (r *Result) networkCause() (kind, spot string) {
-	bySpeed := func(a, b Spot) int { return cmp.Compare(a.Alone, b.Alone) }
-	slowest := slices.MinFunc(r.Spots, bySpeed)
-	fastest := slices.MaxFunc(r.Spots, bySpeed)
+func networkCause(spots []Spot) (kind, spot string) {
+	slowest := slices.MinFunc(spots, bySpeed)
+	fastest := slices.MaxFunc(spots, bySpeed)
+	fastestThere := slices.MaxFunc(spotsNamed(spots, slowest.Name), bySpeed)
 	keptItsSpeed := slowest.Together >= slowest.Alone*8/10
 	switch {
 	case slowest.Busy && keptItsSpeed:
 		return "phones", slowest.Name
-	case slowest.Alone < fastest.Alone/2 && !slowest.Busy:
+	case fastestThere.Alone < fastest.Alone/2 && !slowest.Busy:
 		return "spot", slowest.Name
 	case keptItsSpeed:
 		return "phones", ""

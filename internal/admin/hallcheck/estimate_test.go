@@ -12,6 +12,8 @@ func TestLimits(t *testing.T) {
 	}
 	slowPhone := spots(9, 10, 90, 90)
 	slowPhone[0].Busy = true
+	overruled := spots(25, 100, 60, 40)
+	overruled[2].Name = "A"
 	for _, tt := range []struct {
 		name  string
 		spots []Spot
@@ -22,6 +24,7 @@ func TestLimits(t *testing.T) {
 		{"fast access point", spots(100, 300, 300, 300), Limit{Kind: "wifi", Phones: 75, BeforeMargin: 300}},
 		{"two access points", spots(40, 80, 80, 80, 80), Limit{Kind: "wifi", Phones: 100, BeforeMargin: 160}},
 		{"weak spot", spots(8, 80, 80, 8), Limit{Kind: "spot", Spot: "c", Phones: 19, BeforeMargin: 24}},
+		{"a faster phone at the spot", overruled, Limit{Kind: "wifi", Phones: 55, BeforeMargin: 75}},
 		{"slow phone", slowPhone, Limit{Kind: "phones", Spot: "a", Phones: 21, BeforeMargin: 27}},
 		{"no contention", spots(29, 30, 30), Limit{Kind: "phones", Phones: 42, BeforeMargin: 58}},
 		{"CPU", spots(150, 300, 300, 300, 300, 300, 300), Limit{Kind: "cpu", Phones: 150, BeforeMargin: 300}},

@@ -5,6 +5,7 @@ package hallcheck
 import (
 	"context"
 	"crypto/rand"
+	"crypto/subtle"
 	"errors"
 	"log/slog"
 	"net/netip"
@@ -33,8 +34,8 @@ const (
 
 // Options configures a Service.
 type Options struct {
-	// OnAir reports whether a broadcast is running. A rehearsal does not count.
-	OnAir func() bool
+	// Broadcasts returns the names of the running broadcasts that a measurement would disturb.
+	Broadcasts func() []string
 	// IsOutside reports whether a client reaches the node over the Internet.
 	IsOutside func(netip.Addr) bool
 	// MeasureCPU measures the node while it transcodes lower qualities of the given heights.
@@ -68,6 +69,9 @@ type check struct {
 	startedAt time.Time
 	failure   *Failure
 	result    *Result
+
+	joined      int // counts the phones, including those that have left
+	unconnected []UnconnectedPhone
 }
 
 // New returns a Service. Call Run to let it measure.
@@ -119,9 +123,20 @@ func (s *Service) openCheck() *check {
 	return s.check
 }
 
+// checkWithKey returns the open check if key is its secret, or nil.
+func (s *Service) checkWithKey(key string) *check {
+	c := s.openCheck()
+	if c == nil || subtle.ConstantTimeCompare([]byte(key), []byte(c.key)) != 1 {
+		return nil
+	}
+	return c
+}
+
+func (s *Service) isOnAir() bool { return len(s.o.Broadcasts()) > 0 }
+
 // start begins to measure with the phones that have joined.
 func (s *Service) start(qualities []int64) error {
-	if s.o.OnAir() {
+	if s.isOnAir() {
 		return errOnAir
 	}
 	c := s.openCheck()
@@ -136,6 +151,9 @@ func (s *Service) start(qualities []int64) error {
 		return errNotReady
 	}
 	c.measured = slices.Clone(c.phones)
+	for _, p := range c.measured {
+		p.clearResult()
+	}
 	c.qualities = qualities
 	c.startedAt = time.Now()
 	c.failure = nil
@@ -161,7 +179,7 @@ func (s *Service) measureOffAir(ctx context.Context, c *check) (*Result, error) 
 		for range retry.Every(ctx, 100*time.Millisecond) {
 			if c.link.Err() != nil {
 				stop(nil)
-			} else if s.o.OnAir() {
+			} else if s.isOnAir() {
 				stop(&Failure{Reason: "on_air"})
 			}
 		}

@@ -3,9 +3,12 @@ package hallcheck
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -35,7 +38,7 @@ type hall struct {
 // newHall returns a hall whose measurements last until something stops them.
 func newHall(t *testing.T) *hall {
 	h := &hall{t: t}
-	h.Service = New(Options{OnAir: h.onAir.Load, IsOutside: func(netip.Addr) bool { return h.outside.Load() }, Log: discard})
+	h.Service = New(Options{Broadcasts: h.broadcasts, IsOutside: func(netip.Addr) bool { return h.outside.Load() }, Log: discard})
 	h.timing.alone = time.Hour
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
@@ -45,6 +48,13 @@ func newHall(t *testing.T) *hall {
 	h.open(author)
 	h.url = "ws" + strings.TrimPrefix(server.URL, "http") + "?spot=Back&key=" + h.status(author, 1e6).Key
 	return h
+}
+
+func (h *hall) broadcasts() []string {
+	if h.onAir.Load() {
+		return []string{"Concert"}
+	}
+	return nil
 }
 
 // dial connects a phone, and returns the error with which its first message fails.
@@ -102,6 +112,77 @@ func TestRefusals(t *testing.T) {
 	h.expectRefusal(h.url, closeOutside)
 }
 
+func TestUnnamedPhonesGetNumbers(t *testing.T) {
+	h := newHall(t)
+	for _, name := range []string{"", "%20"} {
+		if _, err := h.dial(strings.Replace(h.url, "Back", name, 1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if spots := h.status(author, 1e6).Spots; spots[0].Name != "#1" || spots[1].Name != "#2" {
+		t.Errorf("got %+v", spots)
+	}
+}
+
+func TestUnconnectedPhones(t *testing.T) {
+	h := newHall(t)
+	const browser = "Go-http-client/1.1"
+	report := func(url string, want int) {
+		t.Helper()
+		r := httptest.NewRequest(http.MethodPost, url, nil)
+		r.Header.Set("User-Agent", browser)
+		w := httptest.NewRecorder()
+		h.ServeUnconnected(w, r)
+		if w.Code != want {
+			t.Errorf("got the status %d, want %d", w.Code, want)
+		}
+	}
+	expect := func(want ...UnconnectedPhone) {
+		t.Helper()
+		if got := h.status(author, 1e6).Unconnected; !slices.Equal(got, want) {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+	report(h.url+"x", http.StatusGone)
+	expect()
+	report(h.url, http.StatusNoContent)
+	report(h.url, http.StatusNoContent)
+	expect(UnconnectedPhone{Name: "Back", Browser: browser})
+	if _, err := h.dial(h.url); err != nil {
+		t.Fatal(err)
+	}
+	expect(UnconnectedPhone{Name: "Back", Browser: browser, Recovered: true})
+
+	for i := range 2 * maxPhones {
+		report(strings.Replace(h.url, "Back", fmt.Sprint(i), 1), http.StatusNoContent)
+	}
+	if got := len(h.status(author, 1e6).Unconnected); got != maxPhones {
+		t.Errorf("%d phones are listed, want %d", got, maxPhones)
+	}
+	h.outside.Store(true)
+	report(h.url, http.StatusForbidden)
+}
+
+func TestIsOnServer(t *testing.T) {
+	for _, tt := range []struct {
+		origin, client string
+		want           bool
+	}{
+		{"http://127.0.0.1:8080", "127.0.0.1", true},
+		{"http://localhost:8080", "[::1]", true},
+		{"http://192.168.0.10", "192.168.0.10", true},
+		{"http://192.168.0.10", "192.168.0.23", false},
+		{"http://192.168.0.10", "127.0.0.1", false}, // a phone behind a proxy
+		{"https://live.example.org", "127.0.0.1", false},
+		{"", "127.0.0.1", false},
+	} {
+		r := &http.Request{Header: http.Header{"Origin": {tt.origin}}, RemoteAddr: tt.client + ":50000"}
+		if got := isOnServer(r); got != tt.want {
+			t.Errorf("%q from %s: got %t", tt.origin, tt.client, got)
+		}
+	}
+}
+
 func TestSilentPhoneFailsDownload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := new(phone)
@@ -146,7 +227,7 @@ func TestEndedLinkDisconnects(t *testing.T) {
 
 func TestOnlyAuthorRenewsLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := New(Options{OnAir: func() bool { return false }})
+		s := New(Options{Broadcasts: func() []string { return nil }})
 		s.open(author)
 		for _, user := range []int64{author, author + 1} {
 			time.Sleep(leaseTime - time.Second)

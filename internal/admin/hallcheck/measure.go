@@ -2,6 +2,7 @@ package hallcheck
 
 import (
 	"context"
+	"errors"
 	"math"
 	"time"
 
@@ -18,6 +19,8 @@ const (
 	busyShare = 0.5
 	// stallTimeout ends a download in which one phone holds up the others, as when its screen locks.
 	stallTimeout = 3 * time.Second
+	// drainTimeout bounds the wait for a phone to receive the end of its download.
+	drainTimeout = 10 * time.Second
 	// serverTime is about how long Options.MeasureCPU takes.
 	serverTime = 40 * time.Second
 )
@@ -29,15 +32,6 @@ var defaultTiming = timing{warmUp: 1500 * time.Millisecond, alone: 3 * time.Seco
 
 func (t timing) total(phones int) time.Duration {
 	return time.Duration(phones)*(t.warmUp+t.alone) + t.warmUp + t.together + serverTime
-}
-
-// Spot is a volunteer's phone and its result.
-type Spot struct {
-	Name     string `json:"name" doc:"Entered by the volunteer."`
-	Browser  string `json:"browser" doc:"The User-Agent header."`
-	Alone    int64  `json:"alone" doc:"The download rate in bit/s; 0 until it is measured."`
-	Together int64  `json:"together" doc:"The rate that all phones reached at the same time."`
-	Busy     bool   `json:"busy" doc:"The phone could not keep up with its download."`
 }
 
 // Result is what a check has measured.
@@ -55,46 +49,125 @@ type Failure struct {
 // Error returns the reason.
 func (f *Failure) Error() string { return f.Reason }
 
-// measure lets each phone download alone, then all together, and then measures the CPU.
+// lostError is the end of a download by a phone that has stalled or left.
+type lostError struct{ phone *phone }
+
+func (*lostError) Error() string { return "phone lost" }
+
+// measure lets each phone download alone, then all but the slow ones together, and then measures
+// the CPU.
 func (s *Service) measure(ctx context.Context, c *check) (*Result, error) {
 	s.mu.Lock()
 	phones, qualities := c.measured, c.qualities
 	s.mu.Unlock()
 	for _, p := range phones {
-		busyBefore := p.busyMilliseconds.Load()
-		rate, err := s.download(ctx, s.timing.alone, p)
-		if err != nil {
+		if err := s.measureAlone(ctx, p); err != nil {
 			return nil, err
 		}
-		busy := time.Duration(p.busyMilliseconds.Load()-busyBefore) * time.Millisecond
-		s.mu.Lock()
-		p.spot.Alone = rate
-		p.spot.Busy = busy.Seconds() > busyShare*(s.timing.warmUp+s.timing.alone).Seconds()
-		s.mu.Unlock()
-		retry.Wake(p.wake)
 	}
 
 	s.mu.Lock()
 	c.setPhase(Together)
 	s.mu.Unlock()
-	rate, err := s.download(ctx, s.timing.together, phones...)
-	if err != nil {
+	if err := s.measureTogether(ctx, phones); err != nil {
 		return nil, err
 	}
 
 	result := new(Result)
 	s.mu.Lock()
 	for _, p := range phones {
-		p.spot.Together = rate
 		result.Spots = append(result.Spots, p.spot)
 	}
 	c.setPhase(Server)
 	s.mu.Unlock()
-	result.CPU, err = s.o.MeasureCPU(ctx, qualities)
+	cpu, err := s.o.MeasureCPU(ctx, qualities)
 	if err != nil {
 		return nil, err
 	}
+	result.CPU = cpu
 	return result, nil
+}
+
+func (s *Service) measureAlone(ctx context.Context, p *phone) error {
+	defer retry.Wake(p.wake)
+	busyBefore := p.busyMilliseconds.Load()
+	rate, err := s.download(ctx, s.timing.alone, p)
+	if s.excludeLost(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	busy := time.Duration(p.busyMilliseconds.Load()-busyBefore) * time.Millisecond
+	p.drain(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p.spot.Alone = rate
+	p.spot.Busy = busy.Seconds() > busyShare*(s.timing.warmUp+s.timing.alone).Seconds()
+	return nil
+}
+
+// drain waits for the filler that is still on its way. A very slow phone would otherwise take airtime
+// from the next download.
+func (p *phone) drain(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	defer cancel()
+	for range retry.Every(ctx, 10*time.Millisecond) {
+		if p.gone.Load() || p.received.Load() >= p.allowed.Load() {
+			return
+		}
+	}
+}
+
+// measureTogether starts again without a phone that is lost. It fails if that leaves none.
+func (s *Service) measureTogether(ctx context.Context, phones []*phone) error {
+	for {
+		s.mu.Lock()
+		selected := selectPhones(phones)
+		s.mu.Unlock()
+		if len(selected) == 0 {
+			return s.firstLost(phones)
+		}
+		rate, err := s.download(ctx, s.timing.together, selected...)
+		if s.excludeLost(err) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		s.mu.Lock()
+		for _, p := range selected {
+			p.spot.Together = rate
+		}
+		s.mu.Unlock()
+		return nil
+	}
+}
+
+// excludeLost reports whether err is the loss of a phone, and excludes that phone.
+func (s *Service) excludeLost(err error) bool {
+	lost, ok := errors.AsType[*lostError](err)
+	if !ok {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if lost.phone.spot.Excluded != OnServer {
+		lost.phone.spot.Excluded = Lost
+	}
+	return true
+}
+
+// firstLost returns a Failure that names a lost phone, or nil if none was lost.
+func (s *Service) firstLost(phones []*phone) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, p := range phones {
+		if p.spot.Excluded == Lost {
+			return &Failure{Reason: "phone_lost", Spot: p.spot.Name}
+		}
+	}
+	return nil
 }
 
 // download returns the highest rate, in bit/s, at which all the phones can receive at once. No phone

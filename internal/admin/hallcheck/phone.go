@@ -2,9 +2,10 @@ package hallcheck
 
 import (
 	"context"
-	"crypto/subtle"
 	"fmt"
 	"net/http"
+	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -67,7 +68,43 @@ type phoneReport struct {
 	Busy     int64 `json:"busy"`     // ms in which the page could not run its timers
 }
 
-func (p *phone) lost() error { return &Failure{Reason: "phone_lost", Spot: p.spot.Name} }
+func (p *phone) lost() error { return &lostError{phone: p} }
+
+// clearResult forgets an earlier measurement. The caller holds mu.
+func (p *phone) clearResult() {
+	p.spot.Alone = 0
+	p.spot.Together = 0
+	p.spot.Busy = false
+	if p.spot.Excluded != OnServer {
+		p.spot.Excluded = ""
+	}
+}
+
+// spotOf describes the phone that sent a request.
+func spotOf(r *http.Request) Spot {
+	spot := Spot{
+		Name:    fmt.Sprintf("%.40s", strings.TrimSpace(r.URL.Query().Get("spot"))),
+		Browser: fmt.Sprintf("%.200s", r.UserAgent()),
+	}
+	if isOnServer(r) {
+		spot.Excluded = OnServer
+	}
+	return spot
+}
+
+// isOnServer reports whether a browser has loaded the page from its own computer. The client's
+// address alone cannot tell, because behind a proxy every phone may have a loopback address.
+func isOnServer(r *http.Request) bool {
+	origin, err := url.Parse(r.Header.Get("Origin"))
+	if err != nil {
+		return false
+	}
+	host, err := netip.ParseAddr(origin.Hostname())
+	if err != nil {
+		return origin.Hostname() == "localhost" || strings.HasSuffix(origin.Hostname(), ".localhost")
+	}
+	return host.IsLoopback() || host == api.RemoteAddr(r)
+}
 
 // ServeHTTP serves a phone's WebSocket until the phone leaves or the link ends.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -76,9 +113,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return // Upgrade has replied
 	}
 	defer conn.Close()
-	p := &phone{conn: conn, wake: make(chan struct{}, 1)}
-	p.spot.Name = fmt.Sprintf("%.40s", strings.TrimSpace(r.URL.Query().Get("spot")))
-	p.spot.Browser = fmt.Sprintf("%.200s", r.UserAgent())
+	p := &phone{conn: conn, wake: make(chan struct{}, 1), spot: spotOf(r)}
 	if s.o.IsOutside(api.RemoteAddr(r)) {
 		p.close(closeOutside)
 		return
@@ -107,16 +142,23 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // join adds a phone to the open check, or returns the code with which to close its socket.
 func (s *Service) join(key string, p *phone) (_ *check, refusal int) {
-	c := s.openCheck()
+	c := s.checkWithKey(key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case c == nil || subtle.ConstantTimeCompare([]byte(key), []byte(c.key)) != 1:
+	case c == nil:
 		return nil, closeEnded
 	case c.phase != Waiting:
 		return nil, closeMeasuring
 	case len(c.phones) == maxPhones:
 		return nil, closeFull
+	}
+	if earlier := c.findUnconnected(p.spot); earlier != nil {
+		earlier.Recovered = true
+	}
+	c.joined++
+	if p.spot.Name == "" { // unnamed phones are not known to share a spot
+		p.spot.Name = fmt.Sprintf("#%d", c.joined)
 	}
 	c.phones = append(c.phones, p)
 	return c, 0

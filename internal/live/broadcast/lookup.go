@@ -54,11 +54,6 @@ func (a *actor) ownerIsBack() bool {
 // omits languages.
 func (l *Lives) Running() []Status { return withoutLanguages(l.RunningWithLanguages()) }
 
-// IsOnAir reports whether any node has an open broadcast. A rehearsal does not count.
-func (l *Lives) IsOnAir() bool {
-	return slices.ContainsFunc(l.Running(), func(s Status) bool { return s.RehearsalOf == "" })
-}
-
 func withoutLanguages(all []Status) []Status {
 	return slices.DeleteFunc(all, func(s Status) bool { return s.LanguageOf != "" })
 }

@@ -4,6 +4,7 @@ import type { Body, Reply } from "../api/types.ts";
 export type Check = Reply<"getHallCheck">;
 export type Spot = Check["spots"][number];
 export type Limit = Check["limits"][number];
+export type WeakSpot = Check["weakSpots"][number];
 export type Budget = Body<"setHallBudget">;
 
 export const checkUrl = "/api/v1/shoal/hall-check";

@@ -1,8 +1,13 @@
 import type { Board } from "../api/board.ts";
-import type { Check } from "./api.ts";
+import type { Check, Spot } from "./api.ts";
 import type { Equipment } from "./equipment.ts";
 
 const megabits = (bitRate: number): string => `${(bitRate / 1e6).toFixed(1)} Mbit/s`;
+
+function describePhone({ alone, together, busy, excluded, browser }: Spot): string {
+  const shared = excluded ? `excluded (${excluded})` : `${megabits(together)} together`;
+  return `${megabits(alone)} alone, ${shared}${busy ? ", busy" : ""}; ${browser}`;
+}
 
 /** Returns a report for a public issue. It leaves out all names, addresses and messages. */
 export function writeReport(check: Check, bitRate: number, board: Board, equipment: Equipment): string {
@@ -21,10 +26,11 @@ export function writeReport(check: Check, bitRate: number, board: Board, equipme
     `source: ${studio?.bitRate ? `${studio.protocol}, ${megabits(studio.bitRate)}` : "none"}`,
     `findings: ${list(studio && (studio.findings ?? []).map((finding) => finding.code))}`,
     `line: ${line?.rate ? megabits(line.rate) : "not measured"}`,
-    ...check.spots.map(
-      ({ alone, together, busy, browser }, i) =>
-        `phone ${i + 1}: ${megabits(alone)} alone, ${megabits(together)} together${busy ? ", busy" : ""}; ${browser}`,
+    ...check.spots.map((spot, i) => `phone ${i + 1}: ${describePhone(spot)}`),
+    ...check.unconnected.map(
+      ({ recovered, browser }) => `phone whose WebSocket did not open${recovered ? " at first" : ""}: ${browser}`,
     ),
+    ...check.weakSpots.map(({ cause, rate, phones }) => `weak spot (${cause}): ${megabits(rate)}, ${phones} phones`),
     ...check.limits.map(
       ({ kind, phones, beforeMargin }) =>
         `limit ${kind}: ${phones} phones at ${megabits(bitRate)}, ${beforeMargin} before the margin`,
