@@ -228,6 +228,8 @@ func TestDemo(t *testing.T) {
 		auditDemoPage(t, second, "sharing")
 	})
 
+	t.Run("hall check", func(t *testing.T) { checkDemoHall(t, d) })
+
 	t.Run("studio and webcam", func(t *testing.T) {
 		p := d.open(t, d.printed("Studio:"))
 		p.Wait(waitTimeout, visible("#next-talk"))
@@ -247,9 +249,48 @@ func TestDemo(t *testing.T) {
 		saveScreenshot(t, p, "demo-webcam-live")
 		guest.Goto(d.url)
 		guest.Wait(waitTimeout, contains("#replays", "Live in about a second"))
+		guest.Goto(d.printed("Start here:"))
+		guest.Wait(waitTimeout, visible("#tour-hall a"))
+		guest.Click("#tour-hall a")
+		guest.Wait(waitTimeout, `document.querySelector('#broadcasts')?.innerText === 'yours'`)
+		auditPage(t, guest, "demo-hall-on-air")
 	})
 
 	t.Run("stopping servers", func(t *testing.T) { stopDemoServers(t, d) })
+}
+
+// checkDemoHall checks a hall with only the demo's computer, beside a phone whose socket never opens.
+func checkDemoHall(t *testing.T, d *runningDemo) {
+	p := d.open(t, d.printed("Start here:"))
+	p.Wait(waitTimeout, visible("#tour-hall a"))
+	auditDemoPage(t, p, "tour")
+	p.Click("#tour-hall a")
+	p.Wait(waitTimeout, visible("#start"))
+	p.Click("#guests")
+	p.Press("1000000")
+	p.Click("#start")
+	p.Wait(waitTimeout, visible("#join-here")+" && "+visible("#android-hint"))
+
+	key := browser.Eval[string](p, `fetch('/api/v1/shoal/hall-check').then(r => r.json()).then(check => check.key)`)
+	phone := d.browser.Open(t, demoScreen())
+	phone.AddInitScript(`window.WebSocket = class extends EventTarget { close() {} }`)
+	phone.Goto(d.url + "/phone-test#" + key)
+	phone.Click("#spot")
+	phone.Press("Balcony\r")
+	phone.Wait(waitTimeout, contains("#volunteer-step", "Limit IP Address Tracking"))
+	auditDemoPage(t, phone, "hall-blocked")
+	p.Wait(waitTimeout, contains("#spots", "BalconyCould not connect")+" && "+visible("#unconnected"))
+	auditDemoPage(t, p, "hall-waiting")
+
+	p.Click("#join-here")
+	p.Wait(waitTimeout, visible("#measure"))
+	p.Click("#measure")
+	p.Wait(3*time.Minute, contains("#report", "limit cpu")+" || "+visible("#stopped"))
+	p.Wait(waitTimeout, contains("#answer", "The Wi-Fi was not measured")+" && "+contains("#verdict", "No, that is not enough"))
+	p.Wait(waitTimeout, contains("#report", "WebSocket did not open")+" && "+contains("#report", "excluded (server)"))
+	p.Wait(waitTimeout, `!/server-[23]/.test(document.querySelector('#problems').textContent)`)
+	auditDemoPage(t, p, "hall-result")
+	phone.Wait(waitTimeout, contains("#volunteer-step", "has ended"))
 }
 
 // stopDemoServers stops the server that receives the stream and served the page, and then the one

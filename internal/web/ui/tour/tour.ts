@@ -10,7 +10,7 @@ import { qrCode } from "../qr.ts";
 import { text } from "../studio/text.ts";
 import "../words/tour.ts";
 
-type StepName = "event" | "webcam" | "studio";
+type StepName = "event" | "webcam" | "studio" | "hall";
 
 function step(name: StepName, symbol: IconName, ...action: Node[]): HTMLElement {
   return el(
@@ -61,6 +61,7 @@ export function showTour(node: NodeInfo): void {
     step("event", "calendar", link("tour.event.action", "/")),
     step("studio", "sliders", organizerLink("tour.studio.action", "/studio/demo")),
     step("webcam", "camera", organizerLink("tour.webcam.action", "/studio/yours?source=browser")),
+    step("hall", "check", organizerLink("tour.hall.action", "/my/hall-check?stream=yours")),
   );
   find("#tour").append(steps, encoderSettings(node) ?? "");
 }
