@@ -259,7 +259,7 @@ func TestDemo(t *testing.T) {
 	t.Run("stopping servers", func(t *testing.T) { stopDemoServers(t, d) })
 }
 
-// checkDemoHall checks a hall with only the demo's computer, beside a phone whose socket never opens.
+// checkDemoHall checks a hall with only the demo's computer, beside a phone whose socket hangs at first.
 func checkDemoHall(t *testing.T, d *runningDemo) {
 	p := d.open(t, d.printed("Start here:"))
 	p.Wait(waitTimeout, visible("#tour-hall a"))
@@ -273,7 +273,10 @@ func checkDemoHall(t *testing.T, d *runningDemo) {
 
 	key := browser.Eval[string](p, `fetch('/api/v1/shoal/hall-check').then(r => r.json()).then(check => check.key)`)
 	phone := d.browser.Open(t, demoScreen())
-	phone.AddInitScript(`window.WebSocket = class extends EventTarget { close() {} }`)
+	phone.AddInitScript(`
+		window.RealWebSocket = WebSocket;
+		window.WebSocket = class extends EventTarget { close() {} };
+	`)
 	phone.Goto(d.url + "/phone-test#" + key)
 	phone.Click("#spot")
 	phone.Press("Balcony\r")
@@ -284,13 +287,15 @@ func checkDemoHall(t *testing.T, d *runningDemo) {
 
 	p.Click("#join-here")
 	p.Wait(waitTimeout, visible("#measure"))
+	phone.Do(`window.WebSocket = RealWebSocket`)
+	phone.Wait(waitTimeout, contains("#volunteer-step", "Waiting for the organizer"))
 	p.Click("#measure")
 	p.Wait(3*time.Minute, contains("#report", "limit cpu")+" || "+visible("#stopped"))
 	p.Wait(waitTimeout, contains("#answer", "The Wi-Fi was not measured")+" && "+contains("#verdict", "No, that is not enough"))
-	p.Wait(waitTimeout, contains("#report", "WebSocket did not open")+" && "+contains("#report", "excluded (server)"))
+	p.Wait(waitTimeout, contains("#report", "WebSocket did not open at first")+" && "+contains("#report", "excluded (server)"))
 	p.Wait(waitTimeout, `!/server-[23]/.test(document.querySelector('#problems').textContent)`)
 	auditDemoPage(t, p, "hall-result")
-	phone.Wait(waitTimeout, contains("#volunteer-step", "has ended"))
+	phone.Wait(waitTimeout, contains("#volunteer-step", "Done, thank you"))
 }
 
 // stopDemoServers stops the server that receives the stream and served the page, and then the one

@@ -34,7 +34,7 @@ func TestPhoneTestPage(t *testing.T) {
 	p.Press("Harbour guests\tlighthouse")
 	p.Wait(waitTimeout, contains("#poster-wifi-password", "lighthouse"))
 	expectOnePage(t, p)
-	p.Do(`document.querySelector('#poster-name').textContent = 'The annual general meeting of the friends of the harbour and its lighthouse'`)
+	p.Do(`document.querySelector('#poster-name').textContent = 'Harbour festival '.repeat(5)`)
 	expectOnePage(t, p)
 
 	p.Goto(s.URL + "/my/hall-check?stream=" + live.uuid)
