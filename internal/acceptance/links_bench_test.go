@@ -95,10 +95,13 @@ func (s *linkSite) startMediaMTX(t *testing.T) linkStream {
 }
 
 // openPainted opens a page with an empty cache, and returns how long its first frame took.
-func openPainted(t *testing.T, b *browser.Browser, url string) (*browser.Page, time.Duration) {
+func openPainted(t *testing.T, b *browser.Browser, url string, scripts ...string) (*browser.Page, time.Duration) {
 	p := b.Open(t, smallWindow)
 	p.IgnoreRequests()
 	p.AddInitScript(recordEvents)
+	for _, script := range scripts {
+		p.AddInitScript(script)
+	}
 	paint.WatchFromStart(p)
 	p.Goto(url)
 	p.Wait(2*waitTimeout, `window.paintSeen?.frames.length > 0`)

@@ -125,14 +125,28 @@ const recordEvents = `{
 	}
 }`
 
+// recordSocket adds the progress of a page's WebSockets to the events of recordEvents.
+const recordSocket = `window.WebSocket = class extends WebSocket {
+	constructor(...args) {
+		super(...args);
+		console.info(this.url.includes('preload=1') ? 'socket created to preload' : 'socket created');
+		this.addEventListener('open', () => console.info('socket open'));
+		let bytes = 0, step = 40;
+		this.addEventListener('message', ({data}) => {
+			for (bytes += data.byteLength; step <= 320 && bytes >= 1000 * step; step *= 2) console.info(step + ' kB');
+		});
+	}
+}`
+
 // TestMobileLink plays a stream that neither Reno nor CUBIC could carry over the link.
 func TestMobileLink(t *testing.T) {
 	parallelHeavy(t, 12*time.Second)
 	s := newLinkSite(t, 2*time.Second)
 	p := s.viewer(t, mobileViewerLink).Open(t, smallWindow)
 	p.IgnoreRequests()
-	p.AddInitScript(recordEvents)
+	p.AddInitScript(recordEvents + recordSocket)
 	openOver(t, p, s.shoal.page, "WebSocket")
+	p.Wait(waitTimeout, `events.some(e => e.includes('socket created to preload'))`)
 	awaitProgress(p, 5)
 	if events := browser.Eval[string](p, `events.join()`); strings.Contains(events, "moved to") {
 		t.Errorf("the player tried WebTransport: %s", events)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/json"
 )
 
 // bootTag starts ui/boot.ts, which is every page's only inline script.
@@ -14,6 +15,31 @@ const bootTag = `<script id="boot"`
 // returns the path of a video's moq-lite endpoint, or "" unless anyone who knows ref may watch it
 // now. Call UsePush before the first request.
 func (h *Handler) UsePush(path func(ctx context.Context, ref string) string) { h.pushPath = path }
+
+// mayPreload reports whether a player with this status will start on this node's WebSocket, with
+// the main quality and its usual buffer. Only then may the page ask for media before its scripts
+// run, because that takes the viewer's place on the node. ui/boot.ts checks the browser's side.
+func mayPreload(status json.RawMessage) bool {
+	const automaticLatency = 1
+	var live struct {
+		State       string
+		VideoCodec  string
+		LatencyMode int
+		FromVenue   bool
+		Full        bool
+		Line        string // set while the line is filling
+		Node        string // in a cluster, the player may be sent to another node
+		CDN         string
+		Mesh        *struct{}
+	}
+	if err := json.Unmarshal(status, &live); err != nil {
+		return false // the page has no status
+	}
+	hasOtherSource := live.Node != "" || live.CDN != "" || live.Mesh != nil
+	hasUsualBuffer := live.LatencyMode <= automaticLatency && !live.FromVenue
+	hasRoom := !live.Full && live.Line == ""
+	return live.State == "live" && live.VideoCodec != "" && hasRoom && !hasOtherSource && hasUsualBuffer
+}
 
 // bootSource returns the Content-Security-Policy source that allows a page's boot script.
 func bootSource(page []byte) string {

@@ -44,6 +44,7 @@ type customization struct {
 	stylesheets string // link elements
 	origin      string
 	pushPath    string // see UsePush
+	preload     bool   // see mayPreload
 	article     string // a page of the manual, as HTML
 }
 
@@ -113,6 +114,9 @@ func (c *customization) apply(page []byte) []byte {
 	}
 	if c.FrontPage != "" {
 		page = bytes.Replace(page, []byte(`<a hidden href="/streams"`), []byte(`<a href="/streams"`), 1)
+	}
+	if c.preload {
+		page = bytes.Replace(page, []byte(bootTag), []byte(bootTag+" data-preload"), 1)
 	}
 	if c.pushPath != "" {
 		page = bytes.Replace(page, []byte(bootTag), []byte(bootTag+` data-push="`+html.EscapeString(c.pushPath)+`"`), 1)

@@ -26,11 +26,11 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 			allowCapture(w.Header())
 		}
 		var head, pushPath string
-		var state []byte
+		var state, status []byte
 		if name == "watch" || name == "embed" {
 			h.allowMedia(w, r, r.PathValue("ref"))
 			if h.state != nil {
-				state = h.state.element(r, r.PathValue("ref"))
+				state, status = h.state.element(r, r.PathValue("ref"))
 			}
 			if h.pushPath != nil {
 				pushPath = h.pushPath(r.Context(), r.PathValue("ref"))
@@ -42,6 +42,7 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 		if head != "" || pushPath != "" || state != nil {
 			c := h.customize(r, head)
 			c.pushPath = pushPath
+			c.preload = pushPath != "" && mayPreload(status)
 			h.sendCustomized(w, r, h.localizedPage(w, r, name), c, state, http.StatusOK)
 			return
 		}

@@ -60,8 +60,8 @@ type stateSource struct {
 	hall func(*http.Request) Hall // may be nil
 }
 
-// element returns the HTML element with the state of a video's page.
-func (s *stateSource) element(r *http.Request, ref string) []byte {
+// element returns the HTML element with the state of a video's page, and the status in it, if any.
+func (s *stateSource) element(r *http.Request, ref string) (element []byte, status json.RawMessage) {
 	state := pageState{Path: r.URL.EscapedPath(), StatusPath: "/api/v1/shoal/lives/" + url.PathEscape(ref)}
 	// After an error, the page makes the request itself and reports the result.
 	state.Site, _ = s.site(r)
@@ -73,9 +73,9 @@ func (s *stateSource) element(r *http.Request, ref string) []byte {
 	}
 	text, err := json.Marshal(state) // escapes "<", so that no text can end the element
 	if err != nil {
-		return nil
+		return nil, nil
 	}
-	return fmt.Appendf(nil, `<script id="state" type="application/json">%s</script>`, text)
+	return fmt.Appendf(nil, `<script id="state" type="application/json">%s</script>`, text), state.Status
 }
 
 func (s *stateSource) site(r *http.Request) (*siteState, error) {

@@ -30,6 +30,9 @@ func (s *session) start(ctx context.Context) {
 			s.reply(stream, setupMessage())
 		}
 	}
+	if s.wantsPreload {
+		s.preload(ctx)
+	}
 	s.acceptNext(ctx)
 }
 
@@ -74,6 +77,11 @@ func (s *session) serve(ctx context.Context, stream Stream) error {
 	if req.kind == streamAnnounce {
 		return s.announce(stream, req.path)
 	}
+	if req.kind == streamSubscribe && req.path == broadcastName {
+		if sub := s.takePreloaded(req.id); sub != nil {
+			return s.claim(stream, req.track, sub)
+		}
+	}
 	key := trackKey{name: req.track, interval: s.interval}
 	if req.track != catalogTrack {
 		init, _ := s.broadcast.timeline.current()
@@ -92,15 +100,21 @@ func (s *session) serve(ctx context.Context, stream Stream) error {
 		s.afterRequest(stream, func() {})
 		return nil
 	}
-	start := s.startPoint(req.start, key)
+	sub := s.newSubscription(req.id, key, req.start)
+	sub.request = stream
+	return s.subscribe(ctx, sub)
+}
+
+// newSubscription opens a track of the broadcast for the viewer.
+func (s *session) newSubscription(id uint64, key trackKey, requested startPoint) *subscription {
+	start := s.startPoint(requested, key)
 	t := s.broadcast.openTrack(key, start.backlog)
-	return s.subscribe(ctx, &subscription{
-		request: stream,
-		id:      req.id,
+	return &subscription{
+		id:      id,
 		track:   t,
 		cursor:  t.start(start, s.broadcast.admits),
 		release: func() { s.broadcast.closeTrack(t) },
-	})
+	}
 }
 
 // reply sends the only message of a stream.
@@ -186,5 +200,7 @@ func (s *session) unsubscribe(sub *subscription) {
 	s.mu.Unlock()
 	sub.abort()
 	sub.release()
-	_ = sub.request.Close()
+	if sub.request != nil {
+		_ = sub.request.Close()
+	}
 }

@@ -181,6 +181,7 @@ func (s *Server) accept(r *http.Request, transport string, upgrade func() (Conn,
 	}
 	sess := s.newSession(conn, viewer, transport, query)
 	sess.admit, sess.release = admit, release
+	sess.wantsPreload = transport == WebSocket && query.Has(preloadKey)
 	go s.run(sess, stream)
 	return nil
 }

@@ -160,6 +160,13 @@ func (n *testNode) dial(query string) (*websocket.Conn, *http.Response, error) {
 
 // connect opens a session without subscriptions.
 func (n *testNode) connect(query string) *testViewer {
+	v := n.listen(query)
+	v.grantCredit(n)
+	return v
+}
+
+// listen opens a session and sends nothing.
+func (n *testNode) listen(query string) *testViewer {
 	ws, _, err := n.dial(query)
 	n.ok(err)
 	v := &testViewer{ws: ws}
@@ -179,20 +186,27 @@ func (n *testNode) connect(query string) *testViewer {
 			}
 		}
 	}()
+	return v
+}
+
+func (v *testViewer) grantCredit(n *testNode) {
 	parameters := []byte("\xffQS0\r\n\r\n\x18")
 	for _, id := range []byte{4, 5, 7, 9} {
 		parameters = append(parameters, id, 4, 0xbf, 0xff, 0xff, 0xff)
 	}
-	n.ok(ws.WriteMessage(websocket.BinaryMessage, parameters))
-	return v
+	n.ok(v.ws.WriteMessage(websocket.BinaryMessage, parameters))
 }
 
 func (n *testNode) join(query string) *testViewer {
 	v := n.connect(query)
+	v.subscribeAll(n)
+	return v
+}
+
+func (v *testViewer) subscribeAll(n *testNode) {
 	for id, name := range []string{trackName(&n.init.Tracks[0], media.Main), trackName(&n.init.Tracks[1], media.Main), catalogTrack} {
 		v.subscribe(n, uint64(id), name)
 	}
-	return v
 }
 
 func (v *testViewer) subscribe(n *testNode, id uint64, name string) {

@@ -76,6 +76,8 @@ type session struct {
 	admit        func() error // reserves the node's capacity, once
 	choosesStart bool         // the viewer's subscriptions carry a startPoint
 	link         *linkMonitor // nil unless the viewer waits for advice
+	wantsPreload bool         // see preloadKey
+	preloaded    []*preloaded // not modified after start
 
 	ctx          context.Context
 	fail         context.CancelCauseFunc // ends the session

@@ -12,7 +12,7 @@ import (
 // its methods, except for abort.
 type subscription struct {
 	session *session
-	request Stream
+	request Stream // nil if the subscription was preloaded
 	id      uint64
 	track   *track
 	release func()          // gives up the track

@@ -102,6 +102,12 @@ func (t *track) finish() {
 	t.ended = true
 }
 
+func (t *track) isEmpty() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.frames) == 0
+}
+
 // end returns the number of the next frame. The caller holds t.mu.
 func (t *track) end() uint64 { return t.firstNumber + uint64(len(t.frames)) }
 

@@ -43,7 +43,11 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 				return nil, err
 			}
 			limitBuffer(ws.NetConn())
-			return socketConn{qmux.Serve(ws), protocol}, nil
+			conn := qmux.Serve(ws)
+			if r.URL.Query().Has(preloadKey) {
+				conn.AssumeCredit(preloadCredit)
+			}
+			return socketConn{conn, protocol}, nil
 		}
 		return nil, errors.New("expected a WebSocket with subprotocol " + qmux.SubprotocolPrefix + lite05)
 	})

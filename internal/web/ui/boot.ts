@@ -1,6 +1,15 @@
 // Runs inline at the top of every page, so it must stay small. It loads the page again if a script or the stylesheet
 // fails, and opens a live stream's socket. Pages must also work without it, since a proxy's policy may block it.
-import { type Early, reloadEvent, sessionQuery, socketProtocol } from "./early.ts";
+import {
+  type Early,
+  hasMediaSource,
+  maxWebTransportRoundTrip,
+  reloadEvent,
+  responseTime,
+  sessionKey,
+  sessionQuery,
+  socketProtocol,
+} from "./early.ts";
 
 /** In ms. Both double with each attempt, so that a slow link or a lasting fault does not cause a loop. */
 const firstDelay = 250;
@@ -8,6 +17,8 @@ const loadTimeout = 15_000;
 const requestTimeout = 8000;
 /** Attempts are forgotten after this long, in ms. */
 const memory = 600_000;
+/** A page that took this long suggests a busy server or a full line, where media would delay the scripts. In ms. */
+const congestedResponse = 500;
 
 // Unlike storage, the history is also available in a frame on another site.
 const previous: { count: number; at: number } | undefined = history.state?.reloads;
@@ -36,13 +47,26 @@ function reachable(): Promise<boolean> {
   );
 }
 
-function connect(path: string): Early {
+/** Whether the player will choose the WebSocket, and soon, as far as the browser knows. See mayPreload in boot.go. */
+function shouldPreload(): boolean {
+  try {
+    if (localStorage.getItem(sessionKey)) return false; // a user's player does not use the page's status
+  } catch {
+    // A frame without storage has no login either.
+  }
+  const wait = responseTime() ?? 0;
+  const isDistant = wait > 1000 * maxWebTransportRoundTrip && wait < congestedResponse;
+  return isDistant && hasMediaSource() && !document.hidden && !location.search.includes("transport=");
+}
+
+function connect(path: string, preload: boolean): Early {
   const url = location.origin + path;
-  const socket = new WebSocket(`${url.replace("http", "ws")}?${sessionQuery}&jitter=1&early=1`, socketProtocol);
+  const query = `${sessionQuery}&jitter=1&early=1${preload ? "&preload=1" : ""}`;
+  const socket = new WebSocket(`${url.replace("http", "ws")}?${query}`, socketProtocol);
   const messages: MessageEvent[] = [];
   socket.binaryType = "arraybuffer";
   socket.onmessage = (message) => messages.push(message);
-  return { push: { url, socket, messages } };
+  return { push: { url, socket, messages, preload } };
 }
 
 let loaded = false;
@@ -54,5 +78,5 @@ addEventListener("DOMContentLoaded", () => {
 });
 setTimeout(() => loaded || reload(() => !loaded), loadTimeout * backoff);
 
-const path = document.currentScript?.getAttribute("data-push");
-if (path) globalThis.shoalEarly = connect(path);
+const { push, preload } = document.currentScript?.dataset ?? {};
+if (push) globalThis.shoalEarly = connect(push, preload !== undefined && shouldPreload());

@@ -4,10 +4,26 @@ export const reloadEvent = "shoal:reload";
 export const socketProtocol = "qmux-01.moq-lite-05";
 /** The page reports its viewer itself, and chooses where its subscriptions start. */
 export const sessionQuery = "heartbeat=1&start=1";
+/** Where it is remembered that somebody is logged in. */
+export const sessionKey = "shoal.session";
+/** Above this, a move from WebTransport to WebSocket would take longer than the smallest buffer lasts. In s. */
+export const maxWebTransportRoundTrip = 0.04;
+
+export const hasMediaSource = () => "MediaSource" in window || "ManagedMediaSource" in window;
+
+export const pageTiming = () =>
+  performance.getEntriesByType("navigation")[0] as PerformanceNavigationTiming | undefined;
+
+/** How long the server took to answer the page's request, in ms. The round trip is at most as long. */
+export function responseTime(): number | undefined {
+  const page = pageTiming();
+  return page && page.responseStart - page.requestStart;
+}
 
 /** The connection that was opened before the scripts had loaded. */
 export interface Early {
-  push?: { url: string; socket: WebSocket; messages: MessageEvent[] };
+  /** With preload, the server has been asked to send the main tracks at once. */
+  push?: { url: string; socket: WebSocket; messages: MessageEvent[]; preload: boolean };
 }
 
 declare global {

@@ -83,6 +83,24 @@ func newConn(ws *websocket.Conn) *Conn {
 	return c
 }
 
+// Credit is a set of flow-control limits.
+type Credit struct {
+	Bytes      uint64 // in all streams together
+	UniStreams uint64
+	UniWindow  uint64 // bytes in each unidirectional stream
+}
+
+// AssumeCredit lets the server send before the client's transport parameters have arrived. The
+// client must have promised by other means that its parameters will grant at least as much.
+func (c *Conn) AssumeCredit(credit Credit) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.maxSent = max(c.maxSent, credit.Bytes)
+	c.maxOpened = max(c.maxOpened, credit.UniStreams)
+	c.uniWindow = max(c.uniWindow, credit.UniWindow)
+	c.notify()
+}
+
 // AcceptStream waits for the client to open a bidirectional stream.
 func (c *Conn) AcceptStream(ctx context.Context) (*Stream, error) {
 	c.mu.Lock()

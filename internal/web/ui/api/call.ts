@@ -1,5 +1,6 @@
 // One way to ask the node: with patience, with the log-in renewed once when it has run out, and with a Failure that says
 // what went wrong.
+import { sessionKey } from "../early.ts";
 import { remembered } from "../i18n.ts";
 import { takeResponse } from "../state.ts";
 import { replaceGeneratedName } from "./names.ts";
@@ -43,9 +44,6 @@ export interface Asking {
 
 const patience = 8000;
 const renewal = "/api/v1/shoal/session/refresh";
-
-/** Where it is remembered that somebody is logged in. */
-export const sessionKey = "shoal.session";
 
 let renewing: Promise<boolean> | undefined;
 let renewable = remembered(sessionKey) !== null;

@@ -1,7 +1,7 @@
 // Opens a session over WebTransport or WebSocket.
 import Session from "@moq/qmux";
 import type { Live } from "../api/lives.ts";
-import { sessionQuery, socketProtocol, takeSocket } from "../early.ts";
+import { type Early, sessionQuery, socketProtocol, takeSocket } from "../early.ts";
 import { protocol, Subscriber } from "./subscriber.ts";
 
 export type Way = "webtransport" | "websocket";
@@ -30,19 +30,19 @@ if (!("withResolvers" in Promise)) {
 /** The session stays open until stop is aborted. */
 export async function connect(way: Way, endpoint: Endpoint, flags: Flags, stop: AbortController): Promise<Connection> {
   const { signal } = stop;
-  const session = way === "websocket" ? openWebSocket(endpoint, flags) : openWebTransport(endpoint, flags);
+  const early = takeSocket(way === "websocket" ? new URL(endpoint.url, location.href).href : undefined);
+  const session = way === "websocket" ? openWebSocket(endpoint, flags, early) : openWebTransport(endpoint, flags);
   signal.addEventListener("abort", () => close(session));
   session.closed.catch(() => undefined);
   await session.ready;
   signal.throwIfAborted();
-  const subscriber = new Subscriber(session);
+  const subscriber = new Subscriber(session, early?.preload);
   // compat: WebTransport.closed is also provided by @moq/qmux
   const ended = Promise.race([subscriber.run(), session.closed]).catch(() => undefined);
   return { subscriber, ended, stop };
 }
 
 function openWebTransport({ webTransportUrl, certificateHash }: Endpoint, flags: Flags): WebTransport {
-  takeSocket();
   if (!webTransportUrl || typeof WebTransport === "undefined") throw new Error("WebTransport is unavailable");
   const options: WebTransportOptions & { protocols: string[] } = { protocols: [protocol] };
   if (certificateHash) {
@@ -54,10 +54,10 @@ function openWebTransport({ webTransportUrl, certificateHash }: Endpoint, flags:
   return new WebTransport(url, options);
 }
 
-function openWebSocket({ url }: Endpoint, flags: Flags): WebTransport {
+function openWebSocket({ url }: Endpoint, flags: Flags, early: Early["push"]): WebTransport {
   // The default windows throttle distant viewers, and an idle timeout would make each of them send keep-alives.
+  // The windows must be at least preloadCredit in relay/moq.
   const config = { maxData: 8n << 20n, maxStreamDataUni: 4n << 20n, maxIdleTimeout: 0n };
-  const early = takeSocket(new URL(url, location.href).href);
   const socket = early?.socket as ConstructorParameters<typeof Session>[0] | undefined;
   const session = new Session(socket ?? sessionUrl(url, flags), { protocols: [socketProtocol], config });
   if (early) for (const message of early.messages) early.socket.onmessage?.(message);

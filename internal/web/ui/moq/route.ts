@@ -1,4 +1,5 @@
 // Route connects a Feed to the server, and can move it from WebTransport to WebSocket without a break.
+import { responseTime } from "../early.ts";
 import { type Connection, connect, type Endpoint, sleep, type Way } from "./connect.ts";
 import { Feed } from "./feed.ts";
 import type { StateChannel } from "./state.ts";
@@ -22,6 +23,8 @@ export class Route {
   roundTrip = 0;
   /** The server has advised a move to WebSocket. */
   advised = false;
+  /** The server began with a backlog before it was asked. */
+  preloaded = false;
   /** Whether the buffer allows for the long batches of a crowded server. */
   batched = true;
   private current: Connection | undefined;
@@ -47,6 +50,9 @@ export class Route {
     const connecting = this.connect(this.way, waiting?.stop ?? new AbortController(), waiting);
     const connection = await (this.way === "websocket" ? connecting : Promise.race([connecting, sleep(udpTimeout)]));
     if (!connection) throw new Error("cannot connect");
+    this.preloaded = connection.subscriber.preloaded;
+    // The reply to the first ping has to wait behind preloaded media.
+    if (this.preloaded) this.roundTrip = (responseTime() ?? 0) / 1000;
     this.feed.add(connection.subscriber);
     this.use(connection);
   }

@@ -6,6 +6,8 @@ export const catalogTrack = "catalog.json";
 export const stateTrack = "state.json";
 const broadcast = "live.hang";
 const streams = { group: 0, setup: 1, subscribe: 2, track: 6, advice: 0x3f };
+/** Matches the tracks that a server preloads, by subscription ID. The name of another quality has a second hyphen. */
+const preloadedTracks = [/^video[^-]*-[^-]*$/, /^audio/, /^catalog/];
 
 export interface Frame {
   data: Bytes;
@@ -54,9 +56,22 @@ interface Subscription {
 export class Subscriber {
   listener: SessionListener | undefined;
   private readonly subscriptions = new Map<number, Subscription>();
+  /** Releases the groups of each preloaded track that nobody has subscribed to yet, by subscription ID. */
+  private readonly unclaimed = new Map<number, () => void>();
   private nextId = 0;
 
-  constructor(private readonly session: WebTransport) {}
+  /** @param preloaded the server may send the catalog and the main tracks before they are requested */
+  constructor(
+    private readonly session: WebTransport,
+    readonly preloaded = false,
+  ) {
+    if (!preloaded) return;
+    for (const id of preloadedTracks.keys()) {
+      const delivered = new Promise<void>((release) => this.unclaimed.set(id, release));
+      this.subscriptions.set(id, { track: "", receiver: undefined, sequence: -1, delivered });
+    }
+    this.nextId = preloadedTracks.length;
+  }
 
   /** Delivers frames until the session ends. */
   async run(): Promise<void> {
@@ -72,8 +87,10 @@ export class Subscriber {
   /** Returns a function that unsubscribes. */
   subscribe(track: string, receiver: Receiver, { backlog = 0, after }: Start = {}): () => void {
     const from = after === undefined ? 0 : Math.round(after * 1e6) + 1;
-    const id = this.nextId++;
-    const subscription: Subscription = { track, receiver, sequence: -1, delivered: Promise.resolve() };
+    const id = this.claim(track) ?? this.nextId++;
+    const subscription = this.subscriptions.get(id) ?? { track, receiver, sequence: -1, delivered: Promise.resolve() };
+    subscription.track = track;
+    subscription.receiver = receiver;
     this.subscriptions.set(id, subscription);
     const request = this.session.createBidirectionalStream().then(async ({ readable, writable }) => {
       const writer = writable.getWriter();
@@ -103,6 +120,13 @@ export class Subscriber {
     await readable.pipeTo(new WritableStream());
     this.listener?.received(false);
     return (performance.now() - sent) / 1000;
+  }
+
+  /** Returns the subscription ID under which a track was preloaded, the first time that it is requested. */
+  private claim(track: string): number | undefined {
+    const id = preloadedTracks.findIndex((name) => name.test(track));
+    this.unclaimed.get(id)?.();
+    return this.unclaimed.delete(id) ? id : undefined;
   }
 
   private async accept(stream: ReadableStream<Uint8Array>): Promise<void> {

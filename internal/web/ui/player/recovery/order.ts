@@ -1,4 +1,5 @@
 // The order in which the recovery policy tries transports.
+import { maxWebTransportRoundTrip } from "../../early.ts";
 import { latencyMode } from "../pacing/margin.ts";
 import type { Link } from "../transports/link.ts";
 import type { TransportName } from "../transports/transport.ts";
@@ -9,8 +10,6 @@ const shared: TransportName[] = ["cdn", "swarm", "mesh"];
 const pushed: TransportName[] = ["webtransport", "whep", "websocket"];
 const fetched: TransportName[] = ["listen", "hls", "native"];
 
-/** Above this, a move to WebSocket would take longer than the smallest buffer lasts. In s. */
-const maxRoundTrip = 0.04;
 /** On a link that needs a larger margin, WebTransport's gain does not matter. In s. */
 const maxMargin = 0.1;
 
@@ -34,7 +33,7 @@ function pushOrder(state: State, facts: Facts, link: Link): TransportName[] {
   // WebRTC cannot hold a long buffer.
   if (live?.latencyMode === latencyMode.smoothest || uplink.holdBack > 0) return ["websocket", "webtransport"];
 
-  const clean = !link.congested && link.roundTrip <= maxRoundTrip;
+  const clean = !link.congested && link.roundTrip <= maxWebTransportRoundTrip;
   const smallBuffer = lowest || link.margin <= maxMargin;
   const withCrowd = facts.phase === "waiting"; // all who have waited start at the same moment
   if (clean && smallBuffer && !withCrowd) return ["webtransport", "websocket", "whep"];

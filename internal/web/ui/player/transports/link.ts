@@ -1,4 +1,5 @@
 // What the player knows about the link to the server before playback starts. It never leaves the browser.
+import { pageTiming, responseTime } from "../../early.ts";
 import { remember, remembered } from "../../i18n.ts";
 
 /** margin is Margin.learned, and congested is 1 if WebTransport was blocked or could not keep up. */
@@ -17,14 +18,6 @@ export function saveFinding(name: Finding, value: number): void {
 export function loadFinding(name: Finding): number | undefined {
   const [value = -1, at = 0] = remembered(keyOf(name))?.split(" ").map(Number) ?? [];
   return value >= 0 && Math.abs(Date.now() - at) < lifetime ? value : undefined;
-}
-
-const pageTiming = () => performance.getEntriesByType("navigation")[0] as PerformanceNavigationTiming | undefined;
-
-/** How long the server took to answer the page's request, in ms. The round trip is at most as long. */
-function responseTime(): number | undefined {
-  const page = pageTiming();
-  return page && page.responseStart - page.requestStart;
 }
 
 /** The extra time that a distant or busy server gets to start a stream, in ms: about 12 round trips. */

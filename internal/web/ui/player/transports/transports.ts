@@ -1,6 +1,7 @@
 // The ways to play a video. The recovery policy chooses among them. Except for push and native
 // playback, each transport's code is a separate download.
 import type { Live } from "../../api/lives.ts";
+import { hasMediaSource } from "../../early.ts";
 import type { Sharing } from "../../mesh/sharing.ts";
 import { sharedReplay } from "../../mesh/transport.ts";
 import { PushSource } from "../../moq/source.ts";
@@ -11,7 +12,7 @@ import type { PlayerContext, Request, Transport } from "./transport.ts";
 
 export const requested = new URLSearchParams(location.search).get("transport");
 
-export const hasMediaSource = () => "MediaSource" in window || "ManagedMediaSource" in window;
+export { hasMediaSource };
 
 /** Apple's WebKit, which every iOS browser uses, stalls when playbackRate changes (WebKit bug 208142). */
 export const appleWebKit = navigator.vendor === "Apple Computer, Inc.";
