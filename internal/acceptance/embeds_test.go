@@ -24,10 +24,9 @@ func TestEmbeds(t *testing.T) {
 	h := newSite(t, node.Options{Args: withMoQ()})
 	checkWordPressStream(t, h)
 
-	playlist := h.solidPlaylist("Shades", 60, 130, 200)
+	playlist := h.solidPlaylist("Shades", testenv.Scale([]int{60, 200}, []int{60, 130, 200})...)
 	frame := playInWordPress(browser.Shared(t).Open(t, wordPressWindow), h.node.URL("/w/p/"+playlist))
-	frame.Wait(waitTimeout, showsPlaylistEntry("Gray 130"))
-	awaitFrames(frame, 5)
+	frame.Wait(waitTimeout, showsPlaylistEntry("Gray 200")+` && document.querySelector("video").ended && `+hasPlayedFrames)
 	frame.Goto("about:blank")
 	if testenv.Soak() {
 		checkPlaylistEmbed(t, h, playlist)

@@ -15,6 +15,9 @@ import (
 // wordPressWindow has room for the player's default size.
 var wordPressWindow = browser.Emulation{Width: 600, Height: 360}
 
+// hasPlayedFrames is true once a video has run, with more frames than a paused one decodes.
+const hasPlayedFrames = `(v => v.played.length > 0 && v.getVideoPlaybackQuality().totalVideoFrames >= 10)(document.querySelector('video'))`
+
 // embedAsWordPress replaces the oEmbed reply that a tab shows with its frame. Like WordPress for an
 // unknown provider, it keeps few of the frame's attributes, and adds its own sandbox.
 const embedAsWordPress = `new Promise((loaded) => {
@@ -43,8 +46,7 @@ func pasteIntoWordPress(tab *browser.Page, link string) *browser.Page {
 func playInWordPress(tab *browser.Page, link string) *browser.Page {
 	frame := pasteIntoWordPress(tab, link)
 	frame.Click(".begin")
-	frame.Wait(waitTimeout, playsAnything)
-	awaitFrames(frame, 5)
+	frame.Wait(waitTimeout, hasPlayedFrames)
 	return frame
 }
 
@@ -83,9 +85,14 @@ func checkWordPressStream(t *testing.T, h *site) {
 	h.awaitVideo(v.UUID, "a replay", isReplay)
 	playReplay := func() {
 		frame.Click(".begin")
-		awaitFrames(frame, 5)
+		frame.Wait(waitTimeout, hasPlayedFrames)
 		turnOnCaptions(frame)
-		frame.Do(`document.querySelector('video').loop = true`)
+		frame.Wait(waitTimeout, `document.querySelector('track').track.cues.length > 0`)
+		frame.Do(`{
+			const track = document.querySelector('track');
+			track.parentElement.pause();
+			track.parentElement.currentTime = track.track.cues[0].startTime + 0.1;
+		}`)
 		frame.Wait(waitTimeout, `[...document.querySelector('track').track.activeCues].some(c => c.text.includes('Good morning.'))`)
 	}
 	frame = pasteIntoWordPress(tab, link)
