@@ -1,6 +1,9 @@
 package web
 
-import "net/http"
+import (
+	"net/http"
+	"path"
+)
 
 // page returns a handler that serves one of the built pages in the reader's preferred language.
 func (h *Handler) page(name string, status int) http.HandlerFunc {
@@ -100,6 +103,11 @@ func (h *Handler) asset(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
 	// A sandboxed frame has an opaque origin, so it loads even its own modules with CORS.
 	w.Header().Set("Access-Control-Allow-Origin", "*")
+	if kind := path.Ext(r.URL.Path); kind == ".js" || kind == ".css" {
+		// These apply only to documents and workers, and would add 0.6 kB to each viewer's arrival.
+		w.Header().Del("Content-Security-Policy")
+		w.Header().Del("Permissions-Policy")
+	}
 	h.send(w, r, asset, http.StatusOK)
 }
 
