@@ -303,8 +303,8 @@ export class PushSource implements Source {
     this.listener.late(late);
     // Start, or cross the gap that a skip or an encoder reconnect has left.
     const starved = video.readyState < video.HAVE_FUTURE_DATA;
-    // A preloaded backlog arrives faster than it plays, so the time for a retransmission builds up by itself.
-    const least = this.holdBack - (this.route.preloaded && video.played.length === 0 ? this.route.roundTrip : 0);
+    // A preloaded backlog arrives faster than it plays, so the rest of the buffer builds up after the start.
+    const least = this.route.preloaded && video.played.length === 0 ? this.options.holdBack / 2 : this.holdBack;
     const due = starved ? end - start > least : !video.paused && end - start > this.target;
     if (video.currentTime < start && due) video.currentTime = Math.max(start + 0.001, end - this.target);
   }
