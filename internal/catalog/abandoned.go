@@ -84,13 +84,17 @@ const savedStreamSQL = `json_object('privacy', v.privacy, 'key', l.key,
 	'passwords', json(nullif((SELECT json_group_array(hash ORDER BY position) FROM video_password WHERE video_id = v.id), '[]')),
 	'live', '' || json_array(json_array(l.replay_privacy, l.latency, l.takeover)),
 	'event', '' || (SELECT json_group_array(json_array(rehearsal, absence)) FROM live_event WHERE video_id = v.id),
-	'settings', '' || (SELECT json_group_array(json_array(c.name, c.value, c.admin, c.node) ORDER BY c.name) FROM stream_config c WHERE c.video_id = v.id))
+	'settings', '' || (SELECT json_group_array(json_array(c.name, c.value, c.admin, c.node) ORDER BY c.name) ` +
+	`FROM stream_config c WHERE c.video_id = v.id))
 	FROM video v JOIN live l ON l.video_id = v.id`
 
 func saveStream(tx *state.Tx, video string) (s savedStream, err error) {
 	v, err := liveByUUID(tx, video)
-	if err != nil || v.Live.Permanent {
+	if err != nil {
 		return s, err
+	}
+	if v.Live.Permanent {
+		return s, nil
 	}
 	text, err := state.Value[string](context.Background(), tx, "the stream", `SELECT `+savedStreamSQL+` WHERE v.id = ?`, v.ID)
 	if err == nil {
@@ -147,16 +151,26 @@ func ResumeAbandoned(tx *state.Tx, node string, running []string) (resumed []str
 func (saved savedStream) resume(tx *state.Tx, session string) (bool, error) {
 	ctx := context.Background()
 	s, err := sessionBy(ctx, tx, `s.video_id = (SELECT video_id FROM session WHERE uuid = ?) ORDER BY s.id DESC LIMIT 1`, session)
-	if err != nil || s.UUID != session {
+	if err != nil {
 		return false, err
+	}
+	if s.UUID != session {
+		return false, nil
 	}
 	v, err := videoByUUID(ctx, tx, s.Video)
-	if err != nil || v.Access != saved.Access {
+	if err != nil {
 		return false, err
 	}
+	if v.Access != saved.Access {
+		return false, nil
+	}
 	if v.Live == nil {
-		if taken, err := keyTaken(tx, saved.Key, 0); err != nil || taken {
+		taken, err := keyTaken(tx, saved.Key, 0)
+		if err != nil {
 			return false, err
+		}
+		if taken {
+			return false, nil
 		}
 		if err := detachReplay(tx, v, s); err != nil {
 			return false, err
@@ -220,7 +234,8 @@ func (saved savedStream) restore(tx *state.Tx, v *Video) error {
 	}
 	v.IsLive, v.Duration, v.Privacy = true, 0, saved.Privacy
 	if _, err := tx.Exec(`INSERT INTO live (video_id, key, key_hash, permanent, save_replay, replay_privacy, latency, takeover, declared)
-		SELECT ?, ?, ?, 0, 1, value->>0, value->>1, value->>2, '' FROM json_each(?)`, v.ID, saved.Key, keyHash(saved.Key), saved.Live); err != nil {
+		SELECT ?, ?, ?, 0, 1, value->>0, value->>1, value->>2, '' FROM json_each(?)`,
+		v.ID, saved.Key, keyHash(saved.Key), saved.Live); err != nil {
 		return err
 	}
 	if _, err := tx.Exec(`INSERT INTO live_event (video_id, rehearsal, released, absence)

@@ -74,14 +74,19 @@ func (m markAudience) Apply(tx *state.Tx) (any, error) {
 // CloseEarlierPart, or 0.
 func (c *Catalog) AudienceCut(ctx context.Context, session string) (uint64, error) {
 	return state.Get(ctx, state.TableReader(c.reader, "audience_mark"), func(q state.Querier) (uint64, error) {
-		return state.Value[uint64](ctx, q, "audience cut", `SELECT coalesce(min(m.segment), 0)`+marksAfterStart+` AND s.save_replay`, session)
+		return state.Value[uint64](ctx, q, "audience cut",
+			`SELECT coalesce(min(m.segment), 0)`+marksAfterStart+` AND s.save_replay`, session)
 	})
 }
 
 // audienceStart returns the segment of the last mark in a stream's latest broadcast, or 0.
 func audienceStart(ctx context.Context, q state.Querier, stream int64) (uint64, error) {
-	if ok, err := state.HasTable(ctx, q, "audience_mark"); err != nil || !ok {
+	migrated, err := state.HasTable(ctx, q, "audience_mark")
+	if err != nil {
 		return 0, err
+	}
+	if !migrated {
+		return 0, nil
 	}
 	return state.Value[uint64](ctx, q, "audience mark", `SELECT coalesce(max(m.segment), 0)`+marksOfBroadcast+`
 		WHERE s.id = (SELECT max(id) FROM session WHERE video_id = ?)`, stream)
@@ -89,8 +94,12 @@ func audienceStart(ctx context.Context, q state.Querier, stream int64) (uint64, 
 
 // earlierAudiences returns the audiences that the stream had before each mark that a session precedes.
 func earlierAudiences(ctx context.Context, q state.Querier, session string) ([]audience, error) {
-	if ok, err := state.HasTable(ctx, q, "audience_mark"); err != nil || !ok {
+	migrated, err := state.HasTable(ctx, q, "audience_mark")
+	if err != nil {
 		return nil, err
+	}
+	if !migrated {
+		return nil, nil
 	}
 	scan := func(s scanner) (a audience, err error) {
 		var passwords []byte

@@ -13,15 +13,23 @@ import (
 func (c *Catalog) watchAwaited(ctx context.Context) (deleted func() []string) {
 	// After a read error, the media is kept and becomes a private video.
 	awaited, _ := state.Get(ctx, c.reader, func(q state.Querier) ([]string, error) {
-		if migrated, err := state.HasTable(ctx, q, "deleted_recording"); err != nil || migrated {
+		migrated, err := state.HasTable(ctx, q, "deleted_recording")
+		if err != nil {
 			return nil, err
 		}
-		return list(ctx, q, "awaited replays", state.ScanColumn[string], `SELECT uuid FROM session WHERE end_at <> 0 AND save_replay AND replay = ''`)
+		if migrated {
+			return nil, nil
+		}
+		return list(ctx, q, "awaited replays", state.ScanColumn[string],
+			`SELECT uuid FROM session WHERE end_at <> 0 AND save_replay AND replay = ''`)
 	})
 	return func() []string {
 		return slices.DeleteFunc(awaited, func(session string) bool {
 			status, err := c.RecordingStatus(ctx, session)
-			return err != nil || status.State != RecordingUnknown
+			if err != nil {
+				return true
+			}
+			return status.State != RecordingUnknown
 		})
 	}
 }

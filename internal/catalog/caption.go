@@ -118,7 +118,8 @@ func (p putCaption) Apply(tx *state.Tx) (any, error) {
 	if _, err := tx.Exec(`DELETE FROM caption WHERE video_id = ? AND language = ?`, v.ID, p.Language); err != nil {
 		return nil, err
 	}
-	_, err = tx.Exec(`INSERT INTO caption (video_id, language, updated, body) VALUES (?, ?, ?, ?)`, v.ID, p.Language, tx.Now().UnixMilli(), p.Body)
+	_, err = tx.Exec(`INSERT INTO caption (video_id, language, updated, body) VALUES (?, ?, ?, ?)`,
+		v.ID, p.Language, tx.Now().UnixMilli(), p.Body)
 	return nil, err
 }
 

@@ -53,7 +53,13 @@ func New(p state.Proposer, r state.Reader) *Catalog {
 func (c *Catalog) Index() uint64 { return c.reader.Index() }
 
 // readCached is like state.Get, but caches the result under key until the state changes.
-func readCached[K comparable, T any](ctx context.Context, c *Catalog, m memo.Cache[K, T], key K, f func(state.Querier) (T, error)) (T, error) {
+func readCached[K comparable, T any](
+	ctx context.Context,
+	c *Catalog,
+	m memo.Cache[K, T],
+	key K,
+	f func(state.Querier) (T, error),
+) (T, error) {
 	return memo.Load(m, c.reader.Index(), key, func() (T, error) { return state.Get(ctx, c.reader, f) })
 }
 
@@ -97,7 +103,14 @@ func orderBy(sort, fallback string, columns map[string]string, uniqueColumn stri
 }
 
 // list runs a query and scans all its rows. The label describes the rows in error messages.
-func list[T any](ctx context.Context, q state.Querier, label string, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {
+func list[T any](
+	ctx context.Context,
+	q state.Querier,
+	label string,
+	scan func(scanner) (T, error),
+	query string,
+	args ...any,
+) ([]T, error) {
 	all, err := state.List(ctx, q, label, scan, query, args...)
 	if err == nil && all == nil {
 		all = []T{} // results stored in old logs encode this as [], not null
@@ -106,7 +119,14 @@ func list[T any](ctx context.Context, q state.Querier, label string, scan func(s
 }
 
 // queryOne runs a query and scans its first row. It returns ErrNotFound if there is none.
-func queryOne[T any](ctx context.Context, q state.Querier, label string, scan func(scanner) (T, error), query string, args ...any) (T, error) {
+func queryOne[T any](
+	ctx context.Context,
+	q state.Querier,
+	label string,
+	scan func(scanner) (T, error),
+	query string,
+	args ...any,
+) (T, error) {
 	return state.One(ctx, q, label, ErrNotFound, scan, query, args...)
 }
 

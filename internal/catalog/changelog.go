@@ -50,10 +50,14 @@ INSERT INTO news (video, seq, first, since, gone, account, channel)
 const (
 	federatedColumns = `privacy, state, is_live, nsfw, channel_id, account_id, published, original, duration, category, licence, language,
 	comments, download, aspect, poster, name, tags, support, description`
-	federatedOld = `OLD.privacy, OLD.state, OLD.is_live, OLD.nsfw, OLD.channel_id, OLD.account_id, OLD.published, OLD.original, OLD.duration,
-	OLD.category, OLD.licence, OLD.language, OLD.comments, OLD.download, OLD.aspect, OLD.poster, OLD.name, OLD.tags, OLD.support, OLD.description`
-	federatedNew = `NEW.privacy, NEW.state, NEW.is_live, NEW.nsfw, NEW.channel_id, NEW.account_id, NEW.published, NEW.original, NEW.duration,
-	NEW.category, NEW.licence, NEW.language, NEW.comments, NEW.download, NEW.aspect, NEW.poster, NEW.name, NEW.tags, NEW.support, NEW.description`
+	federatedOld = `OLD.privacy, OLD.state, OLD.is_live, OLD.nsfw, OLD.channel_id, OLD.account_id, ` +
+		`OLD.published, OLD.original, OLD.duration,
+	OLD.category, OLD.licence, OLD.language, OLD.comments, OLD.download, OLD.aspect, ` +
+		`OLD.poster, OLD.name, OLD.tags, OLD.support, OLD.description`
+	federatedNew = `NEW.privacy, NEW.state, NEW.is_live, NEW.nsfw, NEW.channel_id, NEW.account_id, ` +
+		`NEW.published, NEW.original, NEW.duration,
+	NEW.category, NEW.licence, NEW.language, NEW.comments, NEW.download, NEW.aspect, ` +
+		`NEW.poster, NEW.name, NEW.tags, NEW.support, NEW.description`
 )
 
 // viewsTables is schema version 9. It logs a change to a recorded video whenever the leading digit
@@ -108,14 +112,19 @@ type News struct {
 // News returns up to limit change log entries whose Seq is greater than afterSeq, in order.
 func (c *Catalog) News(ctx context.Context, afterSeq int64, limit int) ([]News, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]News, error) {
-		if ok, err := hasChangeLog(ctx, q); err != nil || !ok {
+		migrated, err := hasChangeLog(ctx, q)
+		if err != nil {
 			return nil, err
+		}
+		if !migrated {
+			return nil, nil
 		}
 		former, err := formerOwnersColumns(ctx, q)
 		if err != nil {
 			return nil, err
 		}
-		return list(ctx, q, "video activities", scanChange, `SELECT seq, video, CASE gone WHEN 0 THEN since ELSE first END, gone, account, channel, first,
+		return list(ctx, q, "video activities", scanChange,
+			`SELECT seq, video, CASE gone WHEN 0 THEN since ELSE first END, gone, account, channel, first,
 			`+former+` FROM news WHERE seq > ? ORDER BY seq LIMIT ?`, afterSeq, limit)
 	})
 }
@@ -128,8 +137,12 @@ func scanChange(s scanner) (n News, err error) {
 // LastNews returns the latest Seq in the change log, or 0 if there are no entries.
 func (c *Catalog) LastNews(ctx context.Context) (int64, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (int64, error) {
-		if ok, err := hasChangeLog(ctx, q); err != nil || !ok {
+		migrated, err := hasChangeLog(ctx, q)
+		if err != nil {
 			return 0, err
+		}
+		if !migrated {
+			return 0, nil
 		}
 		return queryOne(ctx, q, "latest video activity", state.ScanColumn[int64], `SELECT coalesce(max(seq), 0) FROM news`)
 	})
@@ -142,9 +155,14 @@ func hasChangeLog(ctx context.Context, q state.Querier) (bool, error) {
 // Withdrawn reports whether a video that was once Public has been deleted or is no longer Public.
 func (c *Catalog) Withdrawn(ctx context.Context, uuid string) (bool, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
-		if ok, err := hasChangeLog(ctx, q); err != nil || !ok {
+		migrated, err := hasChangeLog(ctx, q)
+		if err != nil {
 			return false, err
 		}
-		return queryOne(ctx, q, "video activity", state.ScanColumn[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? AND gone <> 0)`, uuid)
+		if !migrated {
+			return false, nil
+		}
+		return queryOne(ctx, q, "video activity", state.ScanColumn[bool],
+			`SELECT EXISTS (SELECT 1 FROM news WHERE video = ? AND gone <> 0)`, uuid)
 	})
 }

@@ -39,7 +39,9 @@ func (u updateAccount) Apply(tx *state.Tx) (any, error) {
 	if isRemote(u.Name) {
 		return nil, ErrRemote
 	}
-	if _, err := tx.Exec(`UPDATE account SET display = COALESCE(?, display), description = COALESCE(?, description), updated = ? WHERE name = ?`,
+	if _, err := tx.Exec(`UPDATE account
+		SET display = COALESCE(?, display), description = COALESCE(?, description), updated = ?
+		WHERE name = ?`,
 		u.Display, u.Description, tx.Now().UnixMilli(), u.Name); err != nil {
 		return nil, err
 	}
@@ -77,15 +79,20 @@ func (c *Catalog) CreateChannel(ctx context.Context, n NewChannel) (Channel, err
 func (cmd createChannel) Apply(tx *state.Tx) (any, error) {
 	var known bool
 	var channelCount int
-	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE id = ?1 AND `+localCondition("name")+`), (SELECT count(*) FROM channel WHERE account_id = ?1)`,
+	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE id = ?1 AND `+localCondition("name")+`),
+		(SELECT count(*) FROM channel WHERE account_id = ?1)`,
 		cmd.Account).Scan(&known, &channelCount); err != nil {
 		return nil, fmt.Errorf("look up account: %w", err)
 	}
 	if !known {
 		return nil, ErrNotFound
 	}
-	if taken, err := nameTaken(tx, cmd.Name); err != nil || taken {
-		return nil, refuseIf(taken, ErrNameTaken, err)
+	taken, err := nameTaken(tx, cmd.Name)
+	if err != nil {
+		return nil, err
+	}
+	if taken {
+		return nil, ErrNameTaken
 	}
 	if channelCount >= maxChannels {
 		return nil, ErrLimitChannels
@@ -103,7 +110,8 @@ func insertChannel(tx *state.Tx, cmd createChannel) (id int64, err error) {
 		return 0, err
 	}
 	now := tx.Now().UnixMilli()
-	_, err = tx.Exec(`INSERT INTO channel (id, name, display, description, support, account_id, created, updated) VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
+	_, err = tx.Exec(`INSERT INTO channel (id, name, display, description, support, account_id, created, updated)
+		VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
 		id, cmd.Name, cmd.Display, cmd.Description, cmd.Support, cmd.Account, now, now)
 	return id, err
 }
@@ -164,7 +172,8 @@ func (cmd deleteChannel) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	var others bool
-	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM channel WHERE account_id = ? AND id <> ?)`, ch.Account.ID, ch.ID).Scan(&others); err != nil {
+	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM channel WHERE account_id = ? AND id <> ?)`, ch.Account.ID, ch.ID).
+		Scan(&others); err != nil {
 		return nil, fmt.Errorf("check for other channels: %w", err)
 	}
 	if !others {

@@ -93,7 +93,8 @@ func (c *Catalog) AccountByID(ctx context.Context, id int64) (Account, error) {
 // Accounts returns a page of local accounts, oldest first, and their total number.
 func (c *Catalog) Accounts(ctx context.Context, p Page) (accounts []Account, total int, err error) {
 	limit, offset := p.limits()
-	return readPage(ctx, c, "the accounts", scanAccount, accountColumns, ` FROM account a WHERE `+localCondition("a.name"), nil, ` ORDER BY a.id`, limit, offset)
+	from := ` FROM account a WHERE ` + localCondition("a.name")
+	return readPage(ctx, c, "the accounts", scanAccount, accountColumns, from, nil, ` ORDER BY a.id`, limit, offset)
 }
 
 // Channel returns the channel with a name, ignoring case, or ErrNotFound.
@@ -116,7 +117,9 @@ func (c *Catalog) ChannelsNamed(ctx context.Context, names ...string) ([]Channel
 		return nil, fmt.Errorf("read channels: %w", err)
 	}
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]Channel, error) {
-		all, err := list(ctx, q, "the channels", scanChannel, `SELECT `+channelColumns+channelTables+` WHERE c.name IN (SELECT value FROM json_each(?)) ORDER BY c.name`, string(text))
+		all, err := list(ctx, q, "the channels", scanChannel,
+			`SELECT `+channelColumns+channelTables+` WHERE c.name IN (SELECT value FROM json_each(?)) ORDER BY c.name`,
+			string(text))
 		if err != nil {
 			return nil, err
 		}

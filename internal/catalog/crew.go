@@ -51,8 +51,12 @@ func (s ChannelSet) JSON() string { return "[" + string(s) + "]" }
 
 // CrewChannels returns the channels whose invitations a user has accepted.
 func CrewChannels(ctx context.Context, q state.Querier, user int64) (ChannelSet, error) {
-	if ok, err := state.HasTable(ctx, q, "crew"); err != nil || !ok {
+	migrated, err := state.HasTable(ctx, q, "crew")
+	if err != nil {
 		return "", err
+	}
+	if !migrated {
+		return "", nil
 	}
 	ids, err := state.Value[string](ctx, q, "crew channels",
 		`SELECT coalesce(group_concat(channel_id ORDER BY channel_id), '') FROM crew WHERE user_id = ? AND accepted`, user)
@@ -121,7 +125,8 @@ func (cmd inviteCrew) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	var size, present int
-	err = tx.QueryRow(`SELECT count(*), coalesce(sum(user_id = ?), 0) FROM crew WHERE channel_id = ?`, cmd.User, cmd.Channel).Scan(&size, &present)
+	err = tx.QueryRow(`SELECT count(*), coalesce(sum(user_id = ?), 0) FROM crew WHERE channel_id = ?`, cmd.User, cmd.Channel).
+		Scan(&size, &present)
 	switch {
 	case err != nil:
 		return nil, err

@@ -146,8 +146,12 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 
 // talksCutoff reads the part of a Cutoff that comes from the tables of package talks.
 func talksCutoff(ctx context.Context, q state.Querier, stream *Video) (c Cutoff, err error) {
-	if ok, err := state.HasTable(ctx, q, "talk_session"); err != nil || !ok {
+	migrated, err := state.HasTable(ctx, q, "talk_session")
+	if err != nil {
 		return c, err
+	}
+	if !migrated {
+		return c, nil
 	}
 	c.talkStart, err = state.Value[uint64](ctx, q, "current talk",
 		`SELECT coalesce((SELECT segment FROM talk_mark WHERE video_id = ? ORDER BY number DESC LIMIT 1), 0)`, stream.ID)
@@ -211,8 +215,12 @@ func previousReplayIntact(replays []replayStatus) bool {
 // recentReplays returns the status of the replays of a stream's latest sessions, newest first. It
 // reads enough sessions to cover all the media that a node can have in memory.
 func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]replayStatus, error) {
-	if ok, err := hasContinuations(ctx, q); err != nil || !ok {
+	migrated, err := hasContinuations(ctx, q)
+	if err != nil {
 		return nil, err
+	}
+	if !migrated {
+		return nil, nil
 	}
 	trimmedSQL := `0`
 	if ok, err := state.HasTable(ctx, q, "trim"); err != nil {
@@ -244,8 +252,12 @@ type broadcastEnd struct {
 // lastBroadcastEnd reads a stream's broadcastEnd. It returns ErrNotFound if the row or the table
 // does not exist.
 func lastBroadcastEnd(ctx context.Context, q state.Querier, videoID int64) (broadcastEnd, error) {
-	if ok, err := state.HasTable(ctx, q, "broadcast_end"); err != nil || !ok {
-		return broadcastEnd{}, refuseIf(!ok, ErrNotFound, err)
+	migrated, err := state.HasTable(ctx, q, "broadcast_end")
+	if err != nil {
+		return broadcastEnd{}, err
+	}
+	if !migrated {
+		return broadcastEnd{}, ErrNotFound
 	}
 	scan := func(s scanner) (e broadcastEnd, err error) {
 		err = s.Scan(&e.accessVersion, &e.last.N, &e.last.P, &e.previous.N, &e.previous.P)
@@ -271,11 +283,18 @@ func (e endSessionV2) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	replay, err := e.endSession.Apply(tx)
-	if err != nil || !s.End.IsZero() {
-		return replay, err // a repeated command must not record a later access version
-	}
-	if ok, err := state.HasTable(ctx, tx, "broadcast_end"); err != nil || !ok {
+	if err != nil {
 		return replay, err
+	}
+	if !s.End.IsZero() {
+		return replay, nil // a repeated command must not record a later access version
+	}
+	migrated, err := state.HasTable(ctx, tx, "broadcast_end")
+	if err != nil {
+		return replay, err
+	}
+	if !migrated {
+		return replay, nil
 	}
 	// A broadcast that ran without quorum can be reported after a later one, so the cutoff only
 	// moves forward.

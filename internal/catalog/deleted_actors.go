@@ -26,11 +26,13 @@ CREATE TRIGGER broadcast_gone BEFORE DELETE ON video WHEN OLD.privacy = 1` + wit
 
 CREATE TRIGGER news_account_departed AFTER DELETE ON account WHEN instr(OLD.name, '@') = 0 BEGIN
 	INSERT INTO news (video, seq, first, since, gone, account, channel)
-		SELECT '` + actorKeyPrefix + `' || lower(OLD.name), n, 0, 0, 1, OLD.name, '' FROM (SELECT coalesce(max(seq), 0) + 1 AS n FROM news) WHERE true` + deletedActorUpsert + `
+		SELECT '` + actorKeyPrefix + `' || lower(OLD.name), n, 0, 0, 1, OLD.name, '' ` +
+	`FROM (SELECT coalesce(max(seq), 0) + 1 AS n FROM news) WHERE true` + deletedActorUpsert + `
 END;
 CREATE TRIGGER news_channel_departed AFTER DELETE ON channel WHEN instr(OLD.name, '@') = 0 BEGIN
 	INSERT INTO news (video, seq, first, since, gone, account, channel)
-		SELECT '` + actorKeyPrefix + `' || lower(OLD.name), n, 0, 0, 1, '', OLD.name FROM (SELECT coalesce(max(seq), 0) + 1 AS n FROM news) WHERE true` + deletedActorUpsert + `
+		SELECT '` + actorKeyPrefix + `' || lower(OLD.name), n, 0, 0, 1, '', OLD.name ` +
+	`FROM (SELECT coalesce(max(seq), 0) + 1 AS n FROM news) WHERE true` + deletedActorUpsert + `
 END;
 CREATE TRIGGER news_account_named AFTER INSERT ON account WHEN instr(NEW.name, '@') = 0 BEGIN
 	UPDATE news SET gone = 0 WHERE video = '` + actorKeyPrefix + `' || lower(NEW.name);
@@ -43,7 +45,8 @@ END;
 // withdrawBroadcasts is a trigger body. It must run before the video's row changes, because
 // deleting a video deletes its sessions.
 const withdrawBroadcasts = ` BEGIN
-	INSERT INTO withdrawn_broadcast SELECT OLD.uuid, uuid FROM session WHERE video_id = OLD.id ORDER BY start_at DESC LIMIT 20 ON CONFLICT DO NOTHING;
+	INSERT INTO withdrawn_broadcast SELECT OLD.uuid, uuid FROM session WHERE video_id = OLD.id ` +
+	`ORDER BY start_at DESC LIMIT 20 ON CONFLICT DO NOTHING;
 END;`
 
 const (
@@ -51,7 +54,8 @@ const (
 	// followed by the actor's name in lower case.
 	actorKeyPrefix = "actor/"
 	// deletedActorUpsert is the SQL clause that updates an actor's row if the row already exists.
-	deletedActorUpsert = ` ON CONFLICT (video) DO UPDATE SET seq = excluded.seq, gone = 1, account = excluded.account, channel = excluded.channel;`
+	deletedActorUpsert = ` ON CONFLICT (video) DO UPDATE SET seq = excluded.seq, gone = 1, ` +
+		`account = excluded.account, channel = excluded.channel;`
 )
 
 // IsActor reports whether n is about an account or a channel instead of a video. The actor's name
@@ -62,10 +66,15 @@ func (n *News) IsActor() bool { return strings.HasPrefix(n.Video, actorKeyPrefix
 // name has not been reused since.
 func (c *Catalog) HasDeparted(ctx context.Context, name string) (bool, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
-		if ok, err := hasChangeLog(ctx, q); err != nil || !ok {
+		migrated, err := hasChangeLog(ctx, q)
+		if err != nil {
 			return false, err
 		}
-		return queryOne(ctx, q, "actor activities", state.ScanColumn[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? || lower(?) AND gone <> 0)`, actorKeyPrefix, name)
+		if !migrated {
+			return false, nil
+		}
+		return queryOne(ctx, q, "actor activities", state.ScanColumn[bool],
+			`SELECT EXISTS (SELECT 1 FROM news WHERE video = ? || lower(?) AND gone <> 0)`, actorKeyPrefix, name)
 	})
 }
 
@@ -73,6 +82,7 @@ func (c *Catalog) HasDeparted(ctx context.Context, name string) (bool, error) {
 // no longer public (see Withdrawn).
 func (c *Catalog) WithdrawnBroadcasts(ctx context.Context, uuid string) ([]string, error) {
 	return state.Get(ctx, state.TableReader(c.reader, "withdrawn_broadcast"), func(q state.Querier) ([]string, error) {
-		return list(ctx, q, "broadcasts of deleted video", state.ScanColumn[string], `SELECT session FROM withdrawn_broadcast WHERE video = ? ORDER BY session`, uuid)
+		return list(ctx, q, "broadcasts of deleted video", state.ScanColumn[string],
+			`SELECT session FROM withdrawn_broadcast WHERE video = ? ORDER BY session`, uuid)
 	})
 }

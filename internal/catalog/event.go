@@ -118,12 +118,17 @@ const nextStartSQL = `(SELECT min(start_at) FROM live_schedule WHERE video_id = 
 // Event returns a stream's Event. It returns the zero value if the video is not a stream.
 func (c *Catalog) Event(ctx context.Context, uuid string) (Event, error) {
 	return readCached(ctx, c, c.events, uuid, func(q state.Querier) (e Event, err error) {
-		if ok, err := hasEvents(ctx, q); err != nil || !ok {
+		migrated, err := hasEvents(ctx, q)
+		if err != nil {
 			return e, err
+		}
+		if !migrated {
+			return e, nil
 		}
 		var id, lastEnd int64
 		e, err = queryOne(ctx, q, "stream event", func(s scanner) (e Event, err error) {
-			err = s.Scan(&id, &e.Rehearsal, &e.Released, &e.Absence, &lastEnd, &e.LastBroadcast, &e.Unattended, &e.Paused, &e.LastBreak.Session, &e.LastBreak.Message)
+			err = s.Scan(&id, &e.Rehearsal, &e.Released, &e.Absence, &lastEnd, &e.LastBroadcast,
+				&e.Unattended, &e.Paused, &e.LastBreak.Session, &e.LastBreak.Message)
 			if e.Paused {
 				e.BreakMessage = e.LastBreak.Message
 			}
@@ -141,7 +146,8 @@ func (c *Catalog) Event(ctx context.Context, uuid string) (Event, error) {
 			return Event{}, ignoreNotFound(err)
 		}
 		e.lastEnd = state.Time(lastEnd)
-		starts, err := list(ctx, q, "start times", state.ScanColumn[int64], `SELECT start_at FROM live_schedule WHERE video_id = ? ORDER BY 1`, id)
+		starts, err := list(ctx, q, "start times", state.ScanColumn[int64],
+			`SELECT start_at FROM live_schedule WHERE video_id = ? ORDER BY 1`, id)
 		for _, ms := range starts {
 			e.Schedules = append(e.Schedules, time.UnixMilli(ms).UTC())
 		}
@@ -152,8 +158,12 @@ func (c *Catalog) Event(ctx context.Context, uuid string) (Event, error) {
 // HasStartBetween reports whether a local stream has an announced start between two times.
 func (c *Catalog) HasStartBetween(ctx context.Context, from, to time.Time) (bool, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
-		if ok, err := hasEvents(ctx, q); err != nil || !ok {
+		migrated, err := hasEvents(ctx, q)
+		if err != nil {
 			return false, err
+		}
+		if !migrated {
+			return false, nil
 		}
 		return state.Value[bool](ctx, q, "start times", `SELECT EXISTS (
 			SELECT 1 FROM live_schedule JOIN live USING (video_id) WHERE start_at BETWEEN ? AND ?)`, from.UnixMilli(), to.UnixMilli())
@@ -252,12 +262,19 @@ func (updateEvent) Kind() string { return "catalog.event.update/1" }
 
 func (u updateEvent) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
-	if ok, err := hasEvents(ctx, tx); err != nil || !ok {
-		return nil, refuseIf(!ok, state.ErrNotYet, err)
+	migrated, err := hasEvents(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
+	if !migrated {
+		return nil, state.ErrNotYet
 	}
 	v, err := videoByUUID(ctx, tx, u.UUID)
-	if err != nil || !v.IsLive {
-		return nil, refuseIf(!v.IsLive, ErrNotFound, err)
+	if err != nil {
+		return nil, err
+	}
+	if !v.IsLive {
+		return nil, ErrNotFound
 	}
 	if v.Live != nil {
 		if err := u.applySettings(tx, &v); err != nil {

@@ -8,8 +8,12 @@ import (
 // nextStart returns an SQL expression for a listed video's next start time. The expression is NULL
 // for a video without an upcoming start time.
 func (l *lister) nextStart() (string, error) {
-	if ok, err := hasEvents(l.ctx, l.q); err != nil || !ok {
+	migrated, err := hasEvents(l.ctx, l.q)
+	if err != nil {
 		return "NULL", err
+	}
+	if !migrated {
+		return "NULL", nil
 	}
 	return fmt.Sprintf(nextStartSQL, time.Now().Add(-lateStartWindow).UnixMilli()), nil
 }

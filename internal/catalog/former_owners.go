@@ -33,8 +33,11 @@ func RegisterFormerOwners(reg *state.Registry) {
 // whose key starts with a video's UUID, such as a comment, also gets all owners of that video.
 func formerOwnersColumns(ctx context.Context, q state.Querier) (string, error) {
 	migrated, err := state.HasTable(ctx, q, "news_former")
-	if err != nil || !migrated {
+	if err != nil {
 		return `'', ''`, err
+	}
+	if !migrated {
+		return `'', ''`, nil
 	}
 	const rows = ` FROM (SELECT account, channel FROM news_former WHERE video IN (news.video, substr(news.video, 1, 36))
 		UNION ALL SELECT account, channel FROM news parent WHERE parent.video = substr(news.video, 1, 36)) f)`

@@ -34,7 +34,9 @@ func ReadAudience(ctx context.Context, q state.Querier, video, session string) (
 			(SELECT v.uuid FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session = ?1),
 			(SELECT nullif(replay, '') FROM session WHERE uuid = ?1),
 			(SELECT uuid FROM video v WHERE uuid = ?2 AND NOT is_live
-				AND NOT EXISTS (SELECT 1 FROM recording r JOIN session s ON s.uuid = r.session WHERE r.video_id = v.id)), '')`, session, video)
+				AND NOT EXISTS (SELECT 1 FROM recording r JOIN session s ON s.uuid = r.session
+				WHERE r.video_id = v.id)), '')`,
+			session, video)
 	}
 	switch {
 	case err != nil:
@@ -59,8 +61,11 @@ func ReadAudience(ctx context.Context, q state.Querier, video, session string) (
 // audienceOfSession returns the audience that a session's replay will have.
 func audienceOfSession(ctx context.Context, q state.Querier, session string) (Audience, error) {
 	status, err := recordingStatus(ctx, q, session)
-	if err != nil || status.State != RecordingOpen && status.State != RecordingAwaited {
+	if err != nil {
 		return Audience{Session: session, Deleted: true}, err
+	}
+	if status.State != RecordingOpen && status.State != RecordingAwaited {
+		return Audience{Session: session, Deleted: true}, nil
 	}
 	s, err := sessionBy(ctx, q, `s.uuid = ?`, session)
 	if err != nil {
@@ -122,8 +127,10 @@ func (a Audience) hasOtherPasswords(limit Audience) bool {
 func (a Audience) Enforce(tx *state.Tx) (changed bool, err error) {
 	current, err := ReadAudience(context.Background(), tx, a.Video, a.Session)
 	switch {
-	case err != nil || current.Deleted:
+	case err != nil:
 		return false, err
+	case current.Deleted:
+		return false, nil
 	case current.Video == "":
 		return a.enforceOnSession(tx, current)
 	case !current.exceeds(a):
@@ -170,8 +177,11 @@ func (a Audience) enforceOnVideo(tx *state.Tx, current Audience) error {
 		return err
 	}
 	current, err := ReadAudience(context.Background(), tx, current.Video, "")
-	if err != nil || !current.replayExceeds(a) {
+	if err != nil {
 		return err
+	}
+	if !current.replayExceeds(a) {
+		return nil
 	}
 	replay := Private // saving cannot be turned off during a broadcast
 	if a.SaveReplay {

@@ -190,22 +190,29 @@ type lister struct {
 // pageIDs returns the video IDs of the requested page, and the total number of matches.
 func (l *lister) pageIDs() ([]int64, int, error) {
 	listScope, isOwner, err := l.resolveScope()
-	if err != nil || listScope == nil {
+	if err != nil {
 		return nil, 0, err
 	}
+	if listScope == nil {
+		return nil, 0, nil
+	}
 	classes, err := l.classes(*listScope, isOwner)
-	if err != nil || len(classes) == 0 {
+	if err != nil {
 		return nil, 0, err
+	}
+	if len(classes) == 0 {
+		return nil, 0, nil
 	}
 	if listScope.kind == tallyAll {
 		if l.mutedAccountIDs, err = l.mutedAccounts(); err != nil {
 			return nil, 0, err
 		}
 	}
-	if extra, ok, err := l.buildConditions(*listScope); err != nil || ok {
-		if err != nil {
-			return nil, 0, err
-		}
+	extra, ok, err := l.buildConditions(*listScope)
+	if err != nil {
+		return nil, 0, err
+	}
+	if ok {
 		return l.listMatching(*listScope, classes, extra)
 	}
 	return l.listClasses(*listScope, classes)
@@ -248,8 +255,11 @@ func (l *lister) resolveScope() (listScope *scope, isOwner bool, err error) {
 		err = r.Scan(&s.kind, &s.id, &ownerUserID)
 		return s, err
 	}, columns+from, args...)
-	if err != nil || len(found) == 0 {
+	if err != nil {
 		return nil, false, err
+	}
+	if len(found) == 0 {
+		return nil, false, nil
 	}
 	return &found[0], f.OwnedBy != 0 && f.Viewer.LoggedIn && ownerUserID == f.Viewer.UserID, nil
 }
@@ -260,8 +270,11 @@ func (l *lister) crewScope() (listScope *scope, isOwner bool, err error) {
 	ids, err := list(l.ctx, l.q, "channels of video list", state.ScanColumn[int64], `SELECT id FROM channel
 		WHERE (account_id = (SELECT id FROM account WHERE user_id = ?1) OR id IN (SELECT value FROM json_each(?2)))
 			AND (?3 = '' OR name = ?3)`, f.OwnedBy, f.OrCrew.JSON(), f.Channel)
-	if err != nil || len(ids) == 0 {
+	if err != nil {
 		return nil, false, err
+	}
+	if len(ids) == 0 {
+		return nil, false, nil
 	}
 	return &scope{kind: tallyChannel, channelIDs: ids}, f.Viewer.LoggedIn && f.Viewer.UserID == f.OwnedBy, nil
 }
@@ -277,9 +290,14 @@ func (l *lister) channelScope() (listScope *scope, isOwner bool, err error) {
 		return nil, false, fmt.Errorf("look up owner of video list: %w", err)
 	}
 	ids, err := list(l.ctx, l.q, "owner of video list", state.ScanColumn[int64],
-		`SELECT id FROM channel WHERE name IN (SELECT value FROM json_each(?)) AND account_id NOT IN (`+sqlIntList(muted)+`) ORDER BY id`, string(names))
-	if err != nil || len(ids) == 0 {
+		`SELECT id FROM channel WHERE name IN (SELECT value FROM json_each(?))
+		AND account_id NOT IN (`+sqlIntList(muted)+`) ORDER BY id`,
+		string(names))
+	if err != nil {
 		return nil, false, err
+	}
+	if len(ids) == 0 {
+		return nil, false, nil
 	}
 	return &scope{kind: tallyChannel, channelIDs: ids}, false, nil
 }
@@ -324,8 +342,10 @@ func (l *lister) classes(listScope scope, isOwner bool) ([]class, error) {
 		if remote && f.Locality == LocalOnly || !remote && (f.Locality == RemoteOnly || f.Host != "") {
 			return true
 		}
-		return !slices.Contains(privacies, privacy) || !mayListAll && !slices.Contains(listable, privacy) || !slices.Contains(states, videoState) ||
-			f.IsLive != nil && *f.IsLive != isLive || f.NSFW != nil && *f.NSFW != nsfw
+		if !slices.Contains(privacies, privacy) || !mayListAll && !slices.Contains(listable, privacy) {
+			return true
+		}
+		return !slices.Contains(states, videoState) || f.IsLive != nil && *f.IsLive != isLive || f.NSFW != nil && *f.NSFW != nsfw
 	}), nil
 }
 
@@ -342,7 +362,8 @@ func (l *lister) mutedAccounts() ([]int64, error) {
 		return nil, err
 	}
 	if hasRemote && len(m.Hosts) > 0 {
-		query += ` UNION SELECT v.account_id FROM elsewhere_video e CROSS JOIN video v ON v.id = e.video_id WHERE e.host IN (` + placeholders(len(m.Hosts)) + `)`
+		query += ` UNION SELECT v.account_id FROM elsewhere_video e CROSS JOIN video v ON v.id = e.video_id
+			WHERE e.host IN (` + placeholders(len(m.Hosts)) + `)`
 		args = append(args, toArgs(m.Hosts)...)
 	}
 	return list(l.ctx, l.q, "muted accounts", state.ScanColumn[int64], query+` ORDER BY 1`, args...)
@@ -370,7 +391,8 @@ func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, er
 		total += int(c.count)
 	}
 	if len(l.mutedAccountIDs) > 0 {
-		n, err := queryOne(l.ctx, l.q, "video IDs", state.ScanColumn[int], `SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = ? AND of IN (`+sqlIntList(l.mutedAccountIDs)+`)
+		n, err := queryOne(l.ctx, l.q, "video IDs", state.ScanColumn[int],
+			`SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = ? AND of IN (`+sqlIntList(l.mutedAccountIDs)+`)
 			AND class IN (`+sqlClassList(classes)+`)`, tallyAccount)
 		if err != nil {
 			return nil, 0, err
@@ -400,7 +422,8 @@ func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, er
 	from := ` FROM video v INDEXED BY ` + index + ` WHERE v.class`
 	limitClause := fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset)
 	if !indexIsOrdered {
-		ids, err := list(l.ctx, l.q, "a list of videos", state.ScanColumn[int64], `SELECT v.id`+from+` IN (`+sqlClassList(classes)+`)`+condition+l.order()+limitClause)
+		query := `SELECT v.id` + from + ` IN (` + sqlClassList(classes) + `)` + condition + l.order() + limitClause
+		ids, err := list(l.ctx, l.q, "a list of videos", state.ScanColumn[int64], query)
 		return ids, total, err
 	}
 	// SQLite merges the ordered index scans of the classes, and stops at the end of the page.
@@ -474,8 +497,11 @@ func (l *lister) listMatching(listScope scope, classes []class, extra conditions
 		err = s.Scan(&id, &total)
 		return id, err
 	}, `SELECT v.id, count(*) OVER ()`+from+order+fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset), extra.args...)
-	if err != nil || len(found) > 0 || offset == 0 {
+	if err != nil {
 		return found, total, err
+	}
+	if len(found) > 0 || offset == 0 {
+		return found, total, nil
 	}
 	// The page is past the end of the list, so no row carried the count.
 	total, err = queryOne(l.ctx, l.q, "the number of videos", state.ScanColumn[int], `SELECT count(*)`+from, extra.args...)
@@ -489,8 +515,11 @@ func (l *lister) listMatching(listScope scope, classes []class, extra conditions
 func (l *lister) listFiltered(classes []class, whereClause string, args []any) ([]int64, int, error) {
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
 	total, err := queryOne(l.ctx, l.q, "the number of videos", state.ScanColumn[int], `SELECT count(*) FROM video v`+whereClause, args...)
-	if err != nil || offset >= total {
+	if err != nil {
 		return nil, total, err
+	}
+	if offset >= total {
+		return nil, total, nil
 	}
 	var videosInClasses int64
 	for _, c := range classes {
@@ -500,6 +529,7 @@ func (l *lister) listFiltered(classes []class, whereClause string, args []any) (
 	if int64(total)*indexScanRatio >= videosInClasses {
 		query += ` INDEXED BY ` + l.sort.index
 	}
-	found, err := list(l.ctx, l.q, "a list of videos", state.ScanColumn[int64], query+whereClause+l.order()+fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset), args...)
+	limitClause := fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset)
+	found, err := list(l.ctx, l.q, "a list of videos", state.ScanColumn[int64], query+whereClause+l.order()+limitClause, args...)
 	return found, total, err
 }

@@ -48,7 +48,8 @@ func (l *lister) buildConditions(listScope scope) (extra conditions, ok bool, er
 		extra.addSubquery(`SELECT t.video_id AS id FROM video_tag t WHERE t.tag = ?`, t)
 	}
 	if len(f.Tags) > 0 {
-		extra.addSubquery(`SELECT DISTINCT t.video_id AS id FROM video_tag t WHERE t.tag IN (`+placeholders(len(f.Tags))+`)`, toArgs(f.Tags)...)
+		query := `SELECT DISTINCT t.video_id AS id FROM video_tag t WHERE t.tag IN (` + placeholders(len(f.Tags)) + `)`
+		extra.addSubquery(query, toArgs(f.Tags)...)
 	}
 	if len(f.Categories) > 0 {
 		extra.where += ` AND v.category <> 0 AND v.category IN (` + placeholders(len(f.Categories)) + `)`

@@ -159,25 +159,49 @@ func (cmd createLive) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if known, ok, err := cmd.findExisting(tx); err != nil || ok {
+	known, ok, err := cmd.findExisting(tx)
+	if err != nil {
 		return known, err
 	}
-	if taken, err := keyTaken(tx, cmd.Key, 0); err != nil || taken {
-		return nil, refuseIf(taken, ErrKeyTaken, err)
+	if ok {
+		return known, nil
 	}
-	if full, err := tooManyWaiting(tx, channel.Account.ID); err != nil || full {
-		return nil, refuseIf(full, ErrLimitWaiting, err)
+	taken, err := keyTaken(tx, cmd.Key, 0)
+	if err != nil {
+		return nil, err
+	}
+	if taken {
+		return nil, ErrKeyTaken
+	}
+	full, err := tooManyWaiting(tx, channel.Account.ID)
+	if err != nil {
+		return nil, err
+	}
+	if full {
+		return nil, ErrLimitWaiting
 	}
 	if cmd.SaveReplay {
-		if full, err := quotaExhausted(tx, channel.Account.UserID); err != nil || full {
-			return nil, refuseIf(full, ErrQuota, err)
+		full, err := quotaExhausted(tx, channel.Account.UserID)
+		if err != nil {
+			return nil, err
+		}
+		if full {
+			return nil, ErrQuota
 		}
 	}
 	v := Video{
 		UUID: cmd.UUID, Name: cmd.Name, Description: cmd.Description, Support: cmd.Support, Category: cmd.Category, Licence: cmd.Licence,
 		Language: cmd.Language, Tags: cmd.Tags, NSFW: cmd.NSFW, Privacy: cmd.Privacy, Comments: cmd.Comments, Download: cmd.Download,
 		Channel: channel,
-		Live:    &Live{cmd.Key, cmd.Permanent, cmd.SaveReplay, cmd.ReplayPrivacy, cmd.Latency, cmd.Takeover, false, cmd.ReplayPrivacy != InheritPrivacy},
+		Live: &Live{
+			Key:            cmd.Key,
+			Permanent:      cmd.Permanent,
+			SaveReplay:     cmd.SaveReplay,
+			ReplayPrivacy:  cmd.ReplayPrivacy,
+			Latency:        cmd.Latency,
+			Takeover:       cmd.Takeover,
+			ReplayExplicit: cmd.ReplayPrivacy != InheritPrivacy,
+		},
 	}
 	if err := insertLive(tx, &v); err != nil {
 		return nil, err
@@ -246,8 +270,11 @@ func quotaExhausted(tx *state.Tx, userID int64) (bool, error) {
 	}
 	ctx := context.Background()
 	u, err := userByID(ctx, tx, userID)
-	if err != nil || u.Quota == Unlimited && u.DailyQuota == Unlimited {
-		return false, err // skip the costly sum over the user's recordings
+	if err != nil {
+		return false, err
+	}
+	if u.Quota == Unlimited && u.DailyQuota == Unlimited {
+		return false, nil // skip the costly sum over the user's recordings
 	}
 	total, today, err := usedBytes(ctx, tx, userID, tx.Now())
 	return u.Quota != Unlimited && total >= u.Quota || u.DailyQuota != Unlimited && today >= u.DailyQuota, err
@@ -284,7 +311,15 @@ func (c *Catalog) UpdateLive(ctx context.Context, uuid string, change LiveChange
 	if err != nil {
 		return Video{}, err
 	}
-	return c.proposeCompound(ctx, updateLiveV2{updateLive{uuid, change.Permanent, change.SaveReplay, change.ReplayPrivacy, change.Latency, change.Takeover}, event})
+	update := updateLive{
+		UUID:          uuid,
+		Permanent:     change.Permanent,
+		SaveReplay:    change.SaveReplay,
+		ReplayPrivacy: change.ReplayPrivacy,
+		Latency:       change.Latency,
+		Takeover:      change.Takeover,
+	}
+	return c.proposeCompound(ctx, updateLiveV2{update, event})
 }
 
 func (u updateLive) Apply(tx *state.Tx) (any, error) {
@@ -301,21 +336,31 @@ func (u updateLive) Apply(tx *state.Tx) (any, error) {
 		if l.Declared {
 			return nil, ErrDeclared
 		}
-		if running, err := isRunning(tx, v.ID); err != nil || running {
-			return nil, refuseIf(running, ErrLiveRunning, err)
+		running, err := isRunning(tx, v.ID)
+		if err != nil {
+			return nil, err
+		}
+		if running {
+			return nil, ErrLiveRunning
 		}
 	}
 	if l.SaveReplay && !v.Live.SaveReplay {
-		if full, err := quotaExhausted(tx, v.Channel.Account.UserID); err != nil || full {
-			return nil, refuseIf(full, ErrQuota, err)
+		full, err := quotaExhausted(tx, v.Channel.Account.UserID)
+		if err != nil {
+			return nil, err
+		}
+		if full {
+			return nil, ErrQuota
 		}
 	}
-	if _, err := tx.Exec(`UPDATE live SET permanent = ?, save_replay = ?, replay_privacy = COALESCE(?, replay_privacy), latency = ?, takeover = ?
+	if _, err := tx.Exec(`UPDATE live SET permanent = ?, save_replay = ?,
+		replay_privacy = COALESCE(?, replay_privacy), latency = ?, takeover = ?
 		WHERE video_id = ?`, l.Permanent, l.SaveReplay, u.ReplayPrivacy, l.Latency, l.Takeover, v.ID); err != nil {
 		return nil, err
 	}
 	if u.ReplayPrivacy != nil {
-		if _, err := tx.Exec(`UPDATE session SET replay_privacy = ? WHERE video_id = ? AND end_at = 0`, *u.ReplayPrivacy, v.ID); err != nil {
+		if _, err := tx.Exec(`UPDATE session SET replay_privacy = ? WHERE video_id = ? AND end_at = 0`,
+			*u.ReplayPrivacy, v.ID); err != nil {
 			return nil, err
 		}
 	}
@@ -381,8 +426,12 @@ func (r rotateKey) Apply(tx *state.Tx) (any, error) {
 	if v.Live.Declared {
 		return nil, ErrDeclared
 	}
-	if taken, err := keyTaken(tx, r.Key, v.ID); err != nil || taken {
-		return nil, refuseIf(taken, ErrKeyTaken, err)
+	taken, err := keyTaken(tx, r.Key, v.ID)
+	if err != nil {
+		return nil, err
+	}
+	if taken {
+		return nil, ErrKeyTaken
 	}
 	if _, err := tx.Exec(`UPDATE live SET key = ?, key_hash = ? WHERE video_id = ?`, r.Key, keyHash(r.Key), v.ID); err != nil {
 		return nil, err

@@ -16,7 +16,8 @@ const (
 // disk errors and rejections varies between releases, but only the former mention the recording or
 // the replay.
 const releasedOutcomes = `(SELECT uuid AS session,
-	CASE error WHEN '` + restoredSessionError + `' THEN 'restore' WHEN '` + promotedSessionError + `' THEN 'promotion' ELSE '' END AS reason,
+	CASE error WHEN '` + restoredSessionError + `' THEN 'restore' ` +
+	`WHEN '` + promotedSessionError + `' THEN 'promotion' ELSE '' END AS reason,
 	CASE
 		WHEN error = '' THEN ''
 		WHEN error = '` + storedQuotaError + `' THEN 'quota'

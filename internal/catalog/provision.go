@@ -67,14 +67,24 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 		if d.UUID == "" {
 			check.fail("A stream in the configuration file has no UUID.")
 		}
-		configured = append(configured, declaredData{check.uuid(d.UUID), d.Name, truncateUTF16(d.Title, maxVideoName), d.Key, d.Permanent, d.SaveReplay})
+		configured = append(configured, declaredData{
+			UUID:       check.uuid(d.UUID),
+			Alias:      d.Name,
+			Name:       truncateUTF16(d.Title, maxVideoName),
+			Key:        d.Key,
+			Permanent:  d.Permanent,
+			SaveReplay: d.SaveReplay,
+		})
 	}
 	if err := check.err(); err != nil {
 		return err
 	}
 	upToDate, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return isProvisioned(ctx, q, node, configured) })
-	if err != nil || upToDate {
+	if err != nil {
 		return err
+	}
+	if upToDate {
+		return nil
 	}
 	_, err = c.proposer.Propose(ctx, provisionStreams{node, configured})
 	return err
@@ -84,10 +94,14 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 // nothing else about them. The nodes argument lists the nodes that still exist.
 func (c *Catalog) UndeclareOrphans(ctx context.Context, nodes []string) error {
 	noOrphans, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
-		return queryOne(ctx, q, "streams configured on other nodes", state.ScanColumn[bool], `SELECT NOT EXISTS (SELECT 1 FROM live WHERE `+declaredByOtherNodes(nodes)+`)`, toArgs(nodes)...)
+		return queryOne(ctx, q, "streams configured on other nodes", state.ScanColumn[bool],
+			`SELECT NOT EXISTS (SELECT 1 FROM live WHERE `+declaredByOtherNodes(nodes)+`)`, toArgs(nodes)...)
 	})
-	if err != nil || noOrphans {
+	if err != nil {
 		return err
+	}
+	if noOrphans {
+		return nil
 	}
 	_, err = c.proposer.Propose(ctx, undeclareOrphans{nodes})
 	return err
@@ -133,10 +147,14 @@ func readDeclared(ctx context.Context, q state.Querier, node string, configured 
 		err = r.Scan(&s.id, &s.UUID, &s.Alias, &s.Name, &s.Key, &s.Permanent, &s.SaveReplay, &s.isLive, &s.declaredBy, &s.systemOwned)
 		return s, err
 	}
-	all, err := list(ctx, q, "configured streams", scan, `SELECT v.id, v.uuid, v.alias, v.name, COALESCE(l.key, ''), COALESCE(l.permanent, 0),
+	all, err := list(ctx, q, "configured streams", scan,
+		`SELECT v.id, v.uuid, v.alias, v.name, COALESCE(l.key, ''), COALESCE(l.permanent, 0),
 		COALESCE(l.save_replay, 0), l.video_id IS NOT NULL, COALESCE(l.declared, ''), a.user_id IS NULL
 		FROM video v JOIN account a ON a.id = v.account_id LEFT JOIN live l ON l.video_id = v.id
-		WHERE v.uuid IN (`+placeholders(len(uuids))+`) AND v.privacy <> `+strconv.Itoa(int(RemotePublic))+` OR v.id IN (SELECT video_id FROM live WHERE declared <> '' AND (declared = ? OR key IN (`+placeholders(len(keys))+`))) ORDER BY v.id`,
+		WHERE v.uuid IN (`+placeholders(len(uuids))+`) AND v.privacy <> `+strconv.Itoa(int(RemotePublic))+`
+		OR v.id IN (SELECT video_id FROM live WHERE declared <> ''
+			AND (declared = ? OR key IN (`+placeholders(len(keys))+`)))
+		ORDER BY v.id`,
 		slices.Concat(toArgs(uuids), []any{node}, toArgs(keys))...)
 	if err != nil {
 		return nil, err
@@ -184,7 +202,8 @@ func isProvisioned(ctx context.Context, q state.Querier, node string, configured
 // firstAdminChannel returns the ID of the first administrator's first channel, or 0 if there is
 // none.
 func firstAdminChannel(ctx context.Context, q state.Querier) (channel int64, err error) {
-	channel, err = queryOne(ctx, q, "the first admin's channel", state.ScanColumn[int64], `SELECT c.id FROM user u JOIN account a ON a.user_id = u.id
+	channel, err = queryOne(ctx, q, "the first admin's channel", state.ScanColumn[int64],
+		`SELECT c.id FROM user u JOIN account a ON a.user_id = u.id
 		JOIN channel c ON c.account_id = a.id WHERE u.role = ? ORDER BY u.id, c.id LIMIT 1`, Admin)
 	if isNotFound(err) {
 		return 0, nil
@@ -210,8 +229,12 @@ func (p provisionStreams) Apply(tx *state.Tx) (any, error) {
 		if ok && s.matches(p.Node, cmd, adminChannel) {
 			continue
 		}
-		if taken, err := keyTaken(tx, cmd.Key, s.id); err != nil || taken {
-			return nil, refuseIf(taken, ErrKeyTaken, err)
+		taken, err := keyTaken(tx, cmd.Key, s.id)
+		if err != nil {
+			return nil, err
+		}
+		if taken {
+			return nil, ErrKeyTaken
 		}
 		if _, err := tx.Exec(`UPDATE video SET alias = '' WHERE alias = ? AND alias <> '' AND uuid <> ?`, cmd.Alias, cmd.UUID); err != nil {
 			return nil, err
@@ -224,7 +247,8 @@ func (p provisionStreams) Apply(tx *state.Tx) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		if _, err := tx.Exec(`UPDATE live SET declared = ? WHERE video_id = (SELECT id FROM video WHERE uuid = ?)`, p.Node, cmd.UUID); err != nil {
+		if _, err := tx.Exec(`UPDATE live SET declared = ? WHERE video_id = (SELECT id FROM video WHERE uuid = ?)`,
+			p.Node, cmd.UUID); err != nil {
 			return nil, err
 		}
 	}

@@ -57,8 +57,11 @@ func (cmd correctRecording) Apply(tx *state.Tx) (any, error) {
 	r := cmd.Recording
 	rows, err := tx.Exec(`UPDATE recording SET duration = ?, bytes = ?, width = ?, height = ?, rate = ?, has_video = ?, has_audio = ?
 		WHERE session = ? AND duration < ?`, r.Duration, r.Bytes, r.Width, r.Height, r.Rate, r.Video, r.Audio, cmd.Session, r.Duration)
-	if err != nil || rows == 0 {
+	if err != nil {
 		return false, err
+	}
+	if rows == 0 {
+		return false, nil
 	}
 	var id, duration int64
 	if err := tx.QueryRow(`SELECT video_id, (SELECT SUM(o.duration) FROM recording o WHERE o.video_id = r.video_id)

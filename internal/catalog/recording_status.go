@@ -15,7 +15,8 @@ CREATE TABLE deleted_recording (session TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
 -- Earlier releases left a trace only of retention, and of deleting a replay that had rolled over.
 INSERT INTO deleted_recording SELECT uuid FROM session WHERE end_at <> 0 AND save_replay AND replay = '' AND (
 	uuid IN (SELECT previous FROM session_continuation) OR instr(error, 'the replay was older than') = 1 OR error IN (
-		'the replays of this instance took more room than they may', 'replays exceeded this instance''s storage limit', 'the disk was nearly full'));
+		'the replays of this instance took more room than they may', ` +
+	`'replays exceeded this instance''s storage limit', 'the disk was nearly full'));
 CREATE TRIGGER recording_deleted AFTER DELETE ON recording BEGIN
 	INSERT INTO deleted_recording VALUES (OLD.session) ON CONFLICT DO NOTHING;
 END;
@@ -112,8 +113,10 @@ func recordingStatus(ctx context.Context, q state.Querier, session string) (Reco
 	if migrated {
 		var end *uint64
 		err := q.QueryRowContext(ctx, `SELECT ?1 IN deleted_recording, coalesce((SELECT node FROM upload WHERE session = ?1), ''),
-			coalesce((SELECT segment FROM session_continuation WHERE previous = ?1 AND exact), (SELECT end_segment FROM untracked_session WHERE session = ?1)),
-			EXISTS (SELECT 1 FROM untracked_session WHERE session = ?1)`, session).Scan(&deleted, &status.UploadNode, &end, &status.Untracked)
+			coalesce((SELECT segment FROM session_continuation WHERE previous = ?1 AND exact),
+			(SELECT end_segment FROM untracked_session WHERE session = ?1)),
+			EXISTS (SELECT 1 FROM untracked_session WHERE session = ?1)`, session).
+			Scan(&deleted, &status.UploadNode, &end, &status.Untracked)
 		if err != nil {
 			return status, state.RowError(err, "the status of a recording", ErrNotFound)
 		}
@@ -154,8 +157,12 @@ func recordingStatus(ctx context.Context, q state.Querier, session string) (Reco
 // including deleted ones. It returns state.ErrNotYet during a rolling upgrade.
 func (c *Catalog) EachTrackedSession(ctx context.Context, visit func(session string)) error {
 	return c.reader.Read(ctx, func(q state.Querier) error {
-		if ok, err := state.HasTable(ctx, q, "untracked_session"); err != nil || !ok {
-			return refuseIf(!ok, state.ErrNotYet, err)
+		migrated, err := state.HasTable(ctx, q, "untracked_session")
+		if err != nil {
+			return err
+		}
+		if !migrated {
+			return state.ErrNotYet
 		}
 		return state.Each(ctx, q, "sessions", func(r state.Row) error {
 			session, err := state.ScanColumn[string](r)

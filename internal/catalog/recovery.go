@@ -108,8 +108,16 @@ func (cmd recoverRecording) createUpload(tx *state.Tx) error {
 	}
 	start := state.Time(cmd.Start)
 	v := Video{
-		UUID: cmd.Video, Name: "Recovered recording - " + start.Format("2006-01-02 15:04") + " UTC", Privacy: Private, Comments: 1, Download: true,
-		State: Processing, Created: tx.Now(), Updated: tx.Now(), Published: tx.Now(), Original: start,
+		UUID:      cmd.Video,
+		Name:      "Recovered recording - " + start.Format("2006-01-02 15:04") + " UTC",
+		Privacy:   Private,
+		Comments:  1,
+		Download:  true,
+		State:     Processing,
+		Created:   tx.Now(),
+		Updated:   tx.Now(),
+		Published: tx.Now(),
+		Original:  start,
 	}
 	if v.Channel, err = channelByID(ctx, tx, channel); err != nil {
 		return err
@@ -120,7 +128,8 @@ func (cmd recoverRecording) createUpload(tx *state.Tx) error {
 	if _, err := tx.Exec(`INSERT INTO untracked_session (session) VALUES (?) ON CONFLICT DO NOTHING`, cmd.Session); err != nil {
 		return err
 	}
-	_, err = tx.Exec(`INSERT INTO upload (video_id, session, node, bytes, made, error) VALUES (?, ?, ?, ?, 0, '')`, v.ID, cmd.Session, cmd.Node, cmd.Recording.Bytes)
+	_, err = tx.Exec(`INSERT INTO upload (video_id, session, node, bytes, made, error) VALUES (?, ?, ?, ?, 0, '')`,
+		v.ID, cmd.Session, cmd.Node, cmd.Recording.Bytes)
 	return err
 }
 
@@ -141,6 +150,7 @@ func (cmd recoverRecording) finishUpload(tx *state.Tx) error {
 // audience is unknown. Editing or deleting any of them empties the list.
 func (c *Catalog) RecoveredVideos(ctx context.Context) ([]string, error) {
 	return state.Get(ctx, state.TableReader(c.reader, "recovered_video"), func(q state.Querier) ([]string, error) {
-		return list(ctx, q, "recovered videos", state.ScanColumn[string], `SELECT v.uuid FROM recovered_video r CROSS JOIN video v ON v.id = r.video_id ORDER BY r.video_id`)
+		return list(ctx, q, "recovered videos", state.ScanColumn[string],
+			`SELECT v.uuid FROM recovered_video r CROSS JOIN video v ON v.id = r.video_id ORDER BY r.video_id`)
 	})
 }

@@ -30,14 +30,20 @@ func (c *Catalog) RecoverRollover(ctx context.Context, r Recording, next string,
 }
 
 func (cmd recoverRollover) Apply(tx *state.Tx) (any, error) {
-	if err := requireStep(tx, lifecycleStep); err != nil || cmd.Recording.Duration <= 0 {
+	if err := requireStep(tx, lifecycleStep); err != nil {
 		return nil, err
+	}
+	if cmd.Recording.Duration <= 0 {
+		return nil, nil
 	}
 	rows, err := tx.Exec(`UPDATE untracked_session SET end_segment = ?3 WHERE session = ?1 AND (end_segment IS NULL OR end_segment > ?3)
 		AND (SELECT count(*) FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session IN (?1, ?2) AND v.privacy = ?4) = 2`,
 		cmd.Session, cmd.Next, int64(cmd.Segment), int64(Private))
-	if err != nil || rows == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if rows == 0 {
+		return nil, nil
 	}
 	// correctRecording only lengthens a recording.
 	if _, err := tx.Exec(`UPDATE recording SET duration = 0 WHERE session = ?`, cmd.Session); err != nil {

@@ -55,8 +55,12 @@ func scanRehearsal(s scanner) (r OpenRehearsal, err error) {
 // OpenRehearsals lists the rehearsals of all nodes.
 func (c *Catalog) OpenRehearsals(ctx context.Context) ([]OpenRehearsal, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]OpenRehearsal, error) {
-		if ok, err := hasEvents(ctx, q); err != nil || !ok {
+		migrated, err := hasEvents(ctx, q)
+		if err != nil {
 			return nil, err
+		}
+		if !migrated {
+			return nil, nil
 		}
 		return list(ctx, q, "open rehearsals", scanRehearsal, rehearsalQuery+` ORDER BY r.video_id`)
 	})
@@ -80,8 +84,12 @@ func (beginRehearsal) Kind() string { return "catalog.rehearsal.begin/1" }
 
 func (cmd beginRehearsal) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
-	if ok, err := hasEvents(ctx, tx); err != nil || !ok {
-		return nil, refuseIf(!ok, state.ErrNotYet, err)
+	migrated, err := hasEvents(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
+	if !migrated {
+		return nil, state.ErrNotYet
 	}
 	v, err := liveByUUID(tx, cmd.Video)
 	if err != nil {
@@ -119,9 +127,13 @@ type endRehearsal struct {
 func (endRehearsal) Kind() string { return "catalog.rehearsal.end/1" }
 
 func (e endRehearsal) Apply(tx *state.Tx) (any, error) {
-	if ok, err := hasEvents(context.Background(), tx); err != nil || !ok {
+	migrated, err := hasEvents(context.Background(), tx)
+	if err != nil {
 		return nil, err
 	}
-	_, err := tx.Exec(`DELETE FROM rehearsal WHERE uuid = ?`, e.UUID)
+	if !migrated {
+		return nil, nil
+	}
+	_, err = tx.Exec(`DELETE FROM rehearsal WHERE uuid = ?`, e.UUID)
 	return nil, err
 }

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -90,7 +89,8 @@ func localChannel(tx *state.Tx, id int64) (Channel, error) {
 // evictRemoteUUID deletes any remote video that has the UUID of a new local one, so that a remote
 // instance cannot block a UUID.
 func evictRemoteUUID(tx *state.Tx, uuid string) error {
-	id, err := queryOne(context.Background(), tx, "owner of UUID", state.ScanColumn[int64], `SELECT id FROM video WHERE uuid = ? AND privacy = ?`, uuid, RemotePublic)
+	id, err := queryOne(context.Background(), tx, "owner of UUID", state.ScanColumn[int64],
+		`SELECT id FROM video WHERE uuid = ? AND privacy = ?`, uuid, RemotePublic)
 	if isNotFound(err) {
 		return nil
 	}
@@ -143,7 +143,8 @@ func loadRemoteFields(ctx context.Context, q state.Querier, videos []Video) erro
 		channel.copyURLs(&byID[id].Channel)
 		byID[id].Channel.Account.URL, byID[id].Channel.Account.Avatar = account.URL, account.Avatar
 		return none, nil
-	}, `SELECT e.video_id, e.url, e.host, e.fetched, e.permanent, e.page, e.playlist, e.thumbnail, e.preview, a.url, a.avatar, c.url, c.avatar, c.banner
+	}, `SELECT e.video_id, e.url, e.host, e.fetched, e.permanent, e.page,
+		e.playlist, e.thumbnail, e.preview, a.url, a.avatar, c.url, c.avatar, c.banner
 		FROM elsewhere_video e CROSS JOIN video v ON v.id = e.video_id CROSS JOIN elsewhere_account a ON a.account_id = v.account_id
 		CROSS JOIN elsewhere_channel c ON c.channel_id = v.channel_id WHERE e.video_id IN (`+placeholders(len(idArgs))+`)`, idArgs...)
 	if err != nil {
@@ -198,8 +199,12 @@ func remoteByID(ctx context.Context, q state.Querier, kind string, id int64) (re
 // VideoElsewhere returns the remote video with the given ActivityPub ID, or ErrNotFound.
 func (c *Catalog) VideoElsewhere(ctx context.Context, url string) (Video, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (Video, error) {
-		if hasRemote, err := hasRemoteVideos(ctx, q); err != nil || !hasRemote {
-			return Video{}, cmp.Or(err, error(ErrNotFound))
+		hasRemote, err := hasRemoteVideos(ctx, q)
+		if err != nil {
+			return Video{}, err
+		}
+		if !hasRemote {
+			return Video{}, ErrNotFound
 		}
 		v, err := remoteVideoByURL(ctx, q, url)
 		if err == nil {
@@ -213,12 +218,19 @@ func (c *Catalog) VideoElsewhere(ctx context.Context, url string) (Video, error)
 // actor argument is the ActivityPub ID of the account or channel.
 func (c *Catalog) VideoOfElsewhere(ctx context.Context, actor string) (Video, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) (Video, error) {
-		if hasRemote, err := hasRemoteVideos(ctx, q); err != nil || !hasRemote {
-			return Video{}, cmp.Or(err, error(ErrNotFound))
+		hasRemote, err := hasRemoteVideos(ctx, q)
+		if err != nil {
+			return Video{}, err
+		}
+		if !hasRemote {
+			return Video{}, ErrNotFound
 		}
 		ids, err := pruneRemote{Actor: actor, Most: 1}.selectIDs(ctx, q)
-		if err != nil || len(ids) == 0 {
-			return Video{}, cmp.Or(err, error(ErrNotFound))
+		if err != nil {
+			return Video{}, err
+		}
+		if len(ids) == 0 {
+			return Video{}, ErrNotFound
 		}
 		return videoBy(ctx, q, `v.id = ?`, ids[0])
 	})
@@ -227,7 +239,8 @@ func (c *Catalog) VideoOfElsewhere(ctx context.Context, actor string) (Video, er
 // hasRemoteVideos reports whether there are any remote videos. If there are none, the remote tables
 // may not exist yet, so callers check this before they query those tables.
 func hasRemoteVideos(ctx context.Context, q state.Querier) (exists bool, err error) {
-	return queryOne(ctx, q, "video IDs", state.ScanColumn[bool], `SELECT EXISTS (SELECT 1 FROM tally WHERE kind = 0 AND of = 0 AND class >= ?)`, RemotePublic*256)
+	return queryOne(ctx, q, "video IDs", state.ScanColumn[bool],
+		`SELECT EXISTS (SELECT 1 FROM tally WHERE kind = 0 AND of = 0 AND class >= ?)`, RemotePublic*256)
 }
 
 func remoteVideoByURL(ctx context.Context, q state.Querier, url string) (Video, error) {

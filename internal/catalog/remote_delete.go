@@ -36,7 +36,8 @@ func removeRemote(tx *state.Tx, ids ...int64) error {
 
 // deleteUnusedActors deletes a remote channel and account if they have no videos left.
 func deleteUnusedActors(tx *state.Tx, channel, account int64) error {
-	if _, err := tx.Exec(`DELETE FROM channel WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM video WHERE channel_id = ?1)`, channel); err != nil {
+	if _, err := tx.Exec(`DELETE FROM channel WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM video WHERE channel_id = ?1)`,
+		channel); err != nil {
 		return err
 	}
 	_, err := tx.Exec(`DELETE FROM account WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM channel WHERE account_id = ?1)`, account)
@@ -54,8 +55,12 @@ func (dropRemote) Kind() string { return "catalog.elsewhere.drop/1" }
 // existed. The caller must check that the deletion is authorized.
 func (c *Catalog) DropElsewhere(ctx context.Context, urls ...string) (deleted int, err error) {
 	stored, err := state.Get(ctx, c.reader, func(q state.Querier) (stored []string, err error) {
-		if hasRemote, err := hasRemoteVideos(ctx, q); err != nil || !hasRemote {
+		hasRemote, err := hasRemoteVideos(ctx, q)
+		if err != nil {
 			return nil, err
+		}
+		if !hasRemote {
+			return nil, nil
 		}
 		for _, u := range urls {
 			if _, err := remoteVideoByURL(ctx, q, u); err == nil {
@@ -113,7 +118,8 @@ func (cmd pruneRemote) selectIDs(ctx context.Context, q state.Querier) ([]int64,
 	if len(cmd.But) > 0 {
 		exceptSQL = ` AND id NOT IN (` + videosOf(placeholders(len(cmd.But))) + `)`
 	}
-	query := `SELECT id FROM (SELECT video_id AS id, published FROM elsewhere_video WHERE host = ?) WHERE 1` + exceptSQL + ` ORDER BY published, id LIMIT ?`
+	query := `SELECT id FROM (SELECT video_id AS id, published FROM elsewhere_video WHERE host = ?)
+		WHERE 1` + exceptSQL + ` ORDER BY published, id LIMIT ?`
 	if cmd.Actor != "" {
 		query, args = `SELECT id FROM (`+videosOf("?")+`) WHERE 1`+exceptSQL+` ORDER BY id LIMIT ?`, []any{cmd.Actor, cmd.Actor, cmd.Most}
 	}
@@ -143,13 +149,20 @@ func (c *Catalog) ForgetActorElsewhere(ctx context.Context, url string, except .
 func (c *Catalog) prune(ctx context.Context, cmd pruneRemote) (deleted int, err error) {
 	for {
 		remaining, err := state.Get(ctx, c.reader, func(q state.Querier) ([]int64, error) {
-			if hasRemote, err := hasRemoteVideos(ctx, q); err != nil || !hasRemote {
+			hasRemote, err := hasRemoteVideos(ctx, q)
+			if err != nil {
 				return nil, err
+			}
+			if !hasRemote {
+				return nil, nil
 			}
 			return cmd.selectIDs(ctx, q)
 		})
-		if err != nil || len(remaining) == 0 {
+		if err != nil {
 			return deleted, err
+		}
+		if len(remaining) == 0 {
+			return deleted, nil
 		}
 		removed, err := state.Do[int](ctx, c.proposer, cmd)
 		if deleted += removed; err != nil {

@@ -70,8 +70,11 @@ func writeFiles(tx *state.Tx, id int64, f RemoteFiles) error {
 	if tx.Versions().Schemas["catalog"] < filesStep {
 		return nil
 	}
-	if _, err := tx.Exec(`DELETE FROM elsewhere_files WHERE video_id = ?`, id); err != nil || f.File.URL == "" && len(f.Captions) == 0 {
+	if _, err := tx.Exec(`DELETE FROM elsewhere_files WHERE video_id = ?`, id); err != nil {
 		return err
+	}
+	if f.File.URL == "" && len(f.Captions) == 0 {
+		return nil
 	}
 	text, err := json.Marshal(f)
 	if err != nil {
@@ -84,10 +87,14 @@ func writeFiles(tx *state.Tx, id int64, f RemoteFiles) error {
 // readFiles fills in the files of remote videos. The idArgs slice holds the videos' IDs as query
 // arguments.
 func readFiles(ctx context.Context, q state.Querier, videos map[int64]*Video, idArgs []any) error {
-	if ok, err := state.HasTable(ctx, q, "elsewhere_files"); err != nil || !ok {
+	migrated, err := state.HasTable(ctx, q, "elsewhere_files")
+	if err != nil {
 		return err
 	}
-	_, err := list(ctx, q, "video files", func(s scanner) (none struct{}, err error) {
+	if !migrated {
+		return nil
+	}
+	_, err = list(ctx, q, "video files", func(s scanner) (none struct{}, err error) {
 		var id int64
 		var text []byte
 		if err := s.Scan(&id, &text); err != nil {

@@ -83,21 +83,47 @@ func Sanitize(text string, limit int, keepNewlines bool) string {
 func encodeRemote(v *Video) remoteVideoData {
 	r, account := v.Remote, &v.Channel.Account
 	data := remoteVideoData{
-		URL: r.URL, Host: r.Host, UUID: v.UUID,
+		URL:  r.URL,
+		Host: r.Host,
+		UUID: v.UUID,
 		Account: remoteActorData{
 			Name: account.Name, URL: account.URL, Display: Sanitize(account.DisplayName, maxDisplayName, false),
 			Description: Sanitize(account.Description, maxDescription, true), Avatar: account.Avatar,
 		},
 		Channel: remoteActorData{
-			v.Channel.Name, v.Channel.URL, Sanitize(v.Channel.DisplayName, maxDisplayName, false), Sanitize(v.Channel.Description, maxDescription, true),
-			Sanitize(v.Channel.Support, maxSupport, true), v.Channel.Avatar, v.Channel.Banner,
+			Name:        v.Channel.Name,
+			URL:         v.Channel.URL,
+			Display:     Sanitize(v.Channel.DisplayName, maxDisplayName, false),
+			Description: Sanitize(v.Channel.Description, maxDescription, true),
+			Support:     Sanitize(v.Channel.Support, maxSupport, true),
+			Avatar:      v.Channel.Avatar,
+			Banner:      v.Channel.Banner,
 		},
-		Name: Sanitize(v.Name, maxVideoName, false), Description: Sanitize(v.Description, maxRemoteText, true), Support: Sanitize(v.Support, maxSupport, true),
-		Category: v.Category, Licence: v.Licence, Language: v.Language, NSFW: v.NSFW, Comments: v.Comments, Download: v.Download,
-		State: v.State, IsLive: v.IsLive, Permanent: r.Permanent, Duration: int64(v.Duration), Views: v.Views, Aspect: v.Aspect,
-		Updated: state.Millis(v.Updated), Published: state.Millis(v.Published), Original: state.Millis(v.Original),
-		Page: r.Page, Playlist: r.Playlist, Thumbnail: r.Thumbnail, Preview: r.Preview, Fetched: state.Millis(r.Fetched), Found: r.Found,
-		Files: r.withinLimits(),
+		Name:        Sanitize(v.Name, maxVideoName, false),
+		Description: Sanitize(v.Description, maxRemoteText, true),
+		Support:     Sanitize(v.Support, maxSupport, true),
+		Category:    v.Category,
+		Licence:     v.Licence,
+		Language:    v.Language,
+		NSFW:        v.NSFW,
+		Comments:    v.Comments,
+		Download:    v.Download,
+		State:       v.State,
+		IsLive:      v.IsLive,
+		Permanent:   r.Permanent,
+		Duration:    int64(v.Duration),
+		Views:       v.Views,
+		Aspect:      v.Aspect,
+		Updated:     state.Millis(v.Updated),
+		Published:   state.Millis(v.Published),
+		Original:    state.Millis(v.Original),
+		Page:        r.Page,
+		Playlist:    r.Playlist,
+		Thumbnail:   r.Thumbnail,
+		Preview:     r.Preview,
+		Fetched:     state.Millis(r.Fetched),
+		Found:       r.Found,
+		Files:       r.withinLimits(),
 	}
 	for _, t := range v.Tags {
 		if t = Sanitize(t, maxTag, false); utf16Len(t) >= minTag && !containsFold(data.Tags, t) && len(data.Tags) < maxTags {
@@ -171,8 +197,12 @@ func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []s
 	// Keep only the videos that need a write: new videos, changed videos, and videos that were
 	// stored because of a search and have now arrived through a follow.
 	pending, err = state.Get(ctx, c.reader, func(q state.Querier) (changed []remoteVideoData, err error) {
-		if hasRemote, err := hasRemoteVideos(ctx, q); err != nil || !hasRemote {
+		hasRemote, err := hasRemoteVideos(ctx, q)
+		if err != nil {
 			return pending, err
+		}
+		if !hasRemote {
+			return pending, nil
 		}
 		for _, data := range pending {
 			v, err := remoteVideoByURL(ctx, q, data.URL)
@@ -185,7 +215,7 @@ func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []s
 					return nil, err
 				}
 			}
-			if err != nil || wasFromSearch || !data.unchanged(&v) {
+			if isNotFound(err) || wasFromSearch || !data.unchanged(&v) {
 				changed = append(changed, data)
 			}
 		}
@@ -275,8 +305,12 @@ func (d remoteVideoData) put(tx *state.Tx, limits remoteLimits) (ok bool, err er
 		}
 	}
 	if stored.ID == 0 {
-		if hasRoom, err := d.makeRoom(tx, limits); err != nil || !hasRoom {
+		hasRoom, err := d.makeRoom(tx, limits)
+		if err != nil {
 			return false, err
+		}
+		if !hasRoom {
+			return false, nil
 		}
 	}
 	v := Video{
@@ -297,9 +331,12 @@ func (d remoteVideoData) put(tx *state.Tx, limits remoteLimits) (ok bool, err er
 	if err := writeTags(tx, &v); err != nil {
 		return false, err
 	}
-	if _, err := tx.Exec(`INSERT INTO elsewhere_video (video_id, url, host, published, fetched, permanent, page, playlist, thumbnail, preview)
-		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT (video_id) DO UPDATE SET published = excluded.published, fetched = excluded.fetched,
-		permanent = excluded.permanent, page = excluded.page, playlist = excluded.playlist, thumbnail = excluded.thumbnail, preview = excluded.preview`,
+	if _, err := tx.Exec(`INSERT INTO elsewhere_video
+		(video_id, url, host, published, fetched, permanent, page, playlist, thumbnail, preview)
+		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
+		ON CONFLICT (video_id) DO UPDATE SET published = excluded.published, fetched = excluded.fetched,
+		permanent = excluded.permanent, page = excluded.page, playlist = excluded.playlist,
+		thumbnail = excluded.thumbnail, preview = excluded.preview`,
 		v.ID, d.URL, d.Host, d.Published, d.Fetched, d.Permanent, d.Page, d.Playlist, d.Thumbnail, d.Preview); err != nil {
 		return false, err
 	}
@@ -342,13 +379,17 @@ func (a remoteActorData) put(tx *state.Tx, accountID int64) (id int64, err error
 			return 0, err
 		}
 		if accountID == 0 {
-			_, err = tx.Exec(`INSERT INTO account (id, name, display, description, user_id, created, updated) VALUES (?, ?, ?, ?, NULL, ?, ?)`,
+			_, err = tx.Exec(`INSERT INTO account (id, name, display, description, user_id, created, updated)
+				VALUES (?, ?, ?, ?, NULL, ?, ?)`,
 				id, a.Name, a.Display, a.Description, now, now)
 		} else {
-			_, err = tx.Exec(`INSERT INTO channel (id, name, display, description, support, account_id, created, updated) VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
+			_, err = tx.Exec(`INSERT INTO channel (id, name, display, description, support, account_id, created, updated)
+				VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
 				id, a.Name, a.Display, a.Description, a.Support, accountID, now, now)
 		}
-	case err != nil || unchanged:
+	case err != nil:
+		return 0, err
+	case unchanged:
 		id = storedID
 	case accountID == 0:
 		id = storedID

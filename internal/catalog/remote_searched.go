@@ -25,10 +25,15 @@ const (
 
 // isFromSearch reports whether a remote video is stored only because of a search.
 func isFromSearch(ctx context.Context, q state.Querier, id int64) (bool, error) {
-	if ok, err := state.HasTable(ctx, q, "elsewhere_found"); err != nil || !ok {
+	migrated, err := state.HasTable(ctx, q, "elsewhere_found")
+	if err != nil {
 		return false, err
 	}
-	return queryOne(ctx, q, "source of remote video", state.ScanColumn[bool], `SELECT EXISTS (SELECT 1 FROM elsewhere_found WHERE video_id = ?)`, id)
+	if !migrated {
+		return false, nil
+	}
+	return queryOne(ctx, q, "source of remote video", state.ScanColumn[bool],
+		`SELECT EXISTS (SELECT 1 FROM elsewhere_found WHERE video_id = ?)`, id)
 }
 
 // markSearchOrigin records why a video is stored. A video that also arrives through a follow loses

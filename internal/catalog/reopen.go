@@ -28,7 +28,10 @@ CREATE TRIGGER stream_ended BEFORE DELETE ON live WHEN NOT OLD.permanent AND OLD
 END;`
 
 // ErrCannotReopen is returned by Reopen.
-var ErrCannotReopen = &state.Refusal{Code: "cannot_reopen", Text: "Only a one-time stream that ended in the last 24 hours can continue, and not after its key was reset."}
+var ErrCannotReopen = &state.Refusal{
+	Code: "cannot_reopen",
+	Text: "Only a one-time stream that ended in the last 24 hours can continue, and not after its key was reset.",
+}
 
 // RegisterReopen adds the table and the commands for Reopen. RegisterEvents must be called first.
 func RegisterReopen(reg *state.Registry) {
@@ -57,7 +60,8 @@ func readEndedStream(ctx context.Context, q state.Querier, uuid string, now time
 	case e.video.Live != nil:
 		return e, refuseIf(e.video.State != LiveEnded, ErrCannotReopen, nil)
 	}
-	text, err := state.One(ctx, q, "the ended stream", ErrCannotReopen, state.ScanColumn[string], `SELECT stream FROM ended_stream WHERE video_id = ?`, e.video.ID)
+	text, err := state.One(ctx, q, "the ended stream", ErrCannotReopen, state.ScanColumn[string],
+		`SELECT stream FROM ended_stream WHERE video_id = ?`, e.video.ID)
 	if err == nil {
 		err = json.Unmarshal([]byte(text), &e.saved)
 	}
@@ -145,8 +149,12 @@ func (cmd reopenStream) Apply(tx *state.Tx) (any, error) {
 // neither the stream nor its next replay gets a wider one, and a replaced password stays invalid.
 func (e *endedStream) restore(tx *state.Tx) error {
 	v, limit := &e.video, e.video.Privacy
-	if taken, err := keyTaken(tx, e.saved.Key, 0); err != nil || taken {
-		return refuseIf(taken, ErrKeyTaken, err)
+	taken, err := keyTaken(tx, e.saved.Key, 0)
+	if err != nil {
+		return err
+	}
+	if taken {
+		return ErrKeyTaken
 	}
 	changed, err := state.Value[bool](context.Background(), tx, "access version",
 		`SELECT NOT EXISTS (SELECT 1 FROM broadcast_end WHERE video_id = ? AND access = ?)`, v.ID, v.Access)
@@ -170,7 +178,8 @@ func (e *endedStream) restore(tx *state.Tx) error {
 		return err
 	}
 	if limited && e.last.ReplayPrivacy.MorePublicThan(limit) {
-		if _, err := tx.Exec(`UPDATE live SET replay_privacy = ? WHERE video_id = ?`, narrowTo(e.last.ReplayPrivacy, limit), v.ID); err != nil {
+		if _, err := tx.Exec(`UPDATE live SET replay_privacy = ? WHERE video_id = ?`,
+			narrowTo(e.last.ReplayPrivacy, limit), v.ID); err != nil {
 			return err
 		}
 	}
@@ -204,14 +213,19 @@ type forgetEnded struct {
 func (forgetEnded) Kind() string { return "catalog.live.forget-ended/1" }
 
 func (cmd forgetEnded) Apply(tx *state.Tx) (any, error) {
-	if _, err := tx.Exec(`DELETE FROM ended_stream WHERE ? IN (0, (SELECT channel_id FROM video WHERE id = video_id))`, cmd.Channel); err != nil {
+	if _, err := tx.Exec(`DELETE FROM ended_stream WHERE ? IN (0, (SELECT channel_id FROM video WHERE id = video_id))`,
+		cmd.Channel); err != nil {
 		return nil, err
 	}
-	if ok, err := state.HasTable(context.Background(), tx, "abandoned_session"); err != nil || !ok {
+	migrated, err := state.HasTable(context.Background(), tx, "abandoned_session")
+	if err != nil {
 		return nil, err
+	}
+	if !migrated {
+		return nil, nil
 	}
 	// No video has access version -1, so these streams cannot resume.
-	_, err := tx.Exec(`UPDATE abandoned_session SET stream = json_set(stream, '$.access', -1) WHERE session IN (
+	_, err = tx.Exec(`UPDATE abandoned_session SET stream = json_set(stream, '$.access', -1) WHERE session IN (
 		SELECT s.uuid FROM session s JOIN video v ON v.id = s.video_id
 		WHERE ? IN (0, v.channel_id) AND v.id NOT IN (SELECT video_id FROM live))`, cmd.Channel)
 	return nil, err

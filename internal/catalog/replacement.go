@@ -47,7 +47,8 @@ func (c *Catalog) Replacements(ctx context.Context, session string) ([]Replaceme
 		return r, err
 	}
 	return state.Get(ctx, state.TableReader(c.reader, "replacement"), func(q state.Querier) ([]Replacement, error) {
-		return state.List(ctx, q, "replacements", scan, `SELECT successor, from_segment, to_segment FROM replacement WHERE session = ?`, session)
+		return state.List(ctx, q, "replacements", scan,
+			`SELECT successor, from_segment, to_segment FROM replacement WHERE session = ?`, session)
 	})
 }
 

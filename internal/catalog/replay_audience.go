@@ -31,8 +31,11 @@ func replayAudience(ctx context.Context, q state.Querier, stream *Video, s *Sess
 func chosenAudience(ctx context.Context, q state.Querier, stream *Video, s *Session) (audience, error) {
 	private := audience{privacy: Private}
 	withheld, err := isWithheld(ctx, q, s.UUID)
-	if err != nil || withheld {
+	if err != nil {
 		return private, err
+	}
+	if withheld {
+		return private, nil
 	}
 
 	privacy := s.ReplayPrivacy
@@ -40,8 +43,11 @@ func chosenAudience(ctx context.Context, q state.Querier, stream *Video, s *Sess
 		// The media has turned up after the end. It gets the audience that it would have had, unless
 		// that is unknown or the owner has since restricted the stream or changed its passwords.
 		planned, err := readPendingReplay(ctx, q, s.UUID)
-		if err != nil || planned.isOutdated(stream) {
+		if err != nil {
 			return private, IgnoreNotFound(err)
+		}
+		if planned.isOutdated(stream) {
+			return private, nil
 		}
 		privacy = planned.privacy
 	}
@@ -50,8 +56,11 @@ func chosenAudience(ctx context.Context, q state.Querier, stream *Video, s *Sess
 	}
 
 	passwords, err := passwordHashes(ctx, q, stream.ID)
-	if err != nil || len(passwords) == 0 {
+	if err != nil {
 		return private, err
+	}
+	if len(passwords) == 0 {
+		return private, nil
 	}
 	return audience{privacy: privacy, passwords: passwords}, nil
 }
@@ -70,8 +79,11 @@ func (c *Catalog) ReplayPrivacy(ctx context.Context, stream, session string) (Pr
 			return replay.Privacy, err
 		}
 		v, err := videoByUUID(ctx, q, stream)
-		if err != nil || v.Live == nil {
+		if err != nil {
 			return v.Privacy, err
+		}
+		if v.Live == nil {
+			return v.Privacy, nil
 		}
 		if s.UUID == "" {
 			s.ReplayPrivacy = v.Live.ReplayPrivacy
@@ -90,8 +102,11 @@ type pendingReplay struct {
 // readPendingReplay returns ErrNotFound if the catalog did not see the session's real end.
 func readPendingReplay(ctx context.Context, q state.Querier, session string) (pendingReplay, error) {
 	migrated, err := state.HasTable(ctx, q, "pending_replay")
-	if err != nil || !migrated {
-		return pendingReplay{}, refuseIf(!migrated, ErrNotFound, err)
+	if err != nil {
+		return pendingReplay{}, err
+	}
+	if !migrated {
+		return pendingReplay{}, ErrNotFound
 	}
 	var p pendingReplay
 	err = q.QueryRowContext(ctx, `SELECT privacy, access FROM pending_replay WHERE session = ?`, session).Scan(&p.privacy, &p.access)

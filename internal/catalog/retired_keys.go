@@ -34,7 +34,8 @@ func readRetiredKeys(ctx context.Context, q state.Querier) ([]RetiredKey, error)
 	return list(ctx, q, "retired keys", func(s scanner) (k RetiredKey, err error) {
 		err = s.Scan(&k.Seq, &k.PEM)
 		return k, err
-	}, `SELECT CAST(substr(name, ?) AS INTEGER), value FROM secret WHERE name GLOB '`+retiredKeyPrefix+`*' ORDER BY 1`, len(retiredKeyPrefix)+1)
+	}, `SELECT CAST(substr(name, ?) AS INTEGER), value FROM secret WHERE name GLOB '`+retiredKeyPrefix+`*' ORDER BY 1`,
+		len(retiredKeyPrefix)+1)
 }
 
 // resetSecretsV2 is like resetSecrets, but retires the signing key instead of deleting it.

@@ -26,7 +26,8 @@ CREATE TABLE session_continuation (
 	segment INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX session_continuation_first ON session_continuation (first);
-CREATE TRIGGER continued_broadcast_hidden BEFORE UPDATE OF privacy ON video WHEN OLD.privacy = 1 AND NEW.privacy <> 1` + withdrawFirstSessions + `
+CREATE TRIGGER continued_broadcast_hidden BEFORE UPDATE OF privacy ON video ` +
+	`WHEN OLD.privacy = 1 AND NEW.privacy <> 1` + withdrawFirstSessions + `
 CREATE TRIGGER continued_broadcast_gone BEFORE DELETE ON video WHEN OLD.privacy = 1` + withdrawFirstSessions
 
 // withdrawFirstSessions is like withdrawBroadcasts, but skips sessions that continue another one.
@@ -55,8 +56,12 @@ func (c *Catalog) Continuation(ctx context.Context, session string) (Continuatio
 }
 
 func continuationOf(ctx context.Context, q state.Querier, session string) (Continuation, error) {
-	if ok, err := hasContinuations(ctx, q); err != nil || !ok {
+	migrated, err := hasContinuations(ctx, q)
+	if err != nil {
 		return Continuation{}, err
+	}
+	if !migrated {
+		return Continuation{}, nil
 	}
 	scan := func(s scanner) (link Continuation, err error) {
 		var start int64
@@ -114,8 +119,12 @@ func (c *Catalog) RollOver(ctx context.Context, r Rollover) (*Video, error) {
 	if err := check.err(); err != nil {
 		return nil, err
 	}
-	if ok, err := c.CanRollOver(ctx); err != nil || !ok {
-		return nil, refuseIf(!ok, state.ErrNotYet, err)
+	ok, err := c.CanRollOver(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !ok {
+		return nil, state.ErrNotYet
 	}
 	end := endSession{
 		UUID: r.Session, At: r.At.UnixMilli(), Error: truncateUTF16(singleLine(r.Error), maxLongText), ReplayUUID: newUUID(),
@@ -135,8 +144,11 @@ func (r rollOver) Apply(tx *state.Tx) (any, error) {
 	// If the session has already ended, succeed only if this command is a repeat.
 	if !s.End.IsZero() {
 		link, err := continuationOf(ctx, tx, r.Next)
-		if err != nil || link.Previous != s.UUID {
-			return nil, refuseIf(true, ErrLiveEnded, err)
+		if err != nil {
+			return nil, err
+		}
+		if link.Previous != s.UUID {
+			return nil, ErrLiveEnded
 		}
 		return r.End.loadReplay(tx, s.Replay)
 	}
@@ -192,7 +204,8 @@ func (r rollOver) beginNextSession(tx *state.Tx, v *Video, previous *Session) er
 		id, r.Next, r.End.At, saveReplay, reason, previous.ID); err != nil {
 		return fmt.Errorf("open next session: %w", err)
 	}
-	_, err = tx.Exec(`INSERT INTO session_continuation (session, previous, previous_bytes, first, first_start, segment) VALUES (?, ?, ?, ?, ?, ?)`,
+	_, err = tx.Exec(`INSERT INTO session_continuation
+		(session, previous, previous_bytes, first, first_start, segment) VALUES (?, ?, ?, ?, ?, ?)`,
 		r.Next, previous.UUID, r.End.Recording.Bytes, link.First, state.Millis(link.FirstStart), int64(r.Segment))
 	return err
 }
@@ -202,8 +215,12 @@ func (r rollOver) beginNextSession(tx *state.Tx, v *Video, previous *Session) er
 // current time, which is used to measure the length of a running broadcast.
 func (c *Catalog) RolledSessions(ctx context.Context, stream string, minLength time.Duration, now time.Time) ([]Session, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]Session, error) {
-		if ok, err := hasContinuations(ctx, q); err != nil || !ok {
+		migrated, err := hasContinuations(ctx, q)
+		if err != nil {
 			return nil, err
+		}
+		if !migrated {
+			return nil, nil
 		}
 		return list(ctx, q, "rolled-over sessions", scanSession, `SELECT `+sessionColumns+sessionTables+`
 			JOIN session_continuation k ON k.previous = s.uuid

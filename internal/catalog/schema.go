@@ -4,7 +4,27 @@ import "shoal/cluster/state"
 
 // Register adds the catalog's commands and tables. Each schema step is one schema version.
 func Register(reg *state.Registry) {
-	reg.AddSchema(state.Schema{Package: "catalog", Steps: []string{tables, changeLogTables, remoteTables, uploadTables, textTables, deletedActorTables, searchedTables, filesTables, viewsTables, cutoffTables, foldedTextTables, rolloverTables, termTables, deletedReplayTrigger, lifecycleTables}, Derived: []string{"video_text", "video_term"}})
+	reg.AddSchema(state.Schema{
+		Package: "catalog",
+		Steps: []string{
+			tables,
+			changeLogTables,
+			remoteTables,
+			uploadTables,
+			textTables,
+			deletedActorTables,
+			searchedTables,
+			filesTables,
+			viewsTables,
+			cutoffTables,
+			foldedTextTables,
+			rolloverTables,
+			termTables,
+			deletedReplayTrigger,
+			lifecycleTables,
+		},
+		Derived: []string{"video_text", "video_term"},
+	})
 	reg.Add(
 		createUser{}, updateUser{}, deleteUser{},
 		issueToken{}, refreshToken{}, revokeToken{}, revokeUser{}, createSecret{},

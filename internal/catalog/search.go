@@ -36,7 +36,8 @@ INSERT INTO video_text (rowid, name, tags, description, whose) SELECT ` + indexe
 
 // indexedColumns returns the SQL expressions for a video's ID and indexed columns.
 func indexedColumns(row string) string {
-	return fmt.Sprintf(`%[1]s.id, %[1]s.name, %[1]s.tags, substr(%[1]s.description, 1, 500), CASE %[1]s.privacy WHEN 9 THEN 'others' ELSE 'ours' END`, row)
+	return fmt.Sprintf(`%[1]s.id, %[1]s.name, %[1]s.tags, substr(%[1]s.description, 1, 500), `+
+		`CASE %[1]s.privacy WHEN 9 THEN 'others' ELSE 'ours' END`, row)
 }
 
 // foldedTextTables is schema version 11. It rebuilds the index from text whose case and accents are
@@ -47,7 +48,8 @@ DROP TRIGGER video_read;
 DROP TRIGGER video_forgotten;
 DROP TRIGGER video_rewritten;
 DROP TABLE video_text;
-CREATE VIRTUAL TABLE video_text USING fts5 (name, tags, description, whose, content = '', contentless_delete = 1, tokenize = 'unicode61 remove_diacritics 2');
+CREATE VIRTUAL TABLE video_text USING fts5 (name, tags, description, whose, ` +
+	`content = '', contentless_delete = 1, tokenize = 'unicode61 remove_diacritics 2');
 CREATE TRIGGER video_text_insert AFTER INSERT ON video BEGIN
 	` + indexFoldedText + ` WHERE id = NEW.id;
 END;
@@ -64,7 +66,8 @@ END;
 
 // indexFoldedText inserts videos into the search index. A WHERE or ORDER BY clause follows it.
 const indexFoldedText = `INSERT INTO video_text (rowid, name, tags, description, whose)
-	SELECT id, search_fold(name), search_fold(tags), search_fold(substr(description, 1, 500)), CASE privacy WHEN 9 THEN 'others' ELSE 'ours' END FROM video`
+	SELECT id, search_fold(name), search_fold(tags), search_fold(substr(description, 1, 500)), ` +
+	`CASE privacy WHEN 9 THEN 'others' ELSE 'ours' END FROM video`
 
 // maxSearchMatches limits a search of all videos to the newest matches. That keeps its cost at
 // about 10 ms of CPU time, however many videos match.
@@ -135,7 +138,8 @@ func (l *lister) search(extra *conditions, listScope scope, text string) error {
 		return nil
 	}
 	extra.ranksByName = true
-	extra.addSubquery(`SELECT rowid AS id, rowid IN (SELECT rowid `+find+newestLimit+`) AS named `+find+newestLimit, `name : (`+words+`)`+ownerFilter, anyField)
+	query := `SELECT rowid AS id, rowid IN (SELECT rowid ` + find + newestLimit + `) AS named ` + find + newestLimit
+	extra.addSubquery(query, `name : (`+words+`)`+ownerFilter, anyField)
 	return nil
 }
 

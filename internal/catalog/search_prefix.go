@@ -22,14 +22,19 @@ const maxCompletions = 16
 // expression therefore lists those words instead.
 func matchPrefix(ctx context.Context, q state.Querier, prefix string) (string, error) {
 	match := `"` + strings.ReplaceAll(prefix, `"`, ` `) + `"*`
-	if ok, err := state.HasTable(ctx, q, "video_term"); err != nil || !ok {
+	migrated, err := state.HasTable(ctx, q, "video_term")
+	if err != nil {
 		return match, err
+	}
+	if !migrated {
+		return match, nil
 	}
 	// Visit the indexed words that start with the prefix, in order. Appending "\x01" to a word
 	// gives the lower bound for the next word.
 	var completions []string
 	for lowerBound := prefix; len(completions) <= maxCompletions; {
-		next, err := list(ctx, q, "search terms", state.ScanColumn[string], `SELECT term FROM video_term WHERE term >= ? LIMIT 1`, lowerBound)
+		next, err := list(ctx, q, "search terms", state.ScanColumn[string],
+			`SELECT term FROM video_term WHERE term >= ? LIMIT 1`, lowerBound)
 		if err != nil {
 			return "", err
 		}

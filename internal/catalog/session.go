@@ -101,10 +101,12 @@ func (cmd beginSession) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	if _, err := tx.Exec(`INSERT INTO session (id, uuid, video_id, start_at, end_at, save_replay, replay_privacy, replay, error)
-		SELECT ?, ?, video_id, ?, 0, ?, replay_privacy, '', ? FROM live WHERE video_id = ?`, id, cmd.UUID, cmd.At, saveReplay, reason, v.ID); err != nil {
+		SELECT ?, ?, video_id, ?, 0, ?, replay_privacy, '', ? FROM live WHERE video_id = ?`,
+		id, cmd.UUID, cmd.At, saveReplay, reason, v.ID); err != nil {
 		return nil, err
 	}
-	if _, err := tx.Exec(`UPDATE video SET state = ?, published = ?, updated = ? WHERE id = ?`, Published, cmd.At, tx.Now().UnixMilli(), v.ID); err != nil {
+	if _, err := tx.Exec(`UPDATE video SET state = ?, published = ?, updated = ? WHERE id = ?`,
+		Published, cmd.At, tx.Now().UnixMilli(), v.ID); err != nil {
 		return nil, err
 	}
 	return sessionBy(ctx, tx, `s.uuid = ?`, cmd.UUID)
@@ -114,7 +116,8 @@ func (cmd beginSession) Apply(tx *state.Tx) (any, error) {
 func (cmd beginSession) checkAllowed(tx *state.Tx, v *Video) error {
 	var blocked bool
 	var totalRunning, ownerRunning int
-	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE id = ?1 AND blocked <> 0), (SELECT count(*) FROM session WHERE end_at = 0),
+	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE id = ?1 AND blocked <> 0),
+		(SELECT count(*) FROM session WHERE end_at = 0),
 		(SELECT count(*)`+openSessions+` AND v.account_id = ?2)`,
 		v.Channel.Account.UserID, v.Channel.Account.ID).Scan(&blocked, &totalRunning, &ownerRunning); err != nil {
 		return fmt.Errorf("count running streams: %w", err)
@@ -326,7 +329,8 @@ func (e endSession) publishReplay(tx *state.Tx, v *Video, privacy Privacy) {
 // insertRecording inserts the replay's recording row.
 func (e endSession) insertRecording(tx *state.Tx, v *Video, s Session) error {
 	r := e.Recording
-	_, err := tx.Exec(`INSERT INTO recording (session, video_id, account_id, position, made, duration, bytes, width, height, rate, has_video, has_audio)
+	_, err := tx.Exec(`INSERT INTO recording
+		(session, video_id, account_id, position, made, duration, bytes, width, height, rate, has_video, has_audio)
 		VALUES (?, ?, ?, 0, ?, ?, ?, ?, ?, ?, ?, ?)`,
 		s.UUID, v.ID, v.Channel.Account.ID, e.At, r.Duration, r.Bytes, r.Width, r.Height, r.Rate, r.Video, r.Audio)
 	return err

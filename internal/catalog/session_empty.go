@@ -20,8 +20,11 @@ func (e endEmptySession) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	replay, err := e.endSessionV2.Apply(tx)
-	if err != nil || !s.End.IsZero() {
-		return replay, err // a repeated command must not undo the end of a later broadcast
+	if err != nil {
+		return replay, err
+	}
+	if !s.End.IsZero() {
+		return replay, nil // a repeated command must not undo the end of a later broadcast
 	}
 	_, err = tx.Exec(`UPDATE video SET state = ? WHERE uuid = ? AND state = ?`, WaitingForLive, s.Video, LiveEnded)
 	return replay, err

@@ -7,8 +7,10 @@ import (
 )
 
 const (
-	sessionColumns = `s.id, s.uuid, v.uuid, s.start_at, s.end_at, s.save_replay, CASE s.replay_privacy WHEN 0 THEN v.privacy ELSE s.replay_privacy END, s.replay, s.error`
-	sessionTables  = ` FROM session s JOIN video v ON v.id = s.video_id`
+	sessionColumns = `s.id, s.uuid, v.uuid, s.start_at, s.end_at, s.save_replay,
+		CASE s.replay_privacy WHEN 0 THEN v.privacy ELSE s.replay_privacy END,
+		s.replay, s.error`
+	sessionTables = ` FROM session s JOIN video v ON v.id = s.video_id`
 	// openSessions selects the few sessions that have not ended, without scanning the rest.
 	openSessions = ` FROM session s INDEXED BY session_open CROSS JOIN video v ON v.id = s.video_id WHERE s.end_at = 0`
 )

@@ -118,7 +118,8 @@ func (c *Catalog) Stats(ctx context.Context) (Stats, error) {
 	return readCached(ctx, c, c.stats, struct{}{}, func(q state.Querier) (Stats, error) {
 		return queryOne(ctx, q, "instance statistics", scan, `SELECT
 			(SELECT count(*) FROM user), (SELECT count(*) FROM user WHERE role = ?), (SELECT count(*) FROM user WHERE role = ?),
-			(SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = 0 AND class >> 8 = ? AND (class >> 2) & 63 = ?), (SELECT count(*) FROM channel WHERE `+localCondition("name")+`),
+			(SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = 0 AND class >> 8 = ? AND (class >> 2) & 63 = ?),
+			(SELECT count(*) FROM channel WHERE `+localCondition("name")+`),
 			(SELECT COALESCE(SUM(views), 0) FROM video WHERE class BETWEEN 256 * ?5 AND 256 * ?5 + 255),
 			(SELECT COALESCE(SUM(r.bytes), 0) FROM recording r JOIN video v ON v.id = r.video_id WHERE v.privacy = ? AND v.state = ?),
 			(SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = 0 AND class >> 8 = ?)`,

@@ -23,7 +23,10 @@ const shortUUIDLength = 22
 // if id is not a UUID.
 func ShortUUID(id string) string {
 	u, err := uuid.Parse(id)
-	if err != nil || len(id) != 36 {
+	if err != nil {
+		return ""
+	}
+	if len(id) != 36 {
 		return ""
 	}
 	high, low := binary.BigEndian.Uint64(u[:8]), binary.BigEndian.Uint64(u[8:])

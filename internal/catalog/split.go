@@ -42,8 +42,11 @@ func SplitReplay(tx *state.Tx, remaining Recording, parts []ReplayPart) error {
 		}
 		movedBytes += p.Recording.Bytes
 	}
-	if _, err := tx.Exec(`UPDATE recording SET bytes = max(bytes - ?, 0), width = ?, height = ?, rate = ?, has_video = ?, has_audio = ? WHERE session = ?`,
-		movedBytes, remaining.Width, remaining.Height, remaining.Rate, remaining.HasVideo, remaining.HasAudio, remaining.Session); err != nil {
+	if _, err := tx.Exec(`UPDATE recording SET bytes = max(bytes - ?, 0),
+		width = ?, height = ?, rate = ?, has_video = ?, has_audio = ?
+		WHERE session = ?`,
+		movedBytes, remaining.Width, remaining.Height, remaining.Rate,
+		remaining.HasVideo, remaining.HasAudio, remaining.Session); err != nil {
 		return err
 	}
 	_, err = tx.Exec(`UPDATE video SET aspect = ? WHERE id = ?`, remaining.aspect(), replay.ID)
@@ -73,7 +76,8 @@ func (p *ReplayPart) create(tx *state.Tx, replay Video, session string) error {
 	if err := writePasswords(tx, v.ID, passwords); err != nil {
 		return err
 	}
-	_, err = tx.Exec(`INSERT INTO recording (session, video_id, account_id, position, made, duration, bytes, width, height, rate, has_video, has_audio)
+	_, err = tx.Exec(`INSERT INTO recording
+		(session, video_id, account_id, position, made, duration, bytes, width, height, rate, has_video, has_audio)
 		SELECT ?, ?, account_id, 0, made, ?, ?, ?, ?, ?, ?, ? FROM recording WHERE session = ?`,
 		r.Session, v.ID, int64(r.Duration), r.Bytes, r.Width, r.Height, r.Rate, r.HasVideo, r.HasAudio, session)
 	return err

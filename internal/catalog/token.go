@@ -68,7 +68,8 @@ func (cmd issueToken) insert(tx *state.Tx) error {
 	}
 	now := tx.Now().UnixMilli()
 	if _, err := tx.Exec(`INSERT INTO token (id, user_id, access, refresh, access_expires, refresh_expires, created)
-		VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`, id, cmd.User, cmd.Access, cmd.Refresh, cmd.AccessExpires, cmd.RefreshExpires, now); err != nil {
+		VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING`,
+		id, cmd.User, cmd.Access, cmd.Refresh, cmd.AccessExpires, cmd.RefreshExpires, now); err != nil {
 		return err
 	}
 	if _, err := tx.Exec(`DELETE FROM token WHERE id IN
@@ -95,7 +96,8 @@ func (c *Catalog) Refresh(ctx context.Context, oldRefreshHash string, n NewToken
 	// Check locally first, so that guessing tokens cannot cause writes. Accept the new hash too,
 	// because the call may be a retry.
 	_, err := state.Get(ctx, c.reader, func(q state.Querier) (Token, error) {
-		return queryOne(ctx, q, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.refresh IN (?, ?) LIMIT 1`, oldRefreshHash, n.RefreshHash)
+		return queryOne(ctx, q, "login session", scanToken,
+			`SELECT `+tokenColumns+tokenTables+` WHERE t.refresh IN (?, ?) LIMIT 1`, oldRefreshHash, n.RefreshHash)
 	})
 	if err != nil {
 		return Token{}, err
@@ -107,7 +109,8 @@ func (r refreshToken) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
 	old, err := queryOne(ctx, tx, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.refresh = ?`, r.Old)
 	if isNotFound(err) { // unknown, unless the command is a repeat
-		return queryOne(ctx, tx, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.access = ? AND t.refresh = ?`, r.New.Access, r.New.Refresh)
+		return queryOne(ctx, tx, "login session", scanToken,
+			`SELECT `+tokenColumns+tokenTables+` WHERE t.access = ? AND t.refresh = ?`, r.New.Access, r.New.Refresh)
 	}
 	if err != nil {
 		return nil, err

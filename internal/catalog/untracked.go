@@ -66,8 +66,11 @@ func (c *Catalog) rehearseIfOnBreak(ctx context.Context, s *Session) error {
 	onBreak, err := state.Get(ctx, state.TableReader(c.reader, "stream_config"), func(q state.Querier) (bool, error) {
 		return state.Value[bool](ctx, q, "the break", `SELECT EXISTS (SELECT 1`+breakOfSession+`)`, s.UUID)
 	})
-	if err != nil || !onBreak {
+	if err != nil {
 		return err
+	}
+	if !onBreak {
+		return nil
 	}
 	return c.UpdateEvent(ctx, s.Video, EventChange{Rehearsal: new(true), Released: new(false)})
 }

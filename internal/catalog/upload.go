@@ -160,15 +160,23 @@ func (cmd createUpload) Apply(tx *state.Tx) (any, error) {
 	}
 	switch v, err := videoByUUID(ctx, tx, cmd.UUID); {
 	case err == nil && v.Privacy != RemotePublic:
-		if u, err := uploadOf(ctx, tx, v.UUID); err != nil || u.Session != cmd.Session || v.Channel.ID != cmd.Channel {
+		u, err := uploadOf(ctx, tx, v.UUID)
+		if err != nil {
+			return nil, ErrUUIDTaken
+		}
+		if u.Session != cmd.Session || v.Channel.ID != cmd.Channel {
 			return nil, ErrUUIDTaken
 		}
 		return v, nil // the command is a repeat
 	case err != nil && !isNotFound(err):
 		return nil, err
 	}
-	if full, err := exceedsQuota(ctx, tx, channel.Account.UserID, cmd.Bytes, tx.Now()); err != nil || full {
-		return nil, refuseIf(full, ErrQuota, err)
+	full, err := exceedsQuota(ctx, tx, channel.Account.UserID, cmd.Bytes, tx.Now())
+	if err != nil {
+		return nil, err
+	}
+	if full {
+		return nil, ErrQuota
 	}
 	v := Video{
 		UUID: cmd.UUID, Name: cmd.Name, Description: cmd.Description, Support: cmd.Support, Category: cmd.Category, Licence: cmd.Licence,
@@ -184,7 +192,8 @@ func (cmd createUpload) Apply(tx *state.Tx) (any, error) {
 	if err := writePasswords(tx, v.ID, cmd.Passwords); err != nil {
 		return nil, err
 	}
-	if _, err := tx.Exec(`INSERT INTO upload (video_id, session, node, bytes, made, error) VALUES (?, ?, ?, ?, 0, '')`, v.ID, cmd.Session, cmd.Node, cmd.Bytes); err != nil {
+	if _, err := tx.Exec(`INSERT INTO upload (video_id, session, node, bytes, made, error) VALUES (?, ?, ?, ?, 0, '')`,
+		v.ID, cmd.Session, cmd.Node, cmd.Bytes); err != nil {
 		return nil, err
 	}
 	return videoByUUID(ctx, tx, cmd.UUID)
@@ -197,13 +206,17 @@ func exceedsQuota(ctx context.Context, q state.Querier, userID, bytes int64, now
 		return false, nil
 	}
 	u, err := userByID(ctx, q, userID)
-	if err != nil || u.Quota == Unlimited && u.DailyQuota == Unlimited {
+	if err != nil {
 		return false, err
+	}
+	if u.Quota == Unlimited && u.DailyQuota == Unlimited {
+		return false, nil
 	}
 	if ok, err := state.HasTable(ctx, q, "upload"); err != nil {
 		return false, err
 	} else if ok {
-		processingBytes, err := queryOne(ctx, q, "uploads being processed", state.ScanColumn[int64], `SELECT COALESCE(SUM(u.bytes), 0) FROM upload u JOIN video v ON v.id = u.video_id
+		processingBytes, err := queryOne(ctx, q, "uploads being processed", state.ScanColumn[int64],
+			`SELECT COALESCE(SUM(u.bytes), 0) FROM upload u JOIN video v ON v.id = u.video_id
 			JOIN account a ON a.id = v.account_id WHERE u.made = 0 AND u.error = '' AND a.user_id = ?`, userID)
 		if err != nil {
 			return false, err
@@ -249,8 +262,11 @@ func (cmd finishUpload) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	v, err := videoByUUID(ctx, tx, cmd.UUID)
-	if err != nil || v.State == Published {
+	if err != nil {
 		return v, err
+	}
+	if v.State == Published {
+		return v, nil
 	}
 	r, now := cmd.Recording, tx.Now()
 	v.State, v.Duration, v.Published, v.Updated = Published, time.Duration(r.Duration), now, now
@@ -260,9 +276,11 @@ func (cmd finishUpload) Apply(tx *state.Tx) (any, error) {
 	if err := writeVideo(tx, &v); err != nil {
 		return nil, err
 	}
-	if _, err := tx.Exec(`INSERT INTO recording (session, video_id, account_id, position, made, duration, bytes, width, height, rate, has_video, has_audio)
+	if _, err := tx.Exec(`INSERT INTO recording
+		(session, video_id, account_id, position, made, duration, bytes, width, height, rate, has_video, has_audio)
 		VALUES (?, ?, ?, 0, ?, ?, ?, ?, ?, ?, ?, ?)`,
-		u.Session, v.ID, v.Channel.Account.ID, now.UnixMilli(), r.Duration, r.Bytes, r.Width, r.Height, r.Rate, r.Video, r.Audio); err != nil {
+		u.Session, v.ID, v.Channel.Account.ID, now.UnixMilli(),
+		r.Duration, r.Bytes, r.Width, r.Height, r.Rate, r.Video, r.Audio); err != nil {
 		return nil, err
 	}
 	if _, err := tx.Exec(`UPDATE upload SET made = ?, error = '' WHERE video_id = ?`, now.UnixMilli(), v.ID); err != nil {
@@ -305,8 +323,12 @@ func (cmd failUpload) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if u, err := uploadOf(context.Background(), tx, cmd.UUID); err != nil || cmd.Session != "" && cmd.Session != u.Session {
+	u, err := uploadOf(context.Background(), tx, cmd.UUID)
+	if err != nil {
 		return nil, err
+	}
+	if cmd.Session != "" && cmd.Session != u.Session {
+		return nil, nil
 	}
 	if _, err := tx.Exec(`UPDATE upload SET error = ? WHERE video_id = ?`, cmd.Reason, v.ID); err != nil {
 		return nil, err
@@ -342,8 +364,11 @@ func (t takeOverUpload) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	u, err := uploadOf(context.Background(), tx, t.UUID)
-	if err != nil || u.Node == t.By {
+	if err != nil {
 		return u, err
+	}
+	if u.Node == t.By {
+		return u, nil
 	}
 	v, err := videoByUUID(context.Background(), tx, t.UUID)
 	if err != nil {

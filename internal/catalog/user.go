@@ -112,18 +112,30 @@ func (c *Catalog) CreateUser(ctx context.Context, n NewUser) (User, error) {
 func (cmd createUser) Apply(tx *state.Tx) (any, error) { return cmd.insert(tx, "") }
 
 func (cmd createUserV2) Apply(tx *state.Tx) (any, error) {
-	if taken, err := nameTaken(tx, cmd.Channel); err != nil || taken {
-		return nil, refuseIf(taken, ErrNameTaken, err)
+	taken, err := nameTaken(tx, cmd.Channel)
+	if err != nil {
+		return nil, err
+	}
+	if taken {
+		return nil, ErrNameTaken
 	}
 	return cmd.User.insert(tx, cmd.Channel)
 }
 
 func (cmd createUser) insert(tx *state.Tx, channel string) (any, error) {
-	if taken, err := nameTaken(tx, cmd.Name); err != nil || taken {
-		return nil, refuseIf(taken, ErrNameTaken, err)
+	taken, err := nameTaken(tx, cmd.Name)
+	if err != nil {
+		return nil, err
 	}
-	if taken, err := emailTaken(tx, cmd.Email, 0); err != nil || taken {
-		return nil, refuseIf(taken, ErrEmailTaken, err)
+	if taken {
+		return nil, ErrNameTaken
+	}
+	taken, err = emailTaken(tx, cmd.Email, 0)
+	if err != nil {
+		return nil, err
+	}
+	if taken {
+		return nil, ErrEmailTaken
 	}
 	id, err := tx.NextID("user")
 	if err != nil {
@@ -164,12 +176,15 @@ func insertAccount(tx *state.Tx, name, display, channelName string, userID *int6
 		}
 		channelName = name + "_channel_" + strconv.Itoa(i)
 	}
-	return insertChannel(tx, createChannel{Account: id, Name: channelName, Display: truncateUTF16("Main "+display+" channel", maxDisplayName)})
+	channelDisplay := truncateUTF16("Main "+display+" channel", maxDisplayName)
+	return insertChannel(tx, createChannel{Account: id, Name: channelName, Display: channelDisplay})
 }
 
 // nameTaken reports whether an account or a channel has the name.
 func nameTaken(tx *state.Tx, name string) (taken bool, err error) {
-	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE name = ?1) OR EXISTS (SELECT 1 FROM channel WHERE name = ?1)`, name).Scan(&taken)
+	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE name = ?1)
+		OR EXISTS (SELECT 1 FROM channel WHERE name = ?1)`, name).
+		Scan(&taken)
 	if err != nil {
 		return false, fmt.Errorf("check name: %w", err)
 	}
@@ -229,8 +244,18 @@ func (c *Catalog) UpdateUser(ctx context.Context, id int64, change UserChange) (
 		return User{}, err
 	}
 	return state.Do[User](ctx, c.proposer, updateUser{
-		ID: id, Email: change.Email, Role: change.Role, Blocked: change.Blocked, Reason: change.Reason, Quota: change.Quota, DailyQuota: change.DailyQuota,
-		Password: change.PasswordHash, MustChange: change.MustChange, Display: change.Display, Description: change.Description, Keep: change.KeepToken,
+		ID:          id,
+		Email:       change.Email,
+		Role:        change.Role,
+		Blocked:     change.Blocked,
+		Reason:      change.Reason,
+		Quota:       change.Quota,
+		DailyQuota:  change.DailyQuota,
+		Password:    change.PasswordHash,
+		MustChange:  change.MustChange,
+		Display:     change.Display,
+		Description: change.Description,
+		Keep:        change.KeepToken,
 	})
 }
 
@@ -254,12 +279,20 @@ func (u updateUser) Apply(tx *state.Tx) (any, error) {
 		next.Reason = ""
 	}
 	if next.Role != Admin || next.Blocked {
-		if isLast, err := isLastAdmin(tx, stored); err != nil || isLast {
-			return nil, refuseIf(isLast, ErrLastAdmin, err)
+		isLast, err := isLastAdmin(tx, stored)
+		if err != nil {
+			return nil, err
+		}
+		if isLast {
+			return nil, ErrLastAdmin
 		}
 	}
-	if taken, err := emailTaken(tx, next.Email, u.ID); err != nil || taken {
-		return nil, refuseIf(taken, ErrEmailTaken, err)
+	taken, err := emailTaken(tx, next.Email, u.ID)
+	if err != nil {
+		return nil, err
+	}
+	if taken {
+		return nil, ErrEmailTaken
 	}
 	if _, err := tx.Exec(`UPDATE user SET email = ?, role = ?, blocked = ?, reason = ?, quota = ?, daily_quota = ?, must_change = ?,
 		password = COALESCE(?, password) WHERE id = ?`,
@@ -316,8 +349,12 @@ func (cmd deleteUser) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if isLast, err := isLastAdmin(tx, u); err != nil || isLast {
-		return nil, refuseIf(isLast, ErrLastAdmin, err)
+	isLast, err := isLastAdmin(tx, u)
+	if err != nil {
+		return nil, err
+	}
+	if isLast {
+		return nil, ErrLastAdmin
 	}
 	removed, err := listRemoved(tx, "account_id", u.Account.ID)
 	if err != nil {
@@ -334,7 +371,8 @@ func listRemoved(tx *state.Tx, column string, id int64) (removed Removed, err er
 	var running, declared bool
 	if err := tx.QueryRow(`SELECT
 		EXISTS (SELECT 1`+openSessions+` AND v.`+column+` = ?1),
-		EXISTS (SELECT 1 FROM live l INDEXED BY live_declared CROSS JOIN video v ON v.id = l.video_id WHERE l.declared <> '' AND v.`+column+` = ?1)`, id).
+		EXISTS (SELECT 1 FROM live l INDEXED BY live_declared CROSS JOIN video v ON v.id = l.video_id
+		WHERE l.declared <> '' AND v.`+column+` = ?1)`, id).
 		Scan(&running, &declared); err != nil {
 		return removed, fmt.Errorf("check for running or configured streams: %w", err)
 	}
@@ -345,7 +383,8 @@ func listRemoved(tx *state.Tx, column string, id int64) (removed Removed, err er
 		return removed, ErrDeclared
 	}
 	ctx := context.Background()
-	if removed.Videos, err = list(ctx, tx, "videos to delete", state.ScanColumn[string], `SELECT uuid FROM video WHERE `+column+` = ? ORDER BY id`, id); err != nil {
+	if removed.Videos, err = list(ctx, tx, "videos to delete", state.ScanColumn[string],
+		`SELECT uuid FROM video WHERE `+column+` = ? ORDER BY id`, id); err != nil {
 		return removed, err
 	}
 	removed.Recordings, err = list(ctx, tx, "recordings to delete", state.ScanColumn[string],

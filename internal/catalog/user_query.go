@@ -22,7 +22,8 @@ type UserFilter struct {
 const accountColumns = `a.id, a.name, a.display, a.description, COALESCE(a.user_id, 0), a.created, a.updated`
 
 // userColumns are scanned by scanUser.
-const userColumns = `u.id, u.name, u.email, u.role, u.blocked, u.reason, u.quota, u.daily_quota, u.must_change, u.created, ` + accountColumns
+const userColumns = `u.id, u.name, u.email, u.role, u.blocked, u.reason, u.quota, u.daily_quota,
+	u.must_change, u.created, ` + accountColumns
 
 // scanTargets returns the scan destinations for accountColumns.
 func (a *Account) scanTargets(created, updated *int64) []any {
@@ -51,7 +52,8 @@ func scanUser(s scanner) (u User, err error) {
 }
 
 func userByID(ctx context.Context, q state.Querier, id int64) (User, error) {
-	return queryOne(ctx, q, "the user", scanUser, `SELECT `+userColumns+` FROM user u JOIN account a ON a.user_id = u.id WHERE u.id = ?`, id)
+	return queryOne(ctx, q, "the user", scanUser,
+		`SELECT `+userColumns+` FROM user u JOIN account a ON a.user_id = u.id WHERE u.id = ?`, id)
 }
 
 // User returns the user with an ID, or ErrNotFound.
@@ -114,17 +116,29 @@ func (c *Catalog) Users(ctx context.Context, f UserFilter) (users []User, total 
 		return nil, 0, err
 	}
 	limit, offset := Page{f.Start, f.Count}.limits()
-	return readPage(ctx, c, "the users", scanUser, userColumns, ` FROM user u JOIN account a ON a.user_id = u.id`+where, args, order, limit, offset)
+	from := ` FROM user u JOIN account a ON a.user_id = u.id` + where
+	return readPage(ctx, c, "the users", scanUser, userColumns, from, args, order, limit, offset)
 }
 
 // readPage reads one page of a list and its total length from the same snapshot. fromClause holds
 // the FROM and WHERE clauses, and args holds their arguments. orderClause is the ORDER BY clause.
-func readPage[T any](ctx context.Context, c *Catalog, label string, scan func(scanner) (T, error), columns, fromClause string, args []any, orderClause string, limit, offset int) (all []T, total int, err error) {
+func readPage[T any](
+	ctx context.Context,
+	c *Catalog,
+	label string,
+	scan func(scanner) (T, error),
+	columns, fromClause string,
+	args []any,
+	orderClause string,
+	limit, offset int,
+) (all []T, total int, err error) {
 	all, err = state.Get(ctx, c.reader, func(q state.Querier) ([]T, error) {
 		if total, err = queryOne(ctx, q, label, state.ScanColumn[int], `SELECT count(*)`+fromClause, args...); err != nil {
 			return nil, err
 		}
-		return list(ctx, q, label, scan, `SELECT `+columns+fromClause+orderClause+` LIMIT ? OFFSET ?`, append(args[:len(args):len(args)], limit, offset)...)
+		return list(ctx, q, label, scan,
+			`SELECT `+columns+fromClause+orderClause+` LIMIT ? OFFSET ?`,
+			append(args[:len(args):len(args)], limit, offset)...)
 	})
 	return all, total, err
 }

@@ -180,9 +180,18 @@ func (c *checker) email(address *string) {
 	if *address == "" {
 		return
 	}
-	if a, err := mail.ParseAddress(*address); err != nil || a.Address != *address {
+	if !isPlainAddress(*address) {
 		c.fail("Invalid email address: use the form name@example.org, or leave it empty.")
 	}
+}
+
+// isPlainAddress reports whether text is an email address without a name or angle brackets.
+func isPlainAddress(text string) bool {
+	a, err := mail.ParseAddress(text)
+	if err != nil {
+		return false
+	}
+	return a.Address == text
 }
 
 func (c *checker) role(r *Role) {

@@ -87,9 +87,23 @@ func (c *Catalog) UpdateVideo(ctx context.Context, uuid string, change VideoChan
 		original = &ms
 	}
 	return c.proposeVideoUpdate(ctx, updateVideo{
-		UUID: uuid, Name: change.Name, Description: change.Description, Support: change.Support, Category: change.Category, Licence: change.Licence,
-		Language: change.Language, Tags: change.Tags, NSFW: change.NSFW, Privacy: change.Privacy, Comments: change.Comments, Download: change.Download,
-		Channel: change.ChannelID, Original: original, Aspect: change.Aspect, Poster: change.Poster, Passwords: change.PasswordHashes,
+		UUID:        uuid,
+		Name:        change.Name,
+		Description: change.Description,
+		Support:     change.Support,
+		Category:    change.Category,
+		Licence:     change.Licence,
+		Language:    change.Language,
+		Tags:        change.Tags,
+		NSFW:        change.NSFW,
+		Privacy:     change.Privacy,
+		Comments:    change.Comments,
+		Download:    change.Download,
+		Channel:     change.ChannelID,
+		Original:    original,
+		Aspect:      change.Aspect,
+		Poster:      change.Poster,
+		Passwords:   change.PasswordHashes,
 	})
 }
 
@@ -196,13 +210,17 @@ func writeVideo(tx *state.Tx, v *Video) (err error) {
 		tags = []byte("[]")
 	}
 	fields := []any{
-		v.Channel.ID, v.Channel.Account.ID, v.Privacy, v.State, v.IsLive, v.NSFW, state.Millis(v.Updated), state.Millis(v.Published), state.Millis(v.Original),
-		int64(v.Duration), v.Views, v.Category, v.Licence, v.Language, v.Comments, v.Download, v.Access, v.Aspect, v.Poster, v.Alias, v.Name,
+		v.Channel.ID, v.Channel.Account.ID, v.Privacy, v.State, v.IsLive, v.NSFW,
+		state.Millis(v.Updated), state.Millis(v.Published), state.Millis(v.Original),
+		int64(v.Duration), v.Views, v.Category, v.Licence, v.Language, v.Comments, v.Download,
+		v.Access, v.Aspect, v.Poster, v.Alias, v.Name,
 		string(tags), v.Support, v.Description, v.UUID,
 	}
 	if v.ID != 0 {
-		_, err = tx.Exec(`UPDATE video SET channel_id = ?, account_id = ?, privacy = ?, state = ?, is_live = ?, nsfw = ?, updated = ?, published = ?,
-			original = ?, duration = ?, views = ?, category = ?, licence = ?, language = ?, comments = ?, download = ?, access = ?, aspect = ?,
+		_, err = tx.Exec(`UPDATE video SET channel_id = ?, account_id = ?,
+			privacy = ?, state = ?, is_live = ?, nsfw = ?, updated = ?, published = ?,
+			original = ?, duration = ?, views = ?, category = ?, licence = ?,
+			language = ?, comments = ?, download = ?, access = ?, aspect = ?,
 			poster = ?, alias = ?, name = ?, tags = ?, support = ?, description = ? WHERE uuid = ?`, fields...)
 		return err
 	}
@@ -214,7 +232,8 @@ func writeVideo(tx *state.Tx, v *Video) (err error) {
 	if v.ID, err = tx.NextID("video"); err != nil {
 		return err
 	}
-	_, err = tx.Exec(`INSERT INTO video (channel_id, account_id, privacy, state, is_live, nsfw, updated, published, original, duration, views,
+	_, err = tx.Exec(`INSERT INTO video
+		(channel_id, account_id, privacy, state, is_live, nsfw, updated, published, original, duration, views,
 		category, licence, language, comments, download, access, aspect, poster, alias, name, tags, support, description, uuid, id, created)
 		VALUES (`+placeholders(len(fields)+2)+`)`, append(fields, v.ID, state.Millis(v.Created))...)
 	return err
@@ -263,8 +282,12 @@ func (cmd deleteVideo) Apply(tx *state.Tx) (any, error) {
 	if v.Live != nil && v.Live.Declared {
 		return nil, ErrDeclared
 	}
-	if running, err := isRunning(tx, v.ID); err != nil || running {
-		return nil, refuseIf(running, ErrLiveRunning, err)
+	running, err := isRunning(tx, v.ID)
+	if err != nil {
+		return nil, err
+	}
+	if running {
+		return nil, ErrLiveRunning
 	}
 	recordings := make([]string, 0, len(v.Recordings))
 	for _, r := range v.Recordings {
@@ -285,7 +308,9 @@ func isRunning(tx *state.Tx, videoID int64) (running bool, err error) {
 // removeVideo deletes a video, and clears the replay column of the sessions that refer to the
 // video. A non-empty reason becomes the error text of those sessions.
 func removeVideo(tx *state.Tx, v *Video, reason string) error {
-	if _, err := tx.Exec(`UPDATE session SET replay = '', error = CASE WHEN ?1 <> '' THEN ?1 ELSE error END WHERE replay = ?2 AND replay <> ''`, reason, v.UUID); err != nil {
+	if _, err := tx.Exec(`UPDATE session SET replay = '', error = CASE WHEN ?1 <> '' THEN ?1 ELSE error END
+		WHERE replay = ?2 AND replay <> ''`,
+		reason, v.UUID); err != nil {
 		return err
 	}
 	_, err := tx.Exec(`DELETE FROM video WHERE id = ?`, v.ID)

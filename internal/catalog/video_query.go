@@ -15,11 +15,13 @@ import (
 // videoColumns are scanned by scanVideo. The columns of the live table (l) are NULL unless the
 // video is a local live stream.
 const videoColumns = `v.id, v.uuid, v.alias, v.name, v.description, v.support, v.category, v.licence, v.language, v.tags, v.nsfw, v.privacy,
-	v.comments, v.download, v.state, v.is_live, v.duration, v.views, v.access, v.aspect, v.poster, v.created, v.updated, v.published, v.original,
+	v.comments, v.download, v.state, v.is_live, v.duration, v.views, v.access, v.aspect, v.poster,
+	v.created, v.updated, v.published, v.original,
 	l.key, l.permanent, l.save_replay, l.replay_privacy, l.latency, l.takeover, l.declared <> '', ` + channelColumns
 
 // videoTables is the FROM clause for videoColumns.
-const videoTables = ` FROM video v JOIN channel c ON c.id = v.channel_id JOIN account a ON a.id = c.account_id LEFT JOIN live l ON l.video_id = v.id`
+const videoTables = ` FROM video v JOIN channel c ON c.id = v.channel_id JOIN account a ON a.id = c.account_id
+	LEFT JOIN live l ON l.video_id = v.id`
 
 func scanVideo(s scanner) (v Video, err error) {
 	var tags []byte
@@ -33,7 +35,8 @@ func scanVideo(s scanner) (v Video, err error) {
 	var takeover *Takeover
 	if err := s.Scan(append([]any{
 		&v.ID, &v.UUID, &v.Alias, &v.Name, &v.Description, &v.Support, &v.Category, &v.Licence, &v.Language, &tags, &v.NSFW, &v.Privacy,
-		&v.Comments, &v.Download, &v.State, &v.IsLive, &duration, &v.Views, &v.Access, &v.Aspect, &v.Poster, &times[0], &times[1], &times[2], &times[3],
+		&v.Comments, &v.Download, &v.State, &v.IsLive, &duration, &v.Views, &v.Access, &v.Aspect, &v.Poster,
+		&times[0], &times[1], &times[2], &times[3],
 		&key, &permanent, &saveReplay, &replayPrivacy, &latency, &takeover, &declared,
 	}, v.Channel.scanTargets(&channelTimes)...)...); err != nil {
 		return Video{}, err
@@ -63,8 +66,11 @@ func videoBy(ctx context.Context, q state.Querier, where string, args ...any) (V
 		err = loadRemoteFields(ctx, q, single)
 		return single[0], err
 	}
-	if err != nil || v.IsLive {
+	if err != nil {
 		return v, err
+	}
+	if v.IsLive {
+		return v, nil
 	}
 	v.Recordings, err = list(ctx, q, "the recordings of "+v.UUID, scanRecording,
 		`SELECT `+recordingColumns+` FROM recording WHERE video_id = ? ORDER BY position`, v.ID)
@@ -179,7 +185,9 @@ func (c *Catalog) UsedBytes(ctx context.Context, userID int64) (total, today int
 
 func usedBytes(ctx context.Context, q state.Querier, userID int64, now time.Time) (total, today int64, err error) {
 	err = q.QueryRowContext(ctx, `SELECT COALESCE(SUM(r.bytes), 0), COALESCE(SUM(CASE WHEN r.made > ? THEN r.bytes ELSE 0 END), 0)
-		FROM account a JOIN recording r ON r.account_id = a.id WHERE a.user_id = ?`, now.Add(-24*time.Hour).UnixMilli(), userID).Scan(&total, &today)
+		FROM account a JOIN recording r ON r.account_id = a.id WHERE a.user_id = ?`,
+		now.Add(-24*time.Hour).UnixMilli(), userID).
+		Scan(&total, &today)
 	if err != nil {
 		return 0, 0, fmt.Errorf("compute quota usage: %w", err)
 	}

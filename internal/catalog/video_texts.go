@@ -87,8 +87,11 @@ func (u updateVideoV3) Restrict(tx *state.Tx) error {
 func (u updateVideoV3) Restriction(q state.Querier) (state.Command, error) {
 	ctx := context.Background()
 	current, err := ReadAudience(ctx, q, u.UUID, u.Session)
-	if err != nil || current.Video == "" || current.Deleted {
+	if err != nil {
 		return nil, err
+	}
+	if current.Video == "" || current.Deleted {
+		return nil, nil
 	}
 	v, err := videoByUUID(ctx, q, current.Video)
 	if err != nil {

@@ -61,8 +61,11 @@ func (w withholdReplay) Apply(tx *state.Tx) (any, error) { return nil, WithholdR
 // because the table exists only once every node knows it.
 func isWithheld(ctx context.Context, q state.Querier, session string) (bool, error) {
 	migrated, err := state.HasTable(ctx, q, "withheld_session")
-	if err != nil || !migrated {
+	if err != nil {
 		return false, err
+	}
+	if !migrated {
+		return false, nil
 	}
 	return state.Value[bool](ctx, q, "withheld replay", `SELECT ? IN withheld_session`, session)
 }

@@ -50,10 +50,14 @@ func (c create) Apply(tx *state.Tx) (any, error) {
 	}
 	ctx := context.Background()
 	id, err := state.One(ctx, tx, "API token", nil, state.ScanColumn[int64], `SELECT id FROM token WHERE access = ?`, c.Hash)
-	if err != nil || id != 0 { // the command may be a repeat
+	if err != nil {
 		return id, err
 	}
-	user, err := state.One(ctx, tx, "login", auth.ErrInvalidToken, state.ScanColumn[int64], `SELECT user_id FROM token WHERE access = ?`, c.Login)
+	if id != 0 { // the command may be a repeat
+		return id, nil
+	}
+	user, err := state.One(ctx, tx, "login", auth.ErrInvalidToken, state.ScanColumn[int64],
+		`SELECT user_id FROM token WHERE access = ?`, c.Login)
 	if err != nil {
 		return nil, err
 	}

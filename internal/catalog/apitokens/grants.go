@@ -14,7 +14,8 @@ var actsAsUser = grants.Keep("it has only the rights that its user has now, and 
 var Grants = &grants.Kind{
 	Name: "API token",
 	List: func(ctx context.Context, v grants.View) ([]grants.Grant, error) {
-		return grants.Rows(ctx, v, "api_token", scanGrant, `SELECT user_id, access, name FROM api_token CROSS JOIN token USING (id) ORDER BY id`)
+		return grants.Rows(ctx, v, "api_token", scanGrant,
+			`SELECT user_id, access, name FROM api_token CROSS JOIN token USING (id) ORDER BY id`)
 	},
 	Revoke: func(ctx context.Context, r grants.Revocation) error { return r.Catalog.Revoke(ctx, r.Grant.Item) },
 

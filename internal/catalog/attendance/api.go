@@ -45,8 +45,11 @@ func (routes Routes) get(c *api.Call, _, _ *api.None) (audienceReply, error) {
 		session.UUID = c.Video.Recordings[0].Session
 	}
 	counts, err := routes.Recorder.Counts(c.Context(), session.UUID)
-	if err != nil || len(counts) == 0 {
+	if err != nil {
 		return reply, err
+	}
+	if len(counts) == 0 {
+		return reply, nil
 	}
 	// The range covers the whole broadcast, including the minutes without viewers.
 	minutes := slices.Sorted(maps.Keys(counts))

@@ -15,8 +15,11 @@ func (r *Recorder) shows(ctx context.Context, video string, sorted []int64, coun
 	for _, minute := range sorted {
 		scheduled := minute - counts[minute].movedBy // the station has followed the wrong clock
 		name, isStation, err := r.opts.Show(ctx, video, time.Unix(scheduled*60, 0))
-		if err != nil || !isStation {
+		if err != nil {
 			return nil, err
+		}
+		if !isStation {
+			return nil, nil
 		}
 		names = append(names, name)
 	}

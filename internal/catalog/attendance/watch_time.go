@@ -93,8 +93,11 @@ func (r *Recorder) Total(ctx context.Context, session string) (total Total, err 
 		total.Peak = max(total.Peak, c.viewers)
 		total.Watched += c.watched
 	}
-	if err != nil || total.Peak > 0 {
+	if err != nil {
 		return total, err
+	}
+	if total.Peak > 0 {
+		return total, nil
 	}
 	older, err := loadCounts(ctx, r.opts.Reader, session, 0)
 	for _, viewers := range older {

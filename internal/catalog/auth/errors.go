@@ -14,7 +14,10 @@ import (
 var (
 	// ErrInvalidCredentials does not say whether the name or the password is wrong, so that it does
 	// not reveal which users exist.
-	ErrInvalidCredentials = &state.Refusal{Code: "invalid_grant", Text: "Incorrect username or password. If you forgot your password, ask an administrator to reset it."}
+	ErrInvalidCredentials = &state.Refusal{
+		Code: "invalid_grant",
+		Text: "Incorrect username or password. If you forgot your password, ask an administrator to reset it.",
+	}
 	// ErrBlocked is returned only after the password or token has been verified.
 	ErrBlocked = catalog.ErrBlocked
 	// ErrInvalidToken means that an access or refresh token is unknown, revoked or expired.

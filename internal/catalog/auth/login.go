@@ -129,7 +129,12 @@ func (a *Auth) LogOut(ctx context.Context, accessToken string) error {
 // other logins. Any updates in change are applied in the same Raft command. ChangePassword can
 // return ErrInvalidCredentials if currentPassword is wrong, ErrPasswordLength if nextPassword is
 // not acceptable, or *ThrottledError.
-func (a *Auth) ChangePassword(ctx context.Context, accessToken, currentPassword, nextPassword string, clientAddr netip.Addr, change catalog.UserChange) (catalog.User, error) {
+func (a *Auth) ChangePassword(
+	ctx context.Context,
+	accessToken, currentPassword, nextPassword string,
+	clientAddr netip.Addr,
+	change catalog.UserChange,
+) (catalog.User, error) {
 	u, err := a.Check(ctx, accessToken)
 	if err != nil {
 		return catalog.User{}, err

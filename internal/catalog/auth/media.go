@@ -122,7 +122,11 @@ func parseMediaToken(token string) (t mediaToken, ok bool) {
 		return t, false
 	}
 	// The decoder skips line breaks. Checking the decoded length rejects a token that contains any.
-	if n, err := base64.RawURLEncoding.Decode(b[:], []byte(token)); err != nil || n != size {
+	n, err := base64.RawURLEncoding.Decode(b[:], []byte(token))
+	if err != nil {
+		return t, false
+	}
+	if n != size {
 		return t, false
 	}
 	t.expires, t.userID = bigEndian(b[:expirySize]), bigEndian(b[expirySize:size-macSize])

@@ -69,10 +69,16 @@ func parsePHC(s string) (h phc, ok bool) {
 	}
 	h.argonParams = argonParams{memory, time, uint8(threads)}
 	var err error
-	if h.salt, err = base64PHC.DecodeString(field[4]); err != nil || len(h.salt) < 8 || len(h.salt) > 64 {
+	if h.salt, err = base64PHC.DecodeString(field[4]); err != nil {
 		return phc{}, false
 	}
-	if h.sum, err = base64PHC.DecodeString(field[5]); err != nil || len(h.sum) < 16 || len(h.sum) > 64 {
+	if len(h.salt) < 8 || len(h.salt) > 64 {
+		return phc{}, false
+	}
+	if h.sum, err = base64PHC.DecodeString(field[5]); err != nil {
+		return phc{}, false
+	}
+	if len(h.sum) < 16 || len(h.sum) > 64 {
 		return phc{}, false
 	}
 	// Accept only the canonical encoding: no signs, leading zeros or line breaks.

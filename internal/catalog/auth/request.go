@@ -51,7 +51,10 @@ func fromCookie(r *http.Request, name string) string {
 	if err != nil && !isSecure(r) { // over HTTPS, the copy may belong to another login
 		c, err = r.Cookie(name + plainSuffix)
 	}
-	if err != nil || !isSameOrigin(r) {
+	if err != nil {
+		return ""
+	}
+	if !isSameOrigin(r) {
 		return ""
 	}
 	return c.Value

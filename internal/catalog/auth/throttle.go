@@ -109,9 +109,12 @@ type throttle struct {
 
 func newThrottle(p policy) *throttle {
 	return &throttle{
-		seed: maphash.MakeSeed(), policy: p,
-		pairs: newLRU[uint64, failureCount](maxEntries), addresses: newLRU[uint64, failureCount](maxEntries), sites: newLRU[uint64, failureCount](maxEntries),
-		names: newLRU[uint64, failureCount](maxEntries),
+		seed:      maphash.MakeSeed(),
+		policy:    p,
+		pairs:     newLRU[uint64, failureCount](maxEntries),
+		addresses: newLRU[uint64, failureCount](maxEntries),
+		sites:     newLRU[uint64, failureCount](maxEntries),
+		names:     newLRU[uint64, failureCount](maxEntries),
 	}
 }
 
@@ -194,7 +197,13 @@ func (a attempt) forgiveOne() {
 	defer t.mu.Unlock()
 	pair, _ := t.pairs.Get(a.pair)
 	forgiven := min(2, pair.level) // includes this attempt
-	for table, key := range map[simplelru.LRUCache[uint64, failureCount]]uint64{t.pairs: a.pair, t.addresses: a.address, t.sites: a.site, t.names: a.name} {
+	keys := map[simplelru.LRUCache[uint64, failureCount]]uint64{
+		t.pairs:     a.pair,
+		t.addresses: a.address,
+		t.sites:     a.site,
+		t.names:     a.name,
+	}
+	for table, key := range keys {
 		if n, ok := table.Get(key); ok {
 			table.Add(key, failureCount{max(0, n.level-forgiven), n.last})
 		}

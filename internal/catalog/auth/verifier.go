@@ -61,7 +61,12 @@ type verifier struct {
 // check waits for a free slot, calls the attempt callback and returns its result. The callback
 // receives a function that reports whether the password is correct. That function answers from the
 // cache if possible, and otherwise calls verifySlowly.
-func (v *verifier) check(ctx context.Context, password string, attempt func(verify func() (bool, error)) error, verifySlowly func() (bool, error)) error {
+func (v *verifier) check(
+	ctx context.Context,
+	password string,
+	attempt func(verify func() (bool, error)) error,
+	verifySlowly func() (bool, error),
+) error {
 	mac := hmac.New(sha256.New, v.key)
 	mac.Write([]byte(password))
 	digest := string(mac.Sum(nil))

@@ -36,7 +36,8 @@ func (p putImage) Apply(tx *state.Tx) (any, error) {
 	}
 	if table != "" {
 		var exists bool
-		if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM `+table+` WHERE id = ? AND instr(name, '@') = 0)`, p.Owner).Scan(&exists); err != nil {
+		if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM `+table+` WHERE id = ? AND instr(name, '@') = 0)`, p.Owner).
+			Scan(&exists); err != nil {
 			return nil, fmt.Errorf("look up image owner: %w", err)
 		}
 		if !exists {
@@ -51,7 +52,8 @@ func (p putImage) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	now := tx.Now().UnixMilli()
-	if _, err := tx.Exec(`INSERT INTO face (id, whose, owner, kind, name, updated) VALUES (?, ?, ?, ?, ?, ?)`, id, p.Whose, p.Owner, p.For, p.Name, now); err != nil {
+	if _, err := tx.Exec(`INSERT INTO face (id, whose, owner, kind, name, updated) VALUES (?, ?, ?, ?, ?, ?)`,
+		id, p.Whose, p.Owner, p.For, p.Name, now); err != nil {
 		return nil, err
 	}
 	for _, f := range p.Files {

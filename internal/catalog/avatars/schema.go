@@ -44,10 +44,12 @@ CREATE TRIGGER face_gone AFTER DELETE ON face BEGIN` + logOwner("OLD") + `END;
 CREATE TRIGGER face_account_changed AFTER UPDATE OF display, description ON account
 WHEN (OLD.display, OLD.description) <> (NEW.display, NEW.description) BEGIN` + logAccount + `a.id = NEW.id` + logUpsert + `END;
 CREATE TRIGGER face_channel_changed AFTER UPDATE OF display, description, support ON channel
-WHEN (OLD.display, OLD.description, OLD.support) <> (NEW.display, NEW.description, NEW.support) BEGIN` + logChannel + `c.id = NEW.id` + logUpsert + `END;
+WHEN (OLD.display, OLD.description, OLD.support) <> (NEW.display, NEW.description, NEW.support) ` +
+	`BEGIN` + logChannel + `c.id = NEW.id` + logUpsert + `END;
 CREATE TRIGGER face_instance_set AFTER INSERT ON settings BEGIN` + logInstance + `1` + logUpsert + `END;
 CREATE TRIGGER face_instance_changed AFTER UPDATE ON settings
-WHEN (OLD.body ->> '$.Name', OLD.body ->> '$.Short') IS NOT (NEW.body ->> '$.Name', NEW.body ->> '$.Short') BEGIN` + logInstance + `1` + logUpsert + `END;
+WHEN (OLD.body ->> '$.Name', OLD.body ->> '$.Short') IS NOT (NEW.body ->> '$.Name', NEW.body ->> '$.Short') ` +
+	`BEGIN` + logInstance + `1` + logUpsert + `END;
 `
 
 // Prefixes of actors' keys in the change log (see catalog.News). A key is the path of the actor's
@@ -64,7 +66,8 @@ const (
 const (
 	logAccount = `
 	INSERT INTO news (video, seq, first, since, gone, account, channel)
-		SELECT '` + accountKeyPrefix + `' || a.name, (SELECT coalesce(max(seq), 0) + 1 FROM news), 0, 0, 0, a.name, '' FROM account a WHERE instr(a.name, '@') = 0 AND `
+		SELECT '` + accountKeyPrefix + `' || a.name, (SELECT coalesce(max(seq), 0) + 1 FROM news), 0, 0, 0, a.name, '' ` +
+		`FROM account a WHERE instr(a.name, '@') = 0 AND `
 	logChannel = `
 	INSERT INTO news (video, seq, first, since, gone, account, channel)
 		SELECT '` + channelKeyPrefix + `' || c.name, (SELECT coalesce(max(seq), 0) + 1 FROM news), 0, 0, 0, a.name, c.name

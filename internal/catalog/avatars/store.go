@@ -39,7 +39,11 @@ func (k Kind) Sizes() []poster.OutputSize {
 	if k == Banner {
 		return []poster.OutputSize{{Width: 1920, Height: 317, MaxBytes: 150_000}, {Width: 600, Height: 100, MaxBytes: 30_000}}
 	}
-	return []poster.OutputSize{{Width: 600, Height: 600, MaxBytes: 48_000}, {Width: 120, Height: 120, MaxBytes: 10_000}, {Width: 48, Height: 48, MaxBytes: 4_000}}
+	return []poster.OutputSize{
+		{Width: 600, Height: 600, MaxBytes: 48_000},
+		{Width: 120, Height: 120, MaxBytes: 10_000},
+		{Width: 48, Height: 48, MaxBytes: 4_000},
+	}
 }
 
 // Slot identifies an image by its owner and kind.
@@ -130,7 +134,8 @@ func (s *Store) All(ctx context.Context) (map[Slot]Image, error) {
 	}
 	fresh := imageCache{index: index, images: map[Slot]Image{}}
 	err := s.reader.Read(ctx, func(q state.Querier) (err error) {
-		if err := q.QueryRowContext(ctx, `SELECT count(*), coalesce(max(id), 0) FROM face`).Scan(&fresh.rowCount, &fresh.maxID); err != nil {
+		if err := q.QueryRowContext(ctx, `SELECT count(*), coalesce(max(id), 0) FROM face`).
+			Scan(&fresh.rowCount, &fresh.maxID); err != nil {
 			return err
 		}
 		// The state has changed, but the cached images are still valid if no image has changed.
@@ -170,6 +175,7 @@ func readAll(ctx context.Context, q state.Querier) (map[Slot]Image, error) {
 func (s *Store) File(ctx context.Context, name string, kind Kind, width int) ([]byte, error) {
 	return state.Find(ctx, s.reader, ErrNotFound, func(q state.Querier) ([]byte, error) {
 		return state.One(ctx, q, "image", ErrNotFound, state.ScanColumn[[]byte],
-			`SELECT b.body FROM face f JOIN face_file b ON b.face = f.id WHERE f.name = ? AND f.kind = ? AND b.width = ?`, name, kind, width)
+			`SELECT b.body FROM face f JOIN face_file b ON b.face = f.id WHERE f.name = ? AND f.kind = ? AND b.width = ?`,
+			name, kind, width)
 	})
 }

@@ -26,7 +26,14 @@ func (l LogoRoutes) Operations() []api.Operation {
 	const path = "/settings/" + LogoSetting
 	return []api.Operation{
 		api.Handle(api.Operation{ID: "getLogo", Method: "GET", Path: path, Access: api.Admin, Summary: "Get the instance's logo."}, l.get),
-		api.Handle(api.Operation{ID: "putLogo", Method: "PUT", Path: path, Access: api.Admin, Images: true, Summary: "Set the instance's logo."}, l.put),
+		api.Handle(api.Operation{
+			ID:      "putLogo",
+			Method:  "PUT",
+			Path:    path,
+			Access:  api.Admin,
+			Images:  true,
+			Summary: "Set the instance's logo.",
+		}, l.put),
 		api.Handle(api.Operation{ID: "deleteLogo", Method: "DELETE", Path: path, Access: api.Admin, Summary: "Remove the instance's logo."},
 			func(c *api.Call, _, _ *api.None) (api.None, error) {
 				return api.None{}, c.Server.SiteConfig.Delete(c.Context(), LogoSetting)

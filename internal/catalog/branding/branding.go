@@ -66,7 +66,9 @@ type Source struct {
 // NewSource returns a Source for the replicated state.
 func NewSource(c *catalog.Catalog, s *siteconfig.Store) *Source {
 	return &Source{
-		settings: c.Settings, appearance: siteconfig.Cached[Appearance](s, AppearanceSetting), logo: siteconfig.Cached[Logo](s, LogoSetting),
+		settings:   c.Settings,
+		appearance: siteconfig.Cached[Appearance](s, AppearanceSetting),
+		logo:       siteconfig.Cached[Logo](s, LogoSetting),
 	}
 }
 
@@ -81,7 +83,8 @@ func (s *Source) Brand(ctx context.Context) *Brand {
 		return cmp.Or(previous, &Brand{Name: catalog.DefaultSettings().Name})
 	}
 	b := Brand{Appearance: *cmp.Or(appearance, &Appearance{}), Name: settings.Name, Tagline: Tagline(settings), Logo: logo}
-	if previous != nil && previous.Appearance == b.Appearance && previous.Name == b.Name && previous.Tagline == b.Tagline && previous.Logo == logo {
+	if previous != nil && previous.Appearance == b.Appearance && previous.Logo == logo &&
+		previous.Name == b.Name && previous.Tagline == b.Tagline {
 		return previous
 	}
 	next := b.withFiles()
@@ -140,7 +143,8 @@ func monogram(name string, background color.RGBA) []byte {
 		}
 	}
 	return fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 64 64"><rect width="64" height="64" rx="14" fill="%s"/>`+
-		`<text x="32" y="46" text-anchor="middle" font-family="system-ui,sans-serif" font-size="40" font-weight="700" fill="%s">%s</text></svg>`,
+		`<text x="32" y="46" text-anchor="middle" font-family="system-ui,sans-serif" `+
+		`font-size="40" font-weight="700" fill="%s">%s</text></svg>`,
 		Hex(background), Hex(textOn(background)), initial)
 }
 

@@ -38,15 +38,18 @@ func (r SQLCommand) Apply(tx *state.Tx) (any, error) { return tx.Exec(r.SQL) }
 // NAME_channel, all with the given ID.
 func User(id int64, name string) SQLCommand {
 	return SQLCommand{fmt.Sprintf(`
-INSERT INTO user (id, name, email, role, blocked, reason, quota, daily_quota, must_change, password, created) VALUES (%[1]d, '%[2]s', '', 2, 0, '', 0, 0, 0, '', 0);
+INSERT INTO user (id, name, email, role, blocked, reason, quota, daily_quota, must_change, password, created)
+	VALUES (%[1]d, '%[2]s', '', 2, 0, '', 0, 0, 0, '', 0);
 INSERT INTO account (id, name, display, description, user_id, created, updated) VALUES (%[1]d, '%[2]s', '%[2]s', '', %[1]d, 0, 0);
-INSERT INTO channel (id, name, display, description, support, account_id, created, updated) VALUES (%[1]d, '%[2]s_channel', '%[2]s', '', '', %[1]d, 0, 0);`, id, name)}
+INSERT INTO channel (id, name, display, description, support, account_id, created, updated)
+	VALUES (%[1]d, '%[2]s_channel', '%[2]s', '', '', %[1]d, 0, 0);`, id, name)}
 }
 
 // Video returns a command that creates a public video owned by the User with the ID person.
 func Video(id int64, uuid string, person int64) SQLCommand {
 	return SQLCommand{fmt.Sprintf(`
-INSERT INTO video (id, uuid, channel_id, account_id, privacy, state, is_live, nsfw, created, updated, published, original, duration, views, category,
+INSERT INTO video (id, uuid, channel_id, account_id, privacy, state, is_live, nsfw, created, updated, published, original,
+	duration, views, category,
 	licence, language, comments, download, access, aspect, poster, alias, name, tags, support, description)
 	VALUES (%d, '%s', %[3]d, %[3]d, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, '', 1, 1, 0, 0, 0, '', 'Video', '[]', '', '')`, id, uuid, person)}
 }

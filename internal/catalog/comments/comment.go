@@ -33,8 +33,16 @@ type NewComment struct {
 // exist.
 func (s *Store) Put(ctx context.Context, n NewComment) (Comment, error) {
 	cmd := putComment{
-		Video: n.Video, ReplyTo: n.ReplyTo, Who: n.Author.key(), Host: n.Author.host(), Name: n.Author.Name, Display: truncate(n.Author.Display, maxDisplay),
-		Text: n.Text, Held: n.Held, URL: n.URL, Origin: n.Origin,
+		Video:   n.Video,
+		ReplyTo: n.ReplyTo,
+		Who:     n.Author.key(),
+		Host:    n.Author.host(),
+		Name:    n.Author.Name,
+		Display: truncate(n.Author.Display, maxDisplay),
+		Text:    n.Text,
+		Held:    n.Held,
+		URL:     n.URL,
+		Origin:  n.Origin,
 	}
 	if !n.At.IsZero() {
 		cmd.At = n.At.UnixMilli()
@@ -42,7 +50,9 @@ func (s *Store) Put(ctx context.Context, n NewComment) (Comment, error) {
 	if len(n.Activity) <= maxActivitySize {
 		cmd.Letter = n.Activity
 	}
-	if !n.Author.valid() || len(n.URL) > maxURL || (n.URL == "") != (cmd.Host == "") || n.Text == "" || utf8.RuneCountInString(n.Text) > MaxTextLength {
+	textOK := n.Text != "" && utf8.RuneCountInString(n.Text) <= MaxTextLength
+	urlOK := len(n.URL) <= maxURL && (n.URL == "") == (cmd.Host == "") // only a remote comment has a URL
+	if !n.Author.valid() || !urlOK || !textOK {
 		return Comment{}, ErrInvalid
 	}
 	if n.URL != "" {
@@ -124,7 +134,8 @@ func (p putComment) Apply(tx *state.Tx) (any, error) {
 	if p.Held {
 		status = Held
 	}
-	if _, err := tx.Exec(`INSERT INTO remark (id, video, thread, reply_to, state, who, host, name, display, url, approval, created, updated, text)
+	if _, err := tx.Exec(`INSERT INTO remark
+		(id, video, thread, reply_to, state, who, host, name, display, url, approval, created, updated, text)
 		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', ?, ?, ?)`,
 		id, p.Video, thread, p.ReplyTo, status, p.Who, p.Host, p.Name, p.Display, url, createdAt, createdAt, p.Text); err != nil {
 		return nil, err
@@ -157,7 +168,8 @@ func (p putComment) applyEdit(tx *state.Tx, existing *Comment) (any, error) {
 		if p.Held { // only the old text was approved
 			status = Held
 		}
-		if _, err := tx.Exec(`UPDATE remark SET text = ?, updated = ?, state = ? WHERE id = ?`, p.Text, tx.Now().UnixMilli(), status, existing.ID); err != nil {
+		if _, err := tx.Exec(`UPDATE remark SET text = ?, updated = ?, state = ? WHERE id = ?`,
+			p.Text, tx.Now().UnixMilli(), status, existing.ID); err != nil {
 			return nil, err
 		}
 	}
@@ -173,7 +185,9 @@ func (p putComment) storeActivity(tx *state.Tx, id int64) error {
 	if len(p.Letter) == 0 {
 		return nil
 	}
-	if _, err := tx.Exec(`INSERT INTO remark_letter (remark, body) VALUES (?, ?) ON CONFLICT (remark) DO UPDATE SET body = excluded.body`, id, p.Letter); err != nil {
+	if _, err := tx.Exec(`INSERT INTO remark_letter (remark, body)
+		VALUES (?, ?) ON CONFLICT (remark) DO UPDATE SET body = excluded.body`,
+		id, p.Letter); err != nil {
 		return err
 	}
 	_, err := tx.Exec(`DELETE FROM remark_letter WHERE remark <= ?`, id-maxStoredActivities)
@@ -193,10 +207,12 @@ func (p putComment) checkLimits(tx *state.Tx) error {
 	}
 	// The query checks the limits per video and per author. For a remote comment, it also checks
 	// the limits per host and the limit on all remote comments.
-	full, err := state.Value[bool](ctx, tx, "comments and ratings", `SELECT (SELECT count(*) FROM remark WHERE video = ?1 AND state <> 2) >= CASE ?5 WHEN '' THEN ?2 ELSE ?8 END
+	full, err := state.Value[bool](ctx, tx, "comments and ratings",
+		`SELECT (SELECT count(*) FROM remark WHERE video = ?1 AND state <> 2) >= CASE ?5 WHEN '' THEN ?2 ELSE ?8 END
 		OR (SELECT count(*) FROM remark WHERE who = ?3 AND video = ?1) >= ?4
 		OR ?5 <> '' AND ((SELECT count(*) FROM remark WHERE host <> '' AND host = ?5 AND video = ?1) >= ?6
-			OR (SELECT count(*) FROM remark WHERE host <> '' AND host = ?5) >= min(?7, ?9 - (SELECT count(*) FROM remark WHERE host <> '')))`,
+			OR (SELECT count(*) FROM remark WHERE host <> '' AND host = ?5)
+			>= min(?7, ?9 - (SELECT count(*) FROM remark WHERE host <> '')))`,
 		p.Video, maxPerVideo, p.Who, maxPerAuthor, p.Host, maxPerHostAndVideo, maxPerHost, remoteCutoffPerVideo, maxRemoteComments)
 	if err == nil && full {
 		return ErrFull
@@ -223,7 +239,8 @@ type approveComment struct {
 func (approveComment) Kind() string { return "remarks.comment.approve/1" }
 
 func (a approveComment) Apply(tx *state.Tx) (any, error) {
-	if _, err := tx.Exec(`UPDATE remark SET state = ?, approval = ? WHERE id = ? AND state <> ?`, Visible, a.Approval, a.ID, Deleted); err != nil {
+	if _, err := tx.Exec(`UPDATE remark SET state = ?, approval = ? WHERE id = ? AND state <> ?`,
+		Visible, a.Approval, a.ID, Deleted); err != nil {
 		return nil, err
 	}
 	return commentBy(tx, `id = ?`, a.ID)
@@ -243,7 +260,8 @@ type deleteComment struct {
 func (deleteComment) Kind() string { return "remarks.comment.delete/1" }
 
 func (d deleteComment) Apply(tx *state.Tx) (any, error) {
-	if _, err := tx.Exec(`UPDATE remark SET `+tombstoneSet+`, updated = ? WHERE id = ? AND state <> ?`, tx.Now().UnixMilli(), d.ID, Deleted); err != nil {
+	if _, err := tx.Exec(`UPDATE remark SET `+tombstoneSet+`, updated = ? WHERE id = ? AND state <> ?`,
+		tx.Now().UnixMilli(), d.ID, Deleted); err != nil {
 		return nil, err
 	}
 	if _, err := tx.Exec(`DELETE FROM remark_letter WHERE remark = ?`, d.ID); err != nil {
@@ -256,7 +274,8 @@ func (d deleteComment) Apply(tx *state.Tx) (any, error) {
 // replies. If a tombstone's parent is also a tombstone, the replies move up to the parent, so that
 // the child tombstone can be removed.
 func pruneTombstones(tx *state.Tx) error {
-	excessIDs, err := queryRows(context.Background(), tx, state.ScanColumn[int64], `SELECT id FROM remark WHERE state = 2 ORDER BY updated DESC, id DESC LIMIT -1 OFFSET ?`, maxTombstones)
+	excessIDs, err := queryRows(context.Background(), tx, state.ScanColumn[int64],
+		`SELECT id FROM remark WHERE state = 2 ORDER BY updated DESC, id DESC LIMIT -1 OFFSET ?`, maxTombstones)
 	if err != nil {
 		return err
 	}
@@ -277,10 +296,15 @@ func pruneTombstones(tx *state.Tx) error {
 func (s *Store) DeleteByAuthor(ctx context.Context, author Author) error {
 	hasContent := false
 	if err := s.reader.Read(ctx, func(q state.Querier) (err error) {
-		hasContent, err = state.Value[bool](ctx, q, "comments and ratings", `SELECT EXISTS (SELECT 1 FROM remark WHERE who = ?1) OR EXISTS (SELECT 1 FROM remark_rating WHERE who = ?1)`, author.key())
+		hasContent, err = state.Value[bool](ctx, q, "comments and ratings",
+			`SELECT EXISTS (SELECT 1 FROM remark WHERE who = ?1) OR EXISTS (SELECT 1 FROM remark_rating WHERE who = ?1)`,
+			author.key())
 		return err
-	}); err != nil || !hasContent || author.key() == "" {
+	}); err != nil {
 		return err
+	}
+	if !hasContent || author.key() == "" {
+		return nil
 	}
 	_, err := state.Do[int64](ctx, s.proposer, forgetActor{author.key()})
 	return err

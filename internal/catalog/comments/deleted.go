@@ -25,7 +25,10 @@ func (s *Store) FormerAuthor(ctx context.Context, id int64) (name string, err er
 	err = s.reader.Read(ctx, func(q state.Querier) error {
 		exists, err := state.HasTable(ctx, q, "remark_former")
 		if exists {
-			name, err = state.Value[string](ctx, q, "comments and ratings", `SELECT coalesce((SELECT a.name FROM remark_former f JOIN account a ON a.id = f.account WHERE f.remark = ?), '')`, id)
+			name, err = state.Value[string](ctx, q, "comments and ratings",
+				`SELECT coalesce((SELECT a.name
+				FROM remark_former f JOIN account a ON a.id = f.account WHERE f.remark = ?), '')`,
+				id)
 		}
 		return err
 	})

@@ -41,7 +41,13 @@ const (
 
 // Threads returns a page of a video's top-level comments, and their total number. A deleted comment
 // is included as long as its thread has visible replies.
-func (s *Store) Threads(ctx context.Context, video string, viewer Viewer, order Order, start, count int) (all []Comment, total int, err error) {
+func (s *Store) Threads(
+	ctx context.Context,
+	video string,
+	viewer Viewer,
+	order Order,
+	start, count int,
+) (all []Comment, total int, err error) {
 	if count <= 0 {
 		count = defaultCount
 	}
@@ -66,9 +72,13 @@ func (s *Store) readThreads(ctx context.Context, t threadsQuery) (page threadsPa
 	const from = ` FROM remark r WHERE r.video = ?1 AND r.id = r.thread AND (` + visibleCondition + `
 		OR r.state = 2 AND EXISTS (SELECT 1 FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.state = 0))`
 	err = s.reader.Read(ctx, func(q state.Querier) (err error) {
-		page.total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*)`+from, t.video, t.viewer.Moderates, t.viewer.Name)
-		if err != nil || page.total == 0 {
+		page.total, err = state.Value[int](ctx, q, "comments and ratings",
+			`SELECT count(*)`+from, t.video, t.viewer.Moderates, t.viewer.Name)
+		if err != nil {
 			return err
+		}
+		if page.total == 0 {
+			return nil
 		}
 		page.comments, err = queryComments(ctx, q, `SELECT `+columns+replyCountColumns+from+map[Order]string{
 			Newest: ` ORDER BY r.id DESC`, Oldest: ` ORDER BY r.id`, MostReplies: ` ORDER BY replies DESC, r.id DESC`,
@@ -84,7 +94,9 @@ func (s *Store) readThreads(ctx context.Context, t threadsQuery) (page threadsPa
 func (s *Store) Thread(ctx context.Context, video string, thread int64, viewer Viewer) (all []Comment, err error) {
 	err = ErrNotFound
 	if readErr := s.reader.Read(ctx, func(q state.Querier) error {
-		all, err = queryComments(ctx, q, `SELECT `+columns+replyCountColumns+` FROM remark r WHERE r.video = ?1 AND (`+visibleCondition+` OR r.state = 2) AND r.thread = ?4
+		all, err = queryComments(ctx, q,
+			`SELECT `+columns+replyCountColumns+` FROM remark r
+			WHERE r.video = ?1 AND (`+visibleCondition+` OR r.state = 2) AND r.thread = ?4
 			ORDER BY r.id LIMIT ?5`, video, viewer.Moderates, viewer.Name, thread, maxThreadComments)
 		return nil
 	}); readErr != nil {
@@ -137,7 +149,9 @@ func (s *Store) List(ctx context.Context, f Filter) (all []ListItem, total int, 
 	add(f.LocalAuthor != nil, `(r.host = '') = ?`, f.LocalAuthor)
 	add(f.LocalVideo != nil, `(v.privacy <> 9) = ?`, f.LocalVideo)
 	add(f.Held != nil, `(r.state = 1) = ?`, f.Held)
-	add(f.Search != "", `(instr(search_fold(r.text), search_fold(?)) > 0 OR instr(search_fold(r.name), search_fold(?)) > 0 OR instr(search_fold(v.name), search_fold(?)) > 0)`, f.Search)
+	add(f.Search != "", `(instr(search_fold(r.text), search_fold(?)) > 0
+		OR instr(search_fold(r.name), search_fold(?)) > 0
+		OR instr(search_fold(v.name), search_fold(?)) > 0)`, f.Search)
 	add(f.Author != "", `(instr(search_fold(r.name), search_fold(?)) > 0 OR instr(search_fold(r.display), search_fold(?)) > 0)`, f.Author)
 	add(f.Title != "", `instr(search_fold(v.name), search_fold(?)) > 0`, f.Title)
 	from := ` FROM remark r JOIN video v ON v.uuid = r.video WHERE ` + strings.Join(conditions, " AND ")
@@ -152,10 +166,11 @@ func (s *Store) List(ctx context.Context, f Filter) (all []ListItem, total int, 
 		if total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*)`+from, args...); err != nil {
 			return err
 		}
+		limit := fmt.Sprintf(` LIMIT %d OFFSET %d`, min(f.Count, maxCount), max(f.Start, 0))
 		all, err = queryRows(ctx, q, func(row scanner) (l ListItem, err error) {
 			l.Comment, err = scanComment(row, &l.VideoID, &l.VideoName, &l.RemoteVideo)
 			return l, err
-		}, `SELECT `+columns+`, 0, 0, v.id, v.name, v.privacy = 9`+from+order+fmt.Sprintf(` LIMIT %d OFFSET %d`, min(f.Count, maxCount), max(f.Start, 0)), args...)
+		}, `SELECT `+columns+`, 0, 0, v.id, v.name, v.privacy = 9`+from+order+limit, args...)
 		return err
 	})
 	return all, total, err
@@ -180,10 +195,12 @@ func (s *Store) queryOne(ctx context.Context, where string, arg any) (Comment, e
 // Public returns a page of a video's visible comments, oldest first, and their total number.
 func (s *Store) Public(ctx context.Context, video string, start, count int) (all []Comment, total int, err error) {
 	err = s.reader.Read(ctx, func(q state.Querier) (err error) {
-		if total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*) FROM remark WHERE video = ? AND state = 0`, video); err != nil {
+		if total, err = state.Value[int](ctx, q, "comments and ratings",
+			`SELECT count(*) FROM remark WHERE video = ? AND state = 0`, video); err != nil {
 			return err
 		}
-		all, err = queryComments(ctx, q, `SELECT `+columns+`, 0, 0 FROM remark r WHERE r.video = ? AND r.state = 0 ORDER BY r.id LIMIT ? OFFSET ?`,
+		all, err = queryComments(ctx, q,
+			`SELECT `+columns+`, 0, 0 FROM remark r WHERE r.video = ? AND r.state = 0 ORDER BY r.id LIMIT ? OFFSET ?`,
 			video, min(count, maxCount), max(start, 0))
 		return err
 	})
@@ -202,11 +219,13 @@ func (s *Store) Letter(ctx context.Context, id int64) (body []byte, err error) {
 
 // columns are scanned by scanComment, which also expects the two reply counts.
 const columns = `r.id, r.video, r.thread, r.reply_to, r.state, r.name, CASE r.host WHEN '' THEN '' ELSE r.who END,
-	coalesce((SELECT o.display FROM account o WHERE r.host = '' AND o.name = r.name), r.display), coalesce(r.url, ''), r.approval, r.created, r.updated, r.text,
+	coalesce((SELECT o.display FROM account o WHERE r.host = '' AND o.name = r.name), r.display),
+	coalesce(r.url, ''), r.approval, r.created, r.updated, r.text,
 	coalesce((SELECT o.id FROM account o WHERE r.host = '' AND o.name = r.name), 0)`
 
 // replyCountColumns selects Replies and OwnerReplies, which are 0 except for a top-level comment.
-const replyCountColumns = `, CASE r.thread WHEN r.id THEN (SELECT count(*) FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.id <> r.id AND a.state = 0) ELSE 0 END AS replies,
+const replyCountColumns = `, CASE r.thread WHEN r.id THEN (SELECT count(*) FROM remark a
+	WHERE a.video = r.video AND a.thread = r.id AND a.id <> r.id AND a.state = 0) ELSE 0 END AS replies,
 	CASE r.thread WHEN r.id THEN (SELECT count(*) FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.id <> r.id AND a.state = 0
 		AND a.name = (SELECT o.name FROM video v JOIN account o ON o.id = v.account_id WHERE v.uuid = r.video)) ELSE 0 END`
 
@@ -232,7 +251,8 @@ func commentBy(tx *state.Tx, where string, args ...any) (Comment, error) {
 // queryComment returns the comment that matches an SQL condition, without its reply counts, or
 // ErrNotFound.
 func queryComment(ctx context.Context, q state.Querier, where string, args ...any) (Comment, error) {
-	return state.One(ctx, q, "comment", ErrNotFound, func(s scanner) (Comment, error) { return scanComment(s) }, `SELECT `+columns+`, 0, 0 FROM remark r WHERE `+where, args...)
+	scan := func(s scanner) (Comment, error) { return scanComment(s) }
+	return state.One(ctx, q, "comment", ErrNotFound, scan, `SELECT `+columns+`, 0, 0 FROM remark r WHERE `+where, args...)
 }
 
 func queryComments(ctx context.Context, q state.Querier, query string, args ...any) ([]Comment, error) {

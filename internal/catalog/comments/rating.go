@@ -44,8 +44,11 @@ func (s *Store) RateBy(ctx context.Context, video string, author Author, v Ratin
 		return RatingChange{}, ErrInvalid
 	}
 	existing, err := s.RatingOf(ctx, video, author)
-	if err != nil || existing.Value == v {
+	if err != nil {
 		return RatingChange{existing, existing}, err
+	}
+	if existing.Value == v {
+		return RatingChange{existing, existing}, nil
 	}
 	return state.Do[RatingChange](ctx, s.proposer, putRating{video, author.key(), author.host(), v, activity})
 }
@@ -65,15 +68,21 @@ func (putRating) Kind() string { return "remarks.rating.put/1" }
 func (p putRating) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
 	previous, err := ratingOf(ctx, tx, p.Video, p.Who)
-	if err != nil || previous.Value == p.Value {
+	if err != nil {
 		return RatingChange{previous, previous}, err
+	}
+	if previous.Value == p.Value {
+		return RatingChange{previous, previous}, nil
 	}
 	// If the rating was undone before it arrived, ignore it. Delete the undo record too, because
 	// PeerTube reuses one activity ID for an actor's ratings of a video.
 	if p.Activity != "" {
 		undone, err := tx.Exec(`DELETE FROM remark_undone WHERE what = ? AND who = ? AND at >= ?`, p.Activity, p.Who, oldestRetraction(tx))
-		if err != nil || undone > 0 {
+		if err != nil {
 			return RatingChange{previous, previous}, err
+		}
+		if undone > 0 {
+			return RatingChange{previous, previous}, nil
 		}
 	}
 	if _, err := tx.Exec(`DELETE FROM remark_rating WHERE id = ?`, previous.ID); err != nil {
@@ -91,9 +100,11 @@ func (p putRating) Apply(tx *state.Tx) (any, error) {
 	}
 	// The query checks the limit per video. For a remote rating, it also checks the limit per host
 	// and the limit on all ratings.
-	full, err := state.Value[bool](ctx, tx, "comments and ratings", `SELECT coalesce((SELECT likes + dislikes FROM remark_tally WHERE video = ?1), 0) >= ?2
+	full, err := state.Value[bool](ctx, tx, "comments and ratings",
+		`SELECT coalesce((SELECT likes + dislikes FROM remark_tally WHERE video = ?1), 0) >= ?2
 		OR ?3 <> '' AND (SELECT count(*) FROM remark_rating WHERE host <> '' AND host = ?3)
-			>= min(?4, ?5 - (SELECT coalesce(sum(likes + dislikes), 0) FROM remark_tally))`, p.Video, maxRatings, p.Host, maxRatingsPerHost, maxRatingsTotal)
+			>= min(?4, ?5 - (SELECT coalesce(sum(likes + dislikes), 0) FROM remark_tally))`,
+		p.Video, maxRatings, p.Host, maxRatingsPerHost, maxRatingsTotal)
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +127,8 @@ func (s *Store) RatingOf(ctx context.Context, video string, author Author) (Rati
 }
 
 func ratingOf(ctx context.Context, q state.Querier, video, author string) (found Rating, err error) {
-	err = q.QueryRowContext(ctx, `SELECT id, value FROM remark_rating WHERE video = ? AND who = ?`, video, author).Scan(&found.ID, &found.Value)
+	err = q.QueryRowContext(ctx, `SELECT id, value FROM remark_rating WHERE video = ? AND who = ?`, video, author).
+		Scan(&found.ID, &found.Value)
 	return found, state.RowError(err, "rating", nil)
 }
 
@@ -145,7 +157,8 @@ func (s *Store) readTallies(ctx context.Context, videos []string) (map[string]Ta
 		clear(all)
 		for _, v := range videos {
 			var t Tally
-			err := q.QueryRowContext(ctx, `SELECT comments, likes, dislikes FROM remark_tally WHERE video = ?`, v).Scan(&t.Comments, &t.Likes, &t.Dislikes)
+			err := q.QueryRowContext(ctx, `SELECT comments, likes, dislikes FROM remark_tally WHERE video = ?`, v).
+				Scan(&t.Comments, &t.Likes, &t.Dislikes)
 			if errors.Is(err, sql.ErrNoRows) {
 				continue
 			}

@@ -24,7 +24,8 @@ func (s *Store) Retract(ctx context.Context, author Author, objectID string) err
 func (s *Store) RetractedAt(ctx context.Context, author Author, id string) (time.Time, error) {
 	var at int64
 	err := s.reader.Read(ctx, func(q state.Querier) (err error) {
-		at, err = state.Value[int64](ctx, q, "comments and ratings", `SELECT coalesce(max(at), 0) FROM remark_undone WHERE what = ? AND who = ?`, id, author.URL)
+		at, err = state.Value[int64](ctx, q, "comments and ratings",
+			`SELECT coalesce(max(at), 0) FROM remark_undone WHERE what = ? AND who = ?`, id, author.URL)
 		return err
 	})
 	return time.UnixMilli(at), err
@@ -51,7 +52,8 @@ func (r retract) Apply(tx *state.Tx) (any, error) {
 	// Delete the oldest records. The per-host limit keeps one host from evicting the records of
 	// other hosts, unless there are very many hosts.
 	return tx.Exec(`DELETE FROM remark_undone WHERE at < ?1 OR id <= ?2
-		OR id IN (SELECT id FROM remark_undone WHERE host = ?3 ORDER BY id DESC LIMIT -1 OFFSET ?4)`, oldestRetraction(tx), id-maxUndone, r.Host, maxUndonePerHost)
+		OR id IN (SELECT id FROM remark_undone WHERE host = ?3 ORDER BY id DESC LIMIT -1 OFFSET ?4)`,
+		oldestRetraction(tx), id-maxUndone, r.Host, maxUndonePerHost)
 }
 
 // oldestRetraction returns the time, in Unix milliseconds, of the oldest retraction that still

@@ -113,15 +113,20 @@ func (j *Job) groups(ctx context.Context) (map[string]group, error) {
 	groups := map[string]group{}
 	err := j.Reader.Read(ctx, func(q state.Querier) error {
 		for _, t := range tables {
-			if ok, err := state.HasTable(ctx, q, t.name); err != nil || !ok {
+			migrated, err := state.HasTable(ctx, q, t.name)
+			if err != nil {
 				return err
 			}
+			if !migrated {
+				return nil
+			}
+			query := fmt.Sprintf(`SELECT max(id), max(%[2]s) FROM %[1]s WHERE %[3]s GROUP BY %[2]s / ?`, t.name, t.dateColumn, t.filter)
 			found, err := state.List(ctx, q, "expiring rows", func(row state.Row) (g group, err error) {
 				var newestMillis int64
 				err = row.Scan(&g.lastID, &newestMillis)
 				g.table, g.newest = t, time.UnixMilli(newestMillis)
 				return g, err
-			}, fmt.Sprintf(`SELECT max(id), max(%[2]s) FROM %[1]s WHERE %[3]s GROUP BY %[2]s / ?`, t.name, t.dateColumn, t.filter), day.Milliseconds())
+			}, query, day.Milliseconds())
 			if err != nil {
 				return err
 			}

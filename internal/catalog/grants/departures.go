@@ -22,7 +22,12 @@ func (r *Registry) LeaveCrews(ctx context.Context, user catalog.User, membership
 
 // Depart runs the events for a user who is blocked, deleted or given a lower role. The user is as after
 // that change, and counts as blocked if deleted.
-func (r *Registry) Depart(ctx context.Context, user catalog.User, former catalog.Role, memberships []catalog.CrewMember) (total Outcome, err error) {
+func (r *Registry) Depart(
+	ctx context.Context,
+	user catalog.User,
+	former catalog.Role,
+	memberships []catalog.CrewMember,
+) (total Outcome, err error) {
 	if user.Blocked {
 		total, err = r.LeaveCrews(ctx, user, memberships...)
 	}

@@ -53,7 +53,8 @@ type Advice struct {
 // NewLinks is the Kind.AdviceIfRevoked of a stream's links.
 var NewLinks = Advice{
 	Item: "newLinks",
-	Text: "Send out the new links and passwords for presenters, interpreters and captioners, and update any buttons that use a control link.",
+	Text: "Send out the new links and passwords for presenters, interpreters and captioners, " +
+		"and update any buttons that use a control link.",
 }
 
 // CameraPasswords is the Kind.AdviceIfKept of sources.

@@ -63,8 +63,11 @@ func (r *Review) Attach(ctx context.Context, registry *Registry) error {
 // Begin limits the review to the grants that exist now. It does nothing except after a restore.
 func (r *Review) Begin(ctx context.Context) error {
 	stored, err := siteconfig.Get[storedReview](ctx, r.registry.Load().SiteConfig, reviewSetting)
-	if err != nil || stored == nil || !stored.All {
+	if err != nil {
 		return err
+	}
+	if stored == nil || !stored.All {
+		return nil
 	}
 	return r.Confirm(ctx)
 }

@@ -22,8 +22,11 @@ func newView(q state.Querier) View { return View{Querier: q, tables: map[string]
 func Rows[T any](ctx context.Context, v View, table string, scan func(state.Row) (T, error), query string, args ...any) ([]T, error) {
 	v.tables[table] = true
 	exists, err := state.HasTable(ctx, v.Querier, table)
-	if err != nil || !exists {
+	if err != nil {
 		return nil, err
+	}
+	if !exists {
+		return nil, nil
 	}
 	return state.List(ctx, v.Querier, "grants", scan, query, args...)
 }

@@ -126,7 +126,8 @@ func (l *Library) load(uuid string, index uint64) (*entry, error) {
 	// If no local video has the UUID, it may be the ID of a stream's rehearsal. A rehearsal takes
 	// precedence over a remote video, because a remote instance can choose any UUID.
 	if errors.Is(err, catalog.ErrNotFound) || err == nil && e.Remote != nil {
-		if stream, streamErr := l.catalog.Video(ctx, string(catalog.RehearsalID(media.LiveID(uuid)))); streamErr == nil && stream.Live != nil {
+		streamID := catalog.RehearsalID(media.LiveID(uuid))
+		if stream, streamErr := l.catalog.Video(ctx, string(streamID)); streamErr == nil && stream.Live != nil {
 			e, err = &entry{Video: stream.Rehearsal()}, nil
 		} else if l.Attached != nil {
 			if v, attachedErr := l.Attached(ctx, media.LiveID(uuid)); !errors.Is(attachedErr, catalog.ErrNotFound) {
@@ -180,7 +181,9 @@ func (l *Library) Admit(id media.LiveID, token string) Access {
 	switch {
 	case err != nil && !errors.Is(err, catalog.ErrNotFound):
 		return Unavailable
-	case err != nil || e.Privacy == catalog.RemotePublic: // remote media is not served here
+	case err != nil:
+		return Unknown
+	case e.Privacy == catalog.RemotePublic: // remote media is not served here
 		return Unknown
 	case e.Privacy == catalog.Public || e.Privacy == catalog.Unlisted:
 		return Open
@@ -202,7 +205,10 @@ func (l *Library) Admit(id media.LiveID, token string) Access {
 // catalog.Cutoff). Every output protocol must call it after Admit.
 func (l *Library) AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool {
 	e, err := l.lookup(string(id))
-	if err != nil || e.attached && ended {
+	if err != nil {
+		return false
+	}
+	if e.attached && ended {
 		return false
 	}
 	return e.cutoff.Allows(epoch, ended) || e.cutoff.Delayed().Allows(epoch, ended) && l.delays(id)

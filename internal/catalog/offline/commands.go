@@ -107,8 +107,11 @@ func (e *entry) readBasis(q state.Querier, r rule) error {
 	}
 	b.Session, err = state.One(ctx, q, "recording", nil, state.ScanColumn[string],
 		`SELECT session FROM recording WHERE video_id = ? ORDER BY position LIMIT 1`, id)
-	if err != nil || b.Session == "" {
+	if err != nil {
 		return err
+	}
+	if b.Session == "" {
+		return nil
 	}
 	switch {
 	case r.subject == effect.Trim:

@@ -71,8 +71,11 @@ func (e *entry) attach(reg *state.Registry, c Newer) (err error) {
 // attached returns an entry's newer command for the given state, or nil if it has none.
 func (e *entry) attached(reg *state.Registry, q state.Querier) (Newer, error) {
 	var fields map[string]json.RawMessage
-	if err := json.Unmarshal(e.Command, &fields); err != nil || fields[newerField] == nil {
+	if err := json.Unmarshal(e.Command, &fields); err != nil {
 		return nil, err
+	}
+	if fields[newerField] == nil {
+		return nil, nil
 	}
 	c, _, err := reg.Decode(fields[newerField])
 	if err != nil {
@@ -80,8 +83,11 @@ func (e *entry) attached(reg *state.Registry, q state.Querier) (Newer, error) {
 	}
 	if id := effect.Of(c).Offline.Target.ID; id != nil {
 		*id, err = videoID(q, e.Video)
-		if err != nil || *id == 0 {
+		if err != nil {
 			return nil, err
+		}
+		if *id == 0 {
+			return nil, nil
 		}
 	}
 	newer, _ := c.(Newer)
@@ -161,8 +167,11 @@ func (q *Queue) restrict(ctx context.Context, c Newer) error {
 	var refused state.Command
 	for {
 		restriction, err := state.Get(ctx, q.Node, c.Restriction)
-		if err != nil || restriction == nil {
+		if err != nil {
 			return err
+		}
+		if restriction == nil {
+			return nil
 		}
 		_, err = q.Node.Propose(ctx, q.activeForm(restriction))
 		if !state.IsRefusal(err) || reflect.DeepEqual(restriction, refused) {

@@ -118,8 +118,10 @@ func (f *files) load(path string, log *slog.Logger) *changes {
 		}
 		r.applyTo(f.saved)
 	}
-	if err != nil || damaged > 0 {
+	if err != nil {
 		log.Warn("ignoring unreadable changes made without quorum", "file", f.journal.path, "records", damaged, "error", err)
+	} else if damaged > 0 {
+		log.Warn("ignoring unreadable changes made without quorum", "file", f.journal.path, "records", damaged)
 	}
 	return f.saved
 }
@@ -165,8 +167,11 @@ func (f *files) append(next *changes, p priority) error {
 		return err
 	}
 	unchanged, err := json.Marshal(newRecord(f.saved, f.saved))
-	if err != nil || bytes.Equal(text, unchanged) {
+	if err != nil {
 		return err
+	}
+	if bytes.Equal(text, unchanged) {
+		return nil
 	}
 	size := int64(len(text))
 	if !p.fitsOnDisk(size, f.journal.room(size)) {

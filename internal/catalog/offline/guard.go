@@ -49,8 +49,11 @@ func (g *guard) checkCrew(tx *state.Tx, video string) error {
 	}
 	ctx := context.Background()
 	crew, err := catalog.CrewChannels(ctx, tx, g.By.User)
-	if err != nil || crew == "" {
+	if err != nil {
 		return err
+	}
+	if crew == "" {
+		return nil
 	}
 	leastRole := catalog.Moderator
 	if g.Setting != "" {
@@ -88,8 +91,11 @@ func readTrim(q state.Querier, session string) (string, error) {
 // readClaim returns the node and the epoch of a stream's latest claim (see cluster/session).
 func readClaim(q state.Querier, stream string) (node string, epoch int64, err error) {
 	ok, err := state.HasTable(context.Background(), q, "claim")
-	if err != nil || !ok {
+	if err != nil {
 		return "", 0, err
+	}
+	if !ok {
+		return "", 0, nil
 	}
 	err = q.QueryRowContext(context.Background(), `SELECT node, epoch FROM claim WHERE live = ?`, stream).Scan(&node, &epoch)
 	return node, epoch, state.RowError(err, "claim", nil)

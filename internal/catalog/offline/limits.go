@@ -22,12 +22,18 @@ func readOwner(q state.Querier, video string) (int64, error) {
 // takeSnapshot reads the audiences that an entry's command can change.
 func (e *entry) takeSnapshot(q state.Querier, r rule) (s snapshot, err error) {
 	s.owner, err = readOwner(q, e.Video)
-	if err != nil || s.owner == 0 || e.Basis == nil {
+	if err != nil {
 		return s, err
 	}
+	if s.owner == 0 || e.Basis == nil {
+		return s, nil
+	}
 	s.audiences, err = sessionAudiences(q, e.Video)
-	if err != nil || r.subject == effect.Session {
+	if err != nil {
 		return s, err
+	}
+	if r.subject == effect.Session {
+		return s, nil
 	}
 	own, err := catalog.ReadAudience(context.Background(), q, e.Video, e.Basis.Session)
 	s.audiences = slices.DeleteFunc(s.audiences, func(a catalog.Audience) bool { return a.Session == own.Session })
@@ -109,11 +115,18 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 func readLimit(q state.Querier, old catalog.Audience) (catalog.Audience, error) {
 	ctx := context.Background()
 	a, err := catalog.ReadAudience(ctx, q, old.Video, old.Session)
-	if err != nil || !a.Deleted || a.Video != "" {
+	if err != nil {
 		return a, err
 	}
-	if exists, err := state.HasTable(ctx, q, "spared_session"); err != nil || !exists {
+	if !a.Deleted || a.Video != "" {
+		return a, nil
+	}
+	exists, err := state.HasTable(ctx, q, "spared_session")
+	if err != nil {
 		return a, err
+	}
+	if !exists {
+		return a, nil
 	}
 	isSpared, err := state.Value[bool](ctx, q, "a spared session", `SELECT ? IN spared_session`, a.Session)
 	if isSpared {
@@ -145,8 +158,11 @@ func checkAudienceUnchanged(q state.Querier, c queued) error {
 		return nil
 	}
 	id, err := videoID(q, c.Video)
-	if err != nil || id >= catalog.FirstProvisionalID {
+	if err != nil {
 		return err
+	}
+	if id >= catalog.FirstProvisionalID {
+		return nil
 	}
 	after, err := readGuard(q, 0, c.Video, "")
 	if err == nil && c.Guard.Audience != "" && after.Audience != c.Guard.Audience {

@@ -103,6 +103,7 @@ func (s *Store) commitLogin(ctx context.Context, l login) error {
 	if !state.IsRefusal(err) {
 		return err
 	}
-	s.log.Warn("ending a login made without quorum: the user was blocked or deleted, or has a new password or role", "user", l.Credential.User)
+	s.log.Warn("ending a login made without quorum: the user was blocked or deleted, or has a new password or role",
+		"user", l.Credential.User)
 	return s.Catalog.Revoke(ctx, l.Token.AccessHash)
 }

@@ -117,7 +117,12 @@ func (m *merge) restrict(e entry) error {
 	}
 	// The part that the node has trimmed away is still there.
 	_, err := catalog.Audience{
-		Video: e.Video, Session: e.Basis.Session, Privacy: catalog.Private, Download: true, SaveReplay: true, ReplayPrivacy: catalog.Private,
+		Video:         e.Video,
+		Session:       e.Basis.Session,
+		Privacy:       catalog.Private,
+		Download:      true,
+		SaveReplay:    true,
+		ReplayPrivacy: catalog.Private,
 	}.Enforce(m.tx)
 	return err
 }
@@ -209,8 +214,11 @@ func (m *merge) checkOwner(e entry, session string) error {
 		return nil
 	}
 	node, epoch, err := readClaim(m.tx, e.Video)
-	if err != nil || node == "" || node == m.node || epoch <= e.Basis.Epoch {
+	if err != nil {
 		return err
+	}
+	if node == "" || node == m.node || epoch <= e.Basis.Epoch {
+		return nil
 	}
 	open, err := state.Value[bool](context.Background(), m.tx, "open session",
 		`SELECT EXISTS (SELECT 1 FROM session WHERE uuid = ? AND end_at = 0)`, session)

@@ -58,8 +58,11 @@ func (s *Store) eventWithRelease(ctx context.Context, uuid string) (catalog.Even
 	pending := s.pending.Load()
 	event, err := s.eventWithBreak(ctx, uuid)
 	i := pending.releaseIndex(uuid)
-	if err != nil || i < 0 {
+	if err != nil {
 		return event, err
+	}
+	if i < 0 {
+		return event, nil
 	}
 	valid, err := s.applies(ctx, pending.Releases[i], event)
 	if valid {
@@ -72,8 +75,11 @@ func (s *Store) eventWithRelease(ctx context.Context, uuid string) (catalog.Even
 // its start or end is not committed.
 func (s *Store) eventWithBreak(ctx context.Context, uuid string) (catalog.Event, error) {
 	event, err := s.Catalog.Event(ctx, uuid)
-	if err != nil || event.LastBreak.Session == "" || s.Broadcasts == nil {
+	if err != nil {
 		return event, err
+	}
+	if event.LastBreak.Session == "" || s.Broadcasts == nil {
+		return event, nil
 	}
 	open, uncommitted := s.Broadcasts.Uncommitted(event.LastBreak.Session)
 	if !uncommitted {
@@ -89,8 +95,11 @@ func (s *Store) eventWithBreak(ctx context.Context, uuid string) (catalog.Event,
 // EndedBreak returns the session of a stream's last break if it has ended during that break, or "".
 func (s *Store) EndedBreak(ctx context.Context, uuid string) (string, error) {
 	event, err := s.eventWithBreak(ctx, uuid)
-	if err != nil || event.Paused {
+	if err != nil {
 		return "", err
+	}
+	if event.Paused {
+		return "", nil
 	}
 	return event.LastBreak.Session, nil
 }
@@ -122,13 +131,19 @@ func (s *Store) applies(ctx context.Context, r release, event catalog.Event) (bo
 func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, released bool) error {
 	if s.Calendar != nil {
 		scheduled, err := s.Calendar.SetReleased(auth.WithUser(ctx, user), v.UUID, released)
-		if scheduled || err != nil {
+		if err != nil {
 			return err
+		}
+		if scheduled {
+			return nil
 		}
 	}
 	event, err := s.Catalog.Event(ctx, v.UUID)
-	if err != nil || !event.Rehearsal {
+	if err != nil {
 		return err
+	}
+	if !event.Rehearsal {
+		return nil
 	}
 	cred, _, err := s.credentialOf(ctx, user)
 	if err != nil {
@@ -150,8 +165,11 @@ func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, r
 func (s *Store) EndFailed(ctx context.Context, v *catalog.Video, user int64) error {
 	if s.Calendar != nil {
 		scheduled, err := s.Calendar.Has(ctx, v.UUID)
-		if scheduled || err != nil {
+		if err != nil {
 			return err
+		}
+		if scheduled {
+			return nil
 		}
 	}
 	return s.SetReleased(ctx, v, user, true)
@@ -161,8 +179,11 @@ func (s *Store) EndFailed(ctx context.Context, v *catalog.Video, user int64) err
 // as the catalog does when an end is committed.
 func (s *Store) BroadcastEnded(ctx context.Context, video, session string) error {
 	event, err := s.Catalog.Event(ctx, video)
-	if err != nil || !event.Rehearsal {
+	if err != nil {
 		return err
+	}
+	if !event.Rehearsal {
+		return nil
 	}
 	s.updateRelease(video, event, func(r *release) {
 		r.Ended = append(slices.Clip(r.Ended), session)
@@ -192,8 +213,11 @@ func (s *Store) updateRelease(video string, event catalog.Event, change func(*re
 // commitRelease commits r, or logs that it no longer applies.
 func (s *Store) commitRelease(ctx context.Context, r release) error {
 	event, err := s.Catalog.Event(ctx, r.Video)
-	if err != nil || r.Released == nil || *r.Released == event.Released {
+	if err != nil {
 		return err
+	}
+	if r.Released == nil || *r.Released == event.Released {
+		return nil
 	}
 	valid, err := s.applies(ctx, r, event)
 	if valid && !*r.Released { // a broadcast that runs on another node stays on the air

@@ -119,8 +119,11 @@ type stagedBatch struct{ batch }
 func (*stagedBatch) Kind() string { return "offline.queue.commit/3" }
 
 func (s *stagedBatch) Apply(tx *state.Tx) (any, error) {
-	if err := tx.RequireTable(stagedTable); err != nil || len(s.Commands) == 0 {
+	if err := tx.RequireTable(stagedTable); err != nil {
 		return nil, err
+	}
+	if len(s.Commands) == 0 {
+		return nil, nil
 	}
 	staged, err := state.List(context.Background(), tx, "staged changes", s.scanEntry,
 		`SELECT entry FROM offline_staged WHERE queue = ? AND seq < ? ORDER BY seq`, s.Queue, s.Commands[0].Seq)

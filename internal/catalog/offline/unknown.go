@@ -21,14 +21,18 @@ END;`
 
 var errKeptPrivate = &state.Refusal{
 	Code: "constraint",
-	Text: "The stream was changed or deleted on another server. The recording is kept as a private video in the first administrator's channel.",
+	Text: "The stream was changed or deleted on another server. " +
+		"The recording is kept as a private video in the first administrator's channel.",
 }
 
 // keepUnknown follows the refusal of an entry, and returns the refusal to report.
 func (m *merge) keepUnknown(e entry, refusal error) (reported, err error) {
 	upgraded, err := state.HasTable(context.Background(), m.tx, stagedTable)
-	if err != nil || !upgraded {
+	if err != nil {
 		return refusal, err
+	}
+	if !upgraded {
+		return refusal, nil
 	}
 	ended, begun := e.sessions()
 	if ended == "" && begun == "" {
@@ -45,8 +49,11 @@ func (m *merge) keepUnknown(e entry, refusal error) (reported, err error) {
 		_, err = m.tx.Exec(`INSERT INTO untracked_session (session) SELECT ?1 WHERE ?1 IN deleted_recording
 			OR EXISTS (SELECT 1 FROM session WHERE uuid = ?1 AND end_at <> 0 AND NOT save_replay) ON CONFLICT DO NOTHING`, ended)
 	}
-	if err != nil || begun == "" || refusal == errTakenOver {
+	if err != nil {
 		return refusal, err
+	}
+	if begun == "" || refusal == errTakenOver {
+		return refusal, nil
 	}
 	return errKeptPrivate, nil
 }
@@ -79,6 +86,8 @@ func (m *merge) discard(session string) error {
 
 func (m *merge) saveTitle(session, title string) error {
 	_, err := m.tx.Exec(`INSERT OR REPLACE INTO offline_title SELECT ?1, ?2 WHERE ?2 <> ''
-		AND ?1 NOT IN (SELECT uuid FROM session) AND ?1 NOT IN (SELECT session FROM recording) AND ?1 NOT IN deleted_recording`, session, title)
+		AND ?1 NOT IN (SELECT uuid FROM session)
+		AND ?1 NOT IN (SELECT session FROM recording) AND ?1 NOT IN deleted_recording`,
+		session, title)
 	return err
 }

@@ -44,8 +44,11 @@ func (c mark) Apply(tx *state.Tx) (any, error) {
 		change = `INSERT OR IGNORE INTO partial_replay SELECT id FROM video WHERE id = ?`
 	}
 	changed, err := tx.Exec(change, c.Video)
-	if err != nil || changed == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if changed == 0 {
+		return nil, nil
 	}
 	if _, err := tx.Exec(`UPDATE video SET updated = ? WHERE id = ?`, tx.Now().UnixMilli(), c.Video); err != nil {
 		return nil, err

@@ -66,8 +66,11 @@ func (a addAll) Apply(tx *state.Tx) (any, error) {
 	if err == nil {
 		err = checkLength(tx, a.Playlist, len(missing))
 	}
-	if err != nil || len(missing) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if len(missing) == 0 {
+		return nil, nil
 	}
 	for _, video := range missing {
 		if _, err := (add{Playlist: a.Playlist, Video: video}).insert(tx); err != nil {
@@ -83,9 +86,13 @@ type removeAll addAll
 func (removeAll) Kind() string { return "playlists.videos.remove/1" }
 
 func (r removeAll) Apply(tx *state.Tx) (any, error) {
-	n, err := tx.Exec(`DELETE FROM playlist_video WHERE +playlist = ? AND video IN (SELECT value FROM json_each(?))`, r.Playlist, jsonList(r.Videos))
-	if err != nil || n == 0 {
+	n, err := tx.Exec(`DELETE FROM playlist_video WHERE +playlist = ? AND video IN (SELECT value FROM json_each(?))`,
+		r.Playlist, jsonList(r.Videos))
+	if err != nil {
 		return nil, err
+	}
+	if n == 0 {
+		return nil, nil
 	}
 	return nil, touch(tx, r.Playlist)
 }

@@ -22,11 +22,16 @@ const (
 
 // Errors. errors.Is compares their codes.
 var (
-	ErrNotFound        = &state.Refusal{Code: "playlist_not_found", Text: "Playlist or playlist entry not found."}
-	ErrWatchLater      = &state.Refusal{Code: "playlist_later", Text: "The “Watch later” playlist cannot be edited or deleted. You can only change its videos."}
+	ErrNotFound   = &state.Refusal{Code: "playlist_not_found", Text: "Playlist or playlist entry not found."}
+	ErrWatchLater = &state.Refusal{
+		Code: "playlist_later",
+		Text: "The “Watch later” playlist cannot be edited or deleted. You can only change its videos.",
+	}
 	ErrChannelRequired = &state.Refusal{Code: "playlist_channel", Text: "A public playlist must be assigned to one of your channels."}
 	ErrFull            = &state.Refusal{
-		Code: "playlist_full", Text: fmt.Sprintf("Playlist limit reached. An account can have up to %d playlists with up to %d videos each, and %d in total.", maxPerAccount, maxLength, maxElements),
+		Code: "playlist_full",
+		Text: fmt.Sprintf("Playlist limit reached. An account can have up to %d playlists with up to %d videos each, and %d in total.",
+			maxPerAccount, maxLength, maxElements),
 	}
 )
 
@@ -44,7 +49,8 @@ func (create) Kind() string { return "playlists.create/1" }
 
 func (c create) Apply(tx *state.Tx) (any, error) {
 	var exists, full bool
-	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE id = ?1 AND user_id IS NOT NULL), (SELECT count(*) FROM playlist WHERE account = ?1) >= ?2`,
+	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE id = ?1 AND user_id IS NOT NULL),
+		(SELECT count(*) FROM playlist WHERE account = ?1) >= ?2`,
 		c.Account, maxPerAccount).Scan(&exists, &full); err != nil {
 		return nil, fmt.Errorf("count playlists: %w", err)
 	}
@@ -62,7 +68,8 @@ func (c create) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	now := tx.Now().UnixMilli()
-	_, err = tx.Exec(`INSERT INTO playlist (id, uuid, account, channel, later, name, description, privacy, created, updated) VALUES (?1, ?2, ?3, nullif(?4, 0), 0, ?5, ?6, ?7, ?8, ?8)`,
+	_, err = tx.Exec(`INSERT INTO playlist (id, uuid, account, channel, later, name, description, privacy, created, updated)
+		VALUES (?1, ?2, ?3, nullif(?4, 0), 0, ?5, ?6, ?7, ?8, ?8)`,
 		id, c.UUID, c.Account, c.Channel, c.Name, c.Description, c.Privacy, now)
 	return id, err
 }
@@ -71,7 +78,8 @@ func (c create) Apply(tx *state.Tx) (any, error) {
 // of another account.
 func checkChannel(tx *state.Tx, account, channel int64, privacy catalog.Privacy) error {
 	var ownsChannel bool
-	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM channel WHERE id = ? AND account_id = ?)`, channel, account).Scan(&ownsChannel); err != nil {
+	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM channel WHERE id = ? AND account_id = ?)`, channel, account).
+		Scan(&ownsChannel); err != nil {
 		return fmt.Errorf("look up playlist channel: %w", err)
 	}
 	if channel != 0 && !ownsChannel || channel == 0 && privacy == catalog.Public {
@@ -108,14 +116,16 @@ func (c change) Apply(tx *state.Tx) (any, error) {
 	if err := checkChannel(tx, p.Account, p.Channel, p.Privacy); err != nil {
 		return nil, err
 	}
-	_, err = tx.Exec(`UPDATE playlist SET channel = nullif(?, 0), privacy = ?, name = coalesce(?, name), description = coalesce(?, description), updated = ? WHERE id = ?`,
+	_, err = tx.Exec(`UPDATE playlist SET channel = nullif(?, 0), privacy = ?,
+		name = coalesce(?, name), description = coalesce(?, description), updated = ? WHERE id = ?`,
 		p.Channel, p.Privacy, c.Name, c.Description, tx.Now().UnixMilli(), c.ID)
 	return nil, err
 }
 
 // loadPlaylist reads the fields of a playlist that commands check.
 func loadPlaylist(tx *state.Tx, id int64) (p Playlist, err error) {
-	err = tx.QueryRow(`SELECT account, coalesce(channel, 0), later, privacy FROM playlist WHERE id = ?`, id).Scan(&p.Account, &p.Channel, &p.Later, &p.Privacy)
+	err = tx.QueryRow(`SELECT account, coalesce(channel, 0), later, privacy FROM playlist WHERE id = ?`, id).
+		Scan(&p.Account, &p.Channel, &p.Later, &p.Privacy)
 	return p, state.RowError(err, "playlist", ErrNotFound)
 }
 
@@ -175,7 +185,8 @@ func (a add) insert(tx *state.Tx) (int64, error) {
 		return 0, err
 	}
 	_, err = tx.Exec(`INSERT INTO playlist_video (id, playlist, video, place, start, stop)
-		VALUES (?1, ?2, ?3, (SELECT coalesce(max(place), 0) + 1 FROM playlist_video WHERE playlist = ?2), ?4, ?5)`, id, a.Playlist, a.Video, a.Start, a.Stop)
+		VALUES (?1, ?2, ?3, (SELECT coalesce(max(place), 0) + 1 FROM playlist_video WHERE playlist = ?2), ?4, ?5)`,
+		id, a.Playlist, a.Video, a.Start, a.Stop)
 	return id, err
 }
 
@@ -232,11 +243,13 @@ type move struct {
 func (move) Kind() string { return "playlists.video.move/1" }
 
 func (m move) Apply(tx *state.Tx) (any, error) {
-	elementIDs, err := state.List(context.Background(), tx, "playlist order", state.ScanColumn[int64], `SELECT id FROM playlist_video WHERE playlist = ? ORDER BY place`, m.Playlist)
+	elementIDs, err := state.List(context.Background(), tx, "playlist order", state.ScanColumn[int64],
+		`SELECT id FROM playlist_video WHERE playlist = ? ORDER BY place`, m.Playlist)
 	if err != nil {
 		return nil, err
 	}
-	if m.From < 1 || m.Count < 1 || m.After < 0 || m.From > len(elementIDs) || m.Count > len(elementIDs)-m.From+1 || m.After > len(elementIDs) {
+	rangeOK := m.From >= 1 && m.From <= len(elementIDs) && m.Count >= 1 && m.Count <= len(elementIDs)-m.From+1
+	if !rangeOK || m.After < 0 || m.After > len(elementIDs) {
 		return nil, ErrNotFound
 	}
 	first, end := m.From-1, m.From-1+m.Count
@@ -249,7 +262,8 @@ func (m move) Apply(tx *state.Tx) (any, error) {
 	if insertAt > first {
 		insertAt -= m.Count
 	}
-	if _, err := tx.Exec(`UPDATE playlist_video AS e SET place = j.key + 1 FROM json_each(?) j WHERE e.id = j.value AND e.place <> j.key + 1`,
+	if _, err := tx.Exec(`UPDATE playlist_video AS e SET place = j.key + 1
+		FROM json_each(?) j WHERE e.id = j.value AND e.place <> j.key + 1`,
 		jsonList(slices.Insert(rest, insertAt, moved...))); err != nil {
 		return nil, err
 	}

@@ -35,8 +35,11 @@ type Playlist struct {
 // identifier in the request: a numeric ID, UUID or short UUID. An unlisted playlist is not visible
 // by its numeric ID, which can be guessed.
 func (p *Playlist) SharedAs(ref string) bool {
+	if p.Privacy != catalog.Unlisted {
+		return p.Privacy != catalog.Private
+	}
 	_, err := strconv.ParseInt(ref, 10, 64)
-	return p.Privacy != catalog.Private && (p.Privacy != catalog.Unlisted || err != nil)
+	return err != nil
 }
 
 // Element is a video in a playlist.
@@ -63,7 +66,14 @@ func New(p state.Proposer, r state.Reader) *Playlists {
 // ErrChannelRequired or ErrFull.
 func (p *Playlists) Create(ctx context.Context, list Playlist) (Playlist, error) {
 	list.UUID = uuid.NewString()
-	id, err := state.Do[int64](ctx, p.proposer, create{list.UUID, list.Account, list.Channel, sanitizeName(list.Name), sanitizeDescription(list.Description), list.Privacy})
+	id, err := state.Do[int64](ctx, p.proposer, create{
+		UUID:        list.UUID,
+		Account:     list.Account,
+		Channel:     list.Channel,
+		Name:        sanitizeName(list.Name),
+		Description: sanitizeDescription(list.Description),
+		Privacy:     list.Privacy,
+	})
 	list.ID = id
 	return list, err
 }
@@ -130,11 +140,13 @@ func (p *Playlists) propose(ctx context.Context, c state.Command) error {
 
 const columns = `p.id, p.uuid, p.account, coalesce(p.channel, 0), p.later, p.name, p.description, p.privacy, p.created, p.updated,
 	(SELECT count(*) FROM playlist_video v WHERE v.playlist = p.id),
-	coalesce((SELECT v.video FROM playlist_video v WHERE v.playlist = p.id ORDER BY v.place LIMIT 1), 0), coalesce((SELECT url FROM playlist_elsewhere e WHERE e.playlist = p.id), '')`
+	coalesce((SELECT v.video FROM playlist_video v WHERE v.playlist = p.id ORDER BY v.place LIMIT 1), 0),
+	coalesce((SELECT url FROM playlist_elsewhere e WHERE e.playlist = p.id), '')`
 
 func scanPlaylist(r state.Row) (p Playlist, err error) {
 	var created, updated int64
-	err = r.Scan(&p.ID, &p.UUID, &p.Account, &p.Channel, &p.Later, &p.Name, &p.Description, &p.Privacy, &created, &updated, &p.Videos, &p.First, &p.URL)
+	err = r.Scan(&p.ID, &p.UUID, &p.Account, &p.Channel, &p.Later, &p.Name, &p.Description, &p.Privacy,
+		&created, &updated, &p.Videos, &p.First, &p.URL)
 	p.Created, p.Updated = time.UnixMilli(created).UTC(), time.UnixMilli(updated).UTC()
 	return p, err
 }
@@ -149,7 +161,8 @@ func (p *Playlists) Get(ctx context.Context, ref string) (Playlist, error) {
 		}
 	}
 	return state.Find(ctx, p.reader, ErrNotFound, func(q state.Querier) (Playlist, error) {
-		return state.One(ctx, q, "playlist", ErrNotFound, scanPlaylist, `SELECT `+columns+` FROM playlist p WHERE p.id = ? OR p.uuid = ?`, id, strings.ToLower(ref))
+		return state.One(ctx, q, "playlist", ErrNotFound, scanPlaylist,
+			`SELECT `+columns+` FROM playlist p WHERE p.id = ? OR p.uuid = ?`, id, strings.ToLower(ref))
 	})
 }
 
@@ -167,7 +180,12 @@ type Filter struct {
 	Start, Count int
 }
 
-var sorts = map[string]string{"createdAt": "p.created", "updatedAt": "p.updated", "name": "p.name COLLATE NOCASE", "displayName": "p.name COLLATE NOCASE"}
+var sorts = map[string]string{
+	"createdAt":   "p.created",
+	"updatedAt":   "p.updated",
+	"name":        "p.name COLLATE NOCASE",
+	"displayName": "p.name COLLATE NOCASE",
+}
 
 // List returns a page of the playlists that match f, and the total number of matches.
 func (p *Playlists) List(ctx context.Context, f Filter) (all []Playlist, total int, err error) {
@@ -204,7 +222,8 @@ func (p *Playlists) List(ctx context.Context, f Filter) (all []Playlist, total i
 		if err = q.QueryRowContext(ctx, `SELECT count(*) FROM playlist p WHERE `+condition, args...).Scan(&total); err != nil {
 			return fmt.Errorf("count playlists: %w", err)
 		}
-		all, err = state.List(ctx, q, "playlists", scanPlaylist, `SELECT `+columns+` FROM playlist p WHERE `+condition+` ORDER BY `+order+`, p.id DESC LIMIT ? OFFSET ?`,
+		all, err = state.List(ctx, q, "playlists", scanPlaylist,
+			`SELECT `+columns+` FROM playlist p WHERE `+condition+` ORDER BY `+order+`, p.id DESC LIMIT ? OFFSET ?`,
 			append(args, f.Count, f.Start)...)
 		return err
 	})
@@ -251,7 +270,8 @@ func (p *Playlists) Occurrences(ctx context.Context, account int64, videos ...in
 	err := p.reader.Read(ctx, func(q state.Querier) error {
 		for _, v := range videos {
 			occurrences, err := state.List(ctx, q, "playlists containing video", func(r state.Row) (occurrence Occurrence, err error) {
-				err = r.Scan(&occurrence.Playlist.ID, &occurrence.Playlist.UUID, &occurrence.Playlist.Name, &occurrence.Element, &occurrence.Start, &occurrence.Stop)
+				list := &occurrence.Playlist
+				err = r.Scan(&list.ID, &list.UUID, &list.Name, &occurrence.Element, &occurrence.Start, &occurrence.Stop)
 				return occurrence, err
 			}, `SELECT p.id, p.uuid, p.name, v.id, v.start, v.stop FROM playlist_video v JOIN playlist p ON p.id = v.playlist
 				WHERE v.video = ? AND p.account = ? ORDER BY p.id, v.place`, v, account)
@@ -270,7 +290,10 @@ func (p *Playlists) Occurrences(ctx context.Context, account int64, videos ...in
 // the error itself.
 func (p *Playlists) SharedVideos(ctx context.Context, ref string, start, count int) (videos []string) {
 	list, err := p.Get(ctx, ref)
-	if err != nil || !list.SharedAs(ref) {
+	if err != nil {
+		return nil
+	}
+	if !list.SharedAs(ref) {
 		return nil
 	}
 	elements, _ := p.Videos(ctx, list.ID, start, count)

@@ -47,7 +47,8 @@ func (p putRemote) Apply(tx *state.Tx) (any, error) {
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return nil, fmt.Errorf("look up remote playlist: %w", err)
 	}
-	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE id = ?1 AND instr(name, '@') > 0) AND (?2 = 0 OR EXISTS (SELECT 1 FROM channel WHERE id = ?2 AND account_id = ?1)),
+	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE id = ?1 AND instr(name, '@') > 0)
+		AND (?2 = 0 OR EXISTS (SELECT 1 FROM channel WHERE id = ?2 AND account_id = ?1)),
 		EXISTS (SELECT 1 FROM playlist WHERE uuid = ?3 AND id <> ?4),
 		?4 = 0 AND ((SELECT count(*) FROM playlist WHERE account = ?1) >= ?5 OR (SELECT count(*) FROM playlist_elsewhere) >= ?6)`,
 		p.Account, p.Channel, p.UUID, id, maxPerAccount, maxRemotePlaylists).Scan(&ownerExists, &uuidTaken, &full); err != nil {
@@ -64,8 +65,11 @@ func (p putRemote) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 	}
-	if _, err := tx.Exec(`INSERT INTO playlist (id, uuid, account, channel, later, name, description, privacy, created, updated) VALUES (?, ?, ?, nullif(?, 0), 0, ?, ?, ?, ?, ?)
-		ON CONFLICT (id) DO UPDATE SET account = excluded.account, channel = excluded.channel, name = excluded.name, description = excluded.description, updated = excluded.updated`,
+	if _, err := tx.Exec(`INSERT INTO playlist
+		(id, uuid, account, channel, later, name, description, privacy, created, updated)
+		VALUES (?, ?, ?, nullif(?, 0), 0, ?, ?, ?, ?, ?)
+		ON CONFLICT (id) DO UPDATE SET account = excluded.account, channel = excluded.channel,
+		name = excluded.name, description = excluded.description, updated = excluded.updated`,
 		id, p.UUID, p.Account, p.Channel, p.Name, p.Description, catalog.RemotePublic, p.Created, p.Updated); err != nil {
 		return nil, err
 	}
@@ -80,7 +84,8 @@ func (p putRemote) Apply(tx *state.Tx) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		if _, err := tx.Exec(`INSERT INTO playlist_video (id, playlist, video, place, start, stop) SELECT ?, ?, id, ?, ?, ? FROM video WHERE id = ?`,
+		if _, err := tx.Exec(`INSERT INTO playlist_video (id, playlist, video, place, start, stop)
+			SELECT ?, ?, id, ?, ?, ? FROM video WHERE id = ?`,
 			elementID, id, position+1, v.Start, v.Stop, v.Video); err != nil {
 			return nil, err
 		}
@@ -105,8 +110,14 @@ func (d dropRemote) Apply(tx *state.Tx) (any, error) {
 // account is not in the catalog or the UUID is unavailable.
 func (p *Playlists) PutElsewhere(ctx context.Context, list Playlist, videos []Element) error {
 	c := putRemote{
-		URL: list.URL, UUID: strings.ToLower(list.UUID), Account: list.Account, Channel: list.Channel, Name: sanitizeName(list.Name), Description: sanitizeDescription(list.Description),
-		Created: list.Created.UnixMilli(), Updated: list.Updated.UnixMilli(),
+		URL:         list.URL,
+		UUID:        strings.ToLower(list.UUID),
+		Account:     list.Account,
+		Channel:     list.Channel,
+		Name:        sanitizeName(list.Name),
+		Description: sanitizeDescription(list.Description),
+		Created:     list.Created.UnixMilli(),
+		Updated:     list.Updated.UnixMilli(),
 	}
 	for _, v := range videos {
 		c.Videos = append(c.Videos, remoteElement{v.Video, v.Start, v.Stop})
@@ -119,8 +130,11 @@ func (p *Playlists) DropElsewhere(ctx context.Context, url string) error {
 	exists := false
 	if err := p.reader.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM playlist_elsewhere WHERE url = ?)`, url).Scan(&exists)
-	}); err != nil || !exists {
+	}); err != nil {
 		return err
+	}
+	if !exists {
+		return nil
 	}
 	return p.propose(ctx, dropRemote{url})
 }

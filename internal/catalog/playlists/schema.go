@@ -49,7 +49,8 @@ END;
 CREATE TRIGGER playlist_later AFTER INSERT ON account WHEN NEW.user_id IS NOT NULL BEGIN
 	INSERT INTO counter (series, last) VALUES ('playlist', 1) ON CONFLICT (series) DO UPDATE SET last = last + 1;
 	INSERT INTO playlist (id, uuid, account, channel, later, name, description, privacy, created, updated)
-		SELECT last, ` + watchLaterUUID + `, NEW.id, NULL, 1, 'Watch later', '', 3, NEW.created, NEW.created FROM counter WHERE series = 'playlist';
+		SELECT last, ` + watchLaterUUID + `, NEW.id, NULL, 1, 'Watch later', '', 3, NEW.created, NEW.created ` +
+	`FROM counter WHERE series = 'playlist';
 END;
 INSERT INTO playlist (id, uuid, account, channel, later, name, description, privacy, created, updated)
 	SELECT last, ` + watchLaterUUID + `, id, NULL, 1, 'Watch later', '', 3, created, created
@@ -70,14 +71,16 @@ CREATE TRIGGER playlist_news_changed AFTER UPDATE ON playlist WHEN NEW.privacy =
 CREATE TRIGGER playlist_news_hidden AFTER UPDATE OF privacy ON playlist WHEN OLD.privacy = 1 AND NEW.privacy <> 1` + logRemovalTrigger + `
 CREATE TRIGGER playlist_news_gone AFTER DELETE ON playlist WHEN OLD.privacy = 1` + logRemovalTrigger + `
 CREATE TRIGGER playlist_news_less AFTER DELETE ON playlist_video BEGIN
-	UPDATE news SET seq = (SELECT max(seq) + 1 FROM news) WHERE video = (SELECT '` + ChangeKeyPrefix + `' || uuid FROM playlist WHERE id = OLD.playlist) AND gone = 0;
+	UPDATE news SET seq = (SELECT max(seq) + 1 FROM news) ` +
+	`WHERE video = (SELECT '` + ChangeKeyPrefix + `' || uuid FROM playlist WHERE id = OLD.playlist) AND gone = 0;
 END;
 `
 
 const (
 	logChangeTrigger = ` BEGIN
 	INSERT INTO news (video, seq, first, since, gone, account, channel)
-		SELECT '` + ChangeKeyPrefix + `' || NEW.uuid, n, n, n, 0, a.name, c.name FROM (SELECT coalesce(max(seq), 0) + 1 AS n FROM news), account a, channel c
+		SELECT '` + ChangeKeyPrefix + `' || NEW.uuid, n, n, n, 0, a.name, c.name ` +
+		`FROM (SELECT coalesce(max(seq), 0) + 1 AS n FROM news), account a, channel c
 		WHERE a.id = NEW.account AND c.id = NEW.channel
 		ON CONFLICT (video) DO UPDATE SET seq = excluded.seq, since = CASE gone WHEN 0 THEN since ELSE excluded.seq END, gone = 0,
 			account = excluded.account, channel = excluded.channel;

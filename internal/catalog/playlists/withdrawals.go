@@ -57,16 +57,22 @@ func (p *Playlists) restrict(ctx context.Context, _, limit withdrawals.Limit) er
 	if errors.Is(err, ErrNotFound) {
 		return nil // it was created after the backup
 	}
-	if err != nil || list.Privacy >= limit.Privacy { // Public, Unlisted and Private are numbered in that order
+	if err != nil {
 		return err
+	}
+	if list.Privacy >= limit.Privacy { // Public, Unlisted and Private are numbered in that order
+		return nil
 	}
 	return p.Change(ctx, list.ID, Change{Privacy: &limit.Privacy})
 }
 
 func (p *Playlists) replaceTexts(ctx context.Context, uuid string, _, newer *listedTexts) error {
 	list, err := p.Get(ctx, uuid)
-	if err != nil || newer == nil {
+	if err != nil {
 		return err
+	}
+	if newer == nil {
+		return nil
 	}
 	return p.Change(ctx, list.ID, Change{Name: &newer.Name, Description: &newer.Description})
 }

@@ -55,30 +55,72 @@ type videoPlugins struct {
 func (s *Store) Operations(throttle func(*api.Call) error) []api.Operation {
 	const itemPath = "/plugins/{name}"
 	return []api.Operation{
-		api.Handle(api.Operation{ID: "listPlugins", Method: "GET", Path: "/plugins", Access: api.Admin, Summary: "List the installed plugins and themes."}, s.listPlugins),
+		api.Handle(api.Operation{
+			ID:      "listPlugins",
+			Method:  "GET",
+			Path:    "/plugins",
+			Access:  api.Admin,
+			Summary: "List the installed plugins and themes.",
+		}, s.listPlugins),
 		{
-			ID: "installPlugin", Method: "POST", Path: "/plugins", Access: api.Admin, Status: http.StatusOK,
-			Body: api.TypeOf[api.FileBody](), BodyTypes: []string{api.TypeBinary}, Reply: api.TypeOf[pluginReply](), ReplyType: api.TypeJSON,
-			Summary: "Install or upgrade a plugin or theme. The body is its zip or tar.gz archive.", Run: s.installPlugin,
+			ID:        "installPlugin",
+			Method:    "POST",
+			Path:      "/plugins",
+			Access:    api.Admin,
+			Status:    http.StatusOK,
+			Body:      api.TypeOf[api.FileBody](),
+			BodyTypes: []string{api.TypeBinary},
+			Reply:     api.TypeOf[pluginReply](),
+			ReplyType: api.TypeJSON,
+			Summary:   "Install or upgrade a plugin or theme. The body is its zip or tar.gz archive.",
+			Run:       s.installPlugin,
 		},
-		api.Handle(api.Operation{ID: "updatePlugin", Method: "PUT", Path: itemPath, Access: api.Admin, Summary: "Enable or disable a plugin. Enabling a theme disables the others."},
-			func(c *api.Call, _ *api.None, b *pluginChange) (api.None, error) {
-				return api.None{}, s.Configure(c.Context(), pluginName(c), &b.Enabled, nil)
-			}),
-		api.HandleJSON(api.Operation{ID: "configurePlugin", Method: "PUT", Path: itemPath + "/settings", Access: api.Admin, Summary: "Replace a plugin's settings with a JSON object of keys and values."},
-			api.MaxAnonymousTextBytes, s.configurePlugin),
-		api.Handle(api.Operation{ID: "removePlugin", Method: "DELETE", Path: itemPath, Access: api.Admin, Summary: "Remove a plugin with its settings and its data for all videos."},
-			func(c *api.Call, _, _ *api.None) (api.None, error) {
-				return api.None{}, s.Remove(c.Context(), pluginName(c))
-			}),
-		api.Handle(api.Operation{ID: "getVideoPlugins", Method: "GET", Path: "/videos/{id}/plugins", Subject: api.VideoSubject, Summary: "List the enabled plugins with their data for a video."}, s.getVideoPlugins),
-		api.HandleJSON(api.Operation{ID: "putPluginData", Method: "PUT", Path: "/videos/{id}/plugins/{name}", Subject: api.VideoSubject, Access: api.Owner, Summary: "Replace a plugin's data for a video with any JSON value. Null deletes it."},
-			MaxDataSize, func(c *api.Call, body json.RawMessage) error {
-				if err := throttle(c); err != nil {
-					return err
-				}
-				return api.ConvertNotFound(s.SetData(c.Context(), c.Request.PathValue("name"), c.Video.ID, body), "The plugin is not installed or is disabled.")
-			}),
+		api.Handle(api.Operation{
+			ID:      "updatePlugin",
+			Method:  "PUT",
+			Path:    itemPath,
+			Access:  api.Admin,
+			Summary: "Enable or disable a plugin. Enabling a theme disables the others.",
+		}, func(c *api.Call, _ *api.None, b *pluginChange) (api.None, error) {
+			return api.None{}, s.Configure(c.Context(), pluginName(c), &b.Enabled, nil)
+		}),
+		api.HandleJSON(api.Operation{
+			ID:      "configurePlugin",
+			Method:  "PUT",
+			Path:    itemPath + "/settings",
+			Access:  api.Admin,
+			Summary: "Replace a plugin's settings with a JSON object of keys and values.",
+		}, api.MaxAnonymousTextBytes, s.configurePlugin),
+		api.Handle(api.Operation{
+			ID:      "removePlugin",
+			Method:  "DELETE",
+			Path:    itemPath,
+			Access:  api.Admin,
+			Summary: "Remove a plugin with its settings and its data for all videos.",
+		}, func(c *api.Call, _, _ *api.None) (api.None, error) {
+			return api.None{}, s.Remove(c.Context(), pluginName(c))
+		}),
+		api.Handle(api.Operation{
+			ID:      "getVideoPlugins",
+			Method:  "GET",
+			Path:    "/videos/{id}/plugins",
+			Subject: api.VideoSubject,
+			Summary: "List the enabled plugins with their data for a video.",
+		}, s.getVideoPlugins),
+		api.HandleJSON(api.Operation{
+			ID:      "putPluginData",
+			Method:  "PUT",
+			Path:    "/videos/{id}/plugins/{name}",
+			Subject: api.VideoSubject,
+			Access:  api.Owner,
+			Summary: "Replace a plugin's data for a video with any JSON value. Null deletes it.",
+		}, MaxDataSize, func(c *api.Call, body json.RawMessage) error {
+			if err := throttle(c); err != nil {
+				return err
+			}
+			err := s.SetData(c.Context(), c.Request.PathValue("name"), c.Video.ID, body)
+			return api.ConvertNotFound(err, "The plugin is not installed or is disabled.")
+		}),
 	}
 }
 

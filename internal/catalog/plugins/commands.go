@@ -77,7 +77,8 @@ func (c install) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	for _, path := range slices.Sorted(maps.Keys(c.Files)) {
-		if _, err := tx.Exec(`INSERT INTO plugin_file (plugin, path, content) VALUES (?, ?, coalesce(?, x''))`, c.Name, path, c.Files[path]); err != nil {
+		if _, err := tx.Exec(`INSERT INTO plugin_file (plugin, path, content) VALUES (?, ?, coalesce(?, x''))`,
+			c.Name, path, c.Files[path]); err != nil {
 			return nil, err
 		}
 	}
@@ -125,5 +126,6 @@ func (c setData) Apply(tx *state.Tx) (any, error) {
 		return nil, execChange(tx, nil, `DELETE FROM plugin_data WHERE video_id = ? AND plugin = ?`, c.Video, c.Name)
 	}
 	return nil, execChange(tx, catalog.ErrNotFound, `INSERT OR REPLACE INTO plugin_data (video_id, plugin, value)
-		SELECT v.id, p.name, ? FROM video v, plugin p WHERE v.id = ? AND p.name = ? AND p.enabled AND NOT p.theme`, c.Value, c.Video, c.Name)
+		SELECT v.id, p.name, ? FROM video v, plugin p WHERE v.id = ? AND p.name = ? AND p.enabled AND NOT p.theme`,
+		c.Value, c.Video, c.Name)
 }

@@ -81,7 +81,8 @@ func parseManifest(data []byte) (Manifest, error) {
 		return m, refuse(ErrManifest, "plugin.json must contain one JSON object.")
 	}
 	if m.API > APIVersion {
-		return m, refuse(ErrAPIVersion, "The plugin needs API version %d, but this server has version %d. Upgrade Shoal.", m.API, APIVersion)
+		return m, refuse(ErrAPIVersion, "The plugin needs API version %d, but this server has version %d. Upgrade Shoal.",
+			m.API, APIVersion)
 	}
 	if problems := m.problems(); len(problems) > 0 {
 		return m, refuse(ErrManifest, "plugin.json: %s.", strings.Join(problems, "; "))
@@ -111,7 +112,8 @@ func (m *Manifest) problems() (all []string) {
 	check(len(m.Settings) <= maxSettings, `"settings" can have at most %d entries`, maxSettings)
 	seen := map[string]bool{}
 	for i, s := range m.Settings[:min(len(m.Settings), maxSettings)] {
-		check(keyPattern.MatchString(s.Key), `settings[%d]: "key" must be 1 to 40 letters, digits, hyphens or underscores, starting with a letter`, i)
+		check(keyPattern.MatchString(s.Key),
+			`settings[%d]: "key" must be 1 to 40 letters, digits, hyphens or underscores, starting with a letter`, i)
 		check(!seen[s.Key], "settings[%d]: duplicate key", i)
 		seen[s.Key] = true
 		checkText("label", s.Label)

@@ -64,7 +64,8 @@ func findManifest(files map[string][]byte) (string, error) {
 	slices.SortStableFunc(found, func(a, b string) int { return cmp.Compare(depth(a), depth(b)) })
 	switch {
 	case len(found) > 1 && depth(found[0]) == depth(found[1]):
-		return "", refuse(ErrManifest, "The archive contains several plugins (%.200q and %.200q). Upload one at a time.", found[0], found[1])
+		return "", refuse(ErrManifest, "The archive contains several plugins (%.200q and %.200q). Upload one at a time.",
+			found[0], found[1])
 	case len(found) > 0:
 		return found[0], nil
 	}
@@ -120,7 +121,8 @@ func (p *Package) collect(files map[string][]byte, root string) error {
 	case len(bytes.TrimSpace(data)) == 0:
 		return refuse(ErrFile, "%.200q is empty.", *mainFile)
 	case totalBytes > maxInstalledSize:
-		return refuse(ErrTooLarge, "The plugin's files take %d KiB unpacked. The limit is %d KiB.", (totalBytes+1023)>>10, maxInstalledSize>>10)
+		return refuse(ErrTooLarge, "The plugin's files take %d KiB unpacked. The limit is %d KiB.",
+			(totalBytes+1023)>>10, maxInstalledSize>>10)
 	}
 	return nil
 }

@@ -11,8 +11,22 @@ import (
 func (s *Store) Operations() []api.Operation {
 	const path = "/video-channels/{id}/podcast"
 	return []api.Operation{
-		api.Handle(api.Operation{ID: "getPodcast", Method: "GET", Path: path, Subject: api.ChannelSubject, Access: api.Owner, Summary: "Get a channel's podcast settings."}, s.getPodcast),
-		api.Handle(api.Operation{ID: "updatePodcast", Method: "PUT", Path: path, Subject: api.ChannelSubject, Access: api.Owner, Summary: "Set a channel's podcast settings."}, s.putPodcast),
+		api.Handle(api.Operation{
+			ID:      "getPodcast",
+			Method:  "GET",
+			Path:    path,
+			Subject: api.ChannelSubject,
+			Access:  api.Owner,
+			Summary: "Get a channel's podcast settings.",
+		}, s.getPodcast),
+		api.Handle(api.Operation{
+			ID:      "updatePodcast",
+			Method:  "PUT",
+			Path:    path,
+			Subject: api.ChannelSubject,
+			Access:  api.Owner,
+			Summary: "Set a channel's podcast settings.",
+		}, s.putPodcast),
 	}
 }
 

@@ -22,7 +22,8 @@ var Categories = []Category{
 	{"News", []string{"Business News", "Daily News", "Entertainment News", "News Commentary", "Politics", "Sports News", "Tech News"}},
 	{"Religion & Spirituality", []string{"Buddhism", "Christianity", "Hinduism", "Islam", "Judaism", "Religion", "Spirituality"}},
 	{"Science", []string{
-		"Astronomy", "Chemistry", "Earth Sciences", "Life Sciences", "Mathematics", "Natural Sciences", "Nature", "Physics", "Social Sciences",
+		"Astronomy", "Chemistry", "Earth Sciences", "Life Sciences", "Mathematics",
+		"Natural Sciences", "Nature", "Physics", "Social Sciences",
 	}},
 	{"Society & Culture", []string{"Documentary", "Personal Journals", "Philosophy", "Places & Travel", "Relationships"}},
 	{"Sports", []string{

@@ -88,8 +88,14 @@ func (s *Store) Set(ctx context.Context, channel int64, settings Settings) error
 	if settings.Subcategory != "" && !slices.Contains(Categories[i].Subcategories, settings.Subcategory) {
 		return ErrSubcategory
 	}
-	if a, err := mail.ParseAddress(settings.OwnerEmail); settings.OwnerEmail != "" && (err != nil || a.Address != settings.OwnerEmail) {
-		return ErrEmail
+	if settings.OwnerEmail != "" {
+		a, err := mail.ParseAddress(settings.OwnerEmail)
+		if err != nil {
+			return ErrEmail
+		}
+		if a.Address != settings.OwnerEmail {
+			return ErrEmail
+		}
 	}
 	old, err := s.Get(ctx, channel)
 	if err != nil {

@@ -53,7 +53,8 @@ var updates = []struct{ table, change string }{
 	{"session", `start_at = start_at + ?3 WHERE ` + sessionInRange},
 	{"session", `end_at = end_at + ?3 WHERE end_at` + inRange},
 	{"recording", `made = made + ?3 WHERE made` + inRange},
-	{"token", `created = created + ?3, access_expires = access_expires + ?3, refresh_expires = refresh_expires + ?3 WHERE created` + inRange},
+	{"token", `created = created + ?3, access_expires = access_expires + ?3,
+		refresh_expires = refresh_expires + ?3 WHERE created` + inRange},
 	// A join token has no creation date, so its expiry is moved only when the cluster's clock is
 	// set back. A token's lifetime is thus never extended.
 	{"member_token", `expires = expires + ?3 WHERE ?4 <> 0`},
@@ -103,7 +104,9 @@ func (c shift) renameReplays(tx *state.Tx) error {
 	replays, err := state.List(context.Background(), tx, "replays", func(row state.Row) (r replay, err error) {
 		err = row.Scan(&r.id, &r.start, &r.name)
 		return r, err
-	}, `SELECT v.id, s.start_at, v.name FROM session s JOIN video v ON v.uuid = s.replay WHERE s.start_at`+inRange+` ORDER BY s.id`, c.From, c.To)
+	}, `SELECT v.id, s.start_at, v.name FROM session s JOIN video v ON v.uuid = s.replay
+		WHERE s.start_at`+inRange+` ORDER BY s.id`,
+		c.From, c.To)
 	if err != nil {
 		return err
 	}

@@ -63,8 +63,12 @@ func (c shiftV2) Apply(tx *state.Tx) (any, error) {
 func (c shiftV2) moveListeners(tx *state.Tx) error {
 	const minute = 60_000
 	ctx := context.Background()
-	if ok, err := state.HasTable(ctx, tx, "listened"); err != nil || !ok {
+	migrated, err := state.HasTable(ctx, tx, "listened")
+	if err != nil {
 		return err
+	}
+	if !migrated {
+		return nil
 	}
 	first := (max(c.From, 1)-1)/minute + 1 // rounded up
 	step := time.Duration(c.By) * time.Millisecond

@@ -60,8 +60,11 @@ func (s *Store) UpdateSettings(ctx context.Context, settings catalog.Settings) e
 		settings.Sharing = catalog.SharingOff
 	}
 	err := s.catalog.UpdateSettings(ctx, settings)
-	if err != nil || isAuto == s.whenFilling(ctx) {
+	if err != nil {
 		return err
+	}
+	if isAuto == s.whenFilling(ctx) {
+		return nil
 	}
 	return s.config.Set(ctx, settingName, setting{WhenFilling: isAuto})
 }
@@ -69,16 +72,25 @@ func (s *Store) UpdateSettings(ctx context.Context, settings catalog.Settings) e
 // SetDefault chooses Auto for a site that has not been used yet.
 func (s *Store) SetDefault(ctx context.Context) error {
 	stored, err := s.stored(ctx)
-	if err != nil || stored != nil {
+	if err != nil {
 		return err
+	}
+	if stored != nil {
+		return nil
 	}
 	settings, err := s.catalog.Settings(ctx)
-	if err != nil || settings != catalog.DefaultSettings() {
+	if err != nil {
 		return err
 	}
+	if settings != catalog.DefaultSettings() {
+		return nil
+	}
 	isNew, err := s.catalog.IsPristine(ctx)
-	if err != nil || !isNew {
+	if err != nil {
 		return err
+	}
+	if !isNew {
+		return nil
 	}
 	return s.config.Set(ctx, settingName, setting{WhenFilling: true})
 }

@@ -37,7 +37,12 @@ func (routes Routes) Operations() []api.Operation {
 	all := []api.Operation{
 		api.Handle(api.Operation{ID: "listShortLinks", Method: "GET", Path: path, Summary: "List a video's short links."}, routes.list),
 		api.Handle(api.Operation{ID: "addShortLink", Method: "POST", Path: path, Summary: "Add a short link to a video."}, routes.add),
-		api.Handle(api.Operation{ID: "deleteShortLink", Method: "DELETE", Path: path + "/{name}", Summary: "Remove a short link."}, routes.remove),
+		api.Handle(api.Operation{
+			ID:      "deleteShortLink",
+			Method:  "DELETE",
+			Path:    path + "/{name}",
+			Summary: "Remove a short link.",
+		}, routes.remove),
 	}
 	for i := range all {
 		all[i].Subject, all[i].Access = api.VideoSubject, api.Owner

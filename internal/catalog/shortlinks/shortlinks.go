@@ -124,7 +124,8 @@ func (s *Store) readTarget(ctx context.Context, name string) (uuid string, err e
 	var l Link
 	var privacy catalog.Privacy
 	err = s.reader.Read(ctx, func(q state.Querier) error {
-		return q.QueryRowContext(ctx, `SELECT v.uuid, v.privacy, l.any_privacy FROM short_link l JOIN video v ON v.id = l.video_id WHERE l.name = ?`, name).
+		return q.QueryRowContext(ctx,
+			`SELECT v.uuid, v.privacy, l.any_privacy FROM short_link l JOIN video v ON v.id = l.video_id WHERE l.name = ?`, name).
 			Scan(&uuid, &privacy, &l.AnyPrivacy)
 	})
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
@@ -161,7 +162,8 @@ func (c add) Apply(tx *state.Tx) (any, error) {
 	case otherLinks >= maxLinks:
 		return nil, ErrLimit
 	}
-	return nil, tx.Change(catalog.ErrNotFound, `INSERT OR REPLACE INTO short_link (name, video_id, any_privacy, seq) SELECT ?, id, ?, ? FROM video WHERE id = ?`,
+	return nil, tx.Change(catalog.ErrNotFound,
+		`INSERT OR REPLACE INTO short_link (name, video_id, any_privacy, seq) SELECT ?, id, ?, ? FROM video WHERE id = ?`,
 		c.Name, c.AnyPrivacy, lastSeq+1, c.Video)
 }
 

@@ -44,7 +44,8 @@ func (c set) Apply(tx *state.Tx) (any, error) {
 		_, err := tx.Exec(`DELETE FROM site_config WHERE name = ?`, c.Name)
 		return nil, err
 	}
-	_, err := tx.Exec(`INSERT INTO site_config (name, value) VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value`, c.Name, c.Value)
+	_, err := tx.Exec(`INSERT INTO site_config (name, value) VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value`,
+		c.Name, c.Value)
 	return nil, err
 }
 

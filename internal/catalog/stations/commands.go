@@ -65,8 +65,11 @@ func (c addPlays) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	var videoID, lastSeq int64
-	if err := tx.QueryRow(`SELECT coalesce(max(id), 0) FROM video WHERE uuid = ?`, c.Stream).Scan(&videoID); err != nil || videoID == 0 {
+	if err := tx.QueryRow(`SELECT coalesce(max(id), 0) FROM video WHERE uuid = ?`, c.Stream).Scan(&videoID); err != nil {
 		return nil, err
+	}
+	if videoID == 0 {
+		return nil, nil
 	}
 	if err := tx.QueryRow(`SELECT coalesce(max(seq), 0) FROM play WHERE video_id = ?`, videoID).Scan(&lastSeq); err != nil {
 		return nil, err

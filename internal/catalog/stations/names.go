@@ -11,7 +11,8 @@ import (
 
 // Errors of Store.CheckName. Their texts are shown after the field name "name".
 var (
-	ErrName      = errors.New("must consist of letters (a-z), digits, '-', '_', '.' and '/', and must not be a UUID or start with admin/ or listen/")
+	ErrName = errors.New("must consist of letters (a-z), digits, '-', '_', '.' and '/', " +
+		"and must not be a UUID or start with admin/ or listen/")
 	ErrNameTaken = errors.New("is used by another station")
 )
 

@@ -89,8 +89,11 @@ func (s *Store) Position(ctx context.Context, id media.LiveID, version int64) (*
 			err = r.Scan(&p.Version, &p.State)
 			return p, err
 		}, `SELECT version, state FROM playout_position`+ofStream+` AND version > ?`, string(id), version)
-		if err != nil || len(found) == 0 {
+		if err != nil {
 			return nil, err
+		}
+		if len(found) == 0 {
+			return nil, nil
 		}
 		turns, err := state.List(ctx, q, "playout turns", func(r state.Row) (t trackTurn, err error) {
 			err = r.Scan(&t.Track, &t.Turn)
@@ -140,8 +143,11 @@ func (c savePlayout) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	var videoID int64
-	if err := tx.QueryRow(`SELECT coalesce(max(id), 0) FROM video WHERE uuid = ?`, c.Log.Stream).Scan(&videoID); err != nil || videoID == 0 {
+	if err := tx.QueryRow(`SELECT coalesce(max(id), 0) FROM video WHERE uuid = ?`, c.Log.Stream).Scan(&videoID); err != nil {
 		return nil, err
+	}
+	if videoID == 0 {
+		return nil, nil
 	}
 	for _, d := range c.Details {
 		_, err := tx.Exec(`INSERT OR REPLACE INTO play_detail SELECT video_id, seq, ?5, ?6, ?7, ?8, ?9 FROM play
@@ -156,11 +162,15 @@ func (c savePlayout) Apply(tx *state.Tx) (any, error) {
 	}
 	changed, err := tx.Exec(`INSERT INTO playout_position VALUES (?1, ?2, ?3)
 		ON CONFLICT DO UPDATE SET version = ?2, state = ?3 WHERE version < ?2`, videoID, c.Version, c.State)
-	if err != nil || changed == 0 {
+	if err != nil {
 		return nil, err
 	}
+	if changed == 0 {
+		return nil, nil
+	}
 	for _, t := range c.Turns {
-		if _, err := tx.Exec(`INSERT OR REPLACE INTO playout_turn SELECT ?, id, ? FROM video WHERE id = ?`, videoID, t.Turn, t.Track); err != nil {
+		if _, err := tx.Exec(`INSERT OR REPLACE INTO playout_turn SELECT ?, id, ? FROM video WHERE id = ?`,
+			videoID, t.Turn, t.Track); err != nil {
 			return nil, err
 		}
 	}

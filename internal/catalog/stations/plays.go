@@ -51,7 +51,15 @@ func (s *Store) AddPlays(ctx context.Context, id media.LiveID, plays []Play) err
 func newAddPlays(id media.LiveID, plays []Play) addPlays {
 	c := addPlays{Stream: string(id)}
 	for _, p := range plays {
-		c.Plays = append(c.Plays, playData{p.At.UnixMilli(), p.Title, p.Source, p.Name, p.Listeners, p.Session, int64(p.Position / time.Second)})
+		c.Plays = append(c.Plays, playData{
+			At:        p.At.UnixMilli(),
+			Title:     p.Title,
+			Source:    p.Source,
+			Name:      p.Name,
+			Listeners: p.Listeners,
+			Session:   p.Session,
+			Position:  int64(p.Position / time.Second),
+		})
 	}
 	return c
 }

@@ -72,8 +72,11 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 			LEFT JOIN episode e ON e.session_id = s.id
 			WHERE s.replay <> ''`, catalog.Private, defaultName)
 	})
-	if err != nil || len(rows) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if len(rows) == 0 {
+		return nil, nil
 	}
 	snap, err := s.load(ctx)
 	if err != nil {

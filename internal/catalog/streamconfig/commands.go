@@ -93,9 +93,14 @@ type assign struct {
 func (assign) Kind() string { return "streamconfig.assign/1" }
 
 func (c assign) Apply(tx *state.Tx) (any, error) {
-	if ok, err := state.HasTable(context.Background(), tx, "stream_config"); err != nil || !ok {
+	migrated, err := state.HasTable(context.Background(), tx, "stream_config")
+	if err != nil {
 		return nil, err
 	}
-	_, err := tx.Exec(`UPDATE stream_config SET node = ?4 WHERE video_id = `+liveID+` AND name = ?2 AND node = ?3`, c.Stream, c.Name, c.From, c.To)
+	if !migrated {
+		return nil, nil
+	}
+	_, err = tx.Exec(`UPDATE stream_config SET node = ?4 WHERE video_id = `+liveID+` AND name = ?2 AND node = ?3`,
+		c.Stream, c.Name, c.From, c.To)
 	return nil, err
 }

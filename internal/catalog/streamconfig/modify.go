@@ -24,7 +24,13 @@ var ErrUnchanged = errors.New("setting is unchanged")
 
 // Modify passes the results of Lookup to modify, and stores what that returns. A nil value deletes the
 // setting. If the setting changes meanwhile, Modify starts over, so it cannot undo a revocation.
-func Modify[T any](ctx context.Context, s *Store, stream media.LiveID, name string, modify func(old *T, admin bool) (*T, bool, error)) error {
+func Modify[T any](
+	ctx context.Context,
+	s *Store,
+	stream media.LiveID,
+	name string,
+	modify func(old *T, admin bool) (*T, bool, error),
+) error {
 	return s.modify(ctx, stream, name, func(e Entry) (any, bool, error) {
 		var old *T
 		if e.JSON != "" {
@@ -43,7 +49,13 @@ func Modify[T any](ctx context.Context, s *Store, stream media.LiveID, name stri
 
 // Update is like Modify for a setting that exists. If change returns true, Update stores the value and
 // returns true.
-func Update[T any](ctx context.Context, s *Store, stream media.LiveID, name string, change func(value *T, admin bool) bool) (changed bool, err error) {
+func Update[T any](
+	ctx context.Context,
+	s *Store,
+	stream media.LiveID,
+	name string,
+	change func(value *T, admin bool) bool,
+) (changed bool, err error) {
 	err = Modify(ctx, s, stream, name, func(value *T, admin bool) (*T, bool, error) {
 		changed = value != nil && change(value, admin)
 		if !changed {
@@ -88,8 +100,11 @@ func (s *Store) modify(ctx context.Context, stream media.LiveID, name string, ed
 // current returns a setting's entry. Its JSON is empty if there is no such setting.
 func (s *Store) current(ctx context.Context, stream media.LiveID, name string) (Entry, error) {
 	entries, err := s.lookup(ctx, stream, name)
-	if err != nil || len(entries) == 0 {
+	if err != nil {
 		return Entry{Stream: stream, Name: name}, err
+	}
+	if len(entries) == 0 {
+		return Entry{Stream: stream, Name: name}, nil
 	}
 	return entries[0], nil
 }

@@ -55,8 +55,11 @@ func Get[T any](ctx context.Context, s *Store, stream media.LiveID, name string)
 // Lookup is like Get, and also reports whether an administrator saved the setting.
 func Lookup[T any](ctx context.Context, s *Store, stream media.LiveID, name string) (value *T, admin bool, err error) {
 	entries, err := s.lookup(ctx, stream, name)
-	if err != nil || len(entries) == 0 {
+	if err != nil {
 		return nil, false, err
+	}
+	if len(entries) == 0 {
+		return nil, false, nil
 	}
 	value = new(T)
 	if err := entries[0].Decode(value); err != nil {

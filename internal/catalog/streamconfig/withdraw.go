@@ -131,12 +131,18 @@ func (c withdraw) Restrict(tx *state.Tx) error {
 // Restriction implements offline.Newer.
 func (c withdraw) Restriction(q state.Querier) (state.Command, error) {
 	stored, err := readValue(q, c.Stream, c.Name)
-	if err != nil || stored == "" {
+	if err != nil {
 		return nil, err
 	}
+	if stored == "" {
+		return nil, nil
+	}
 	rest, err := Withdraw(stored, c.Withdrawals)
-	if err != nil || rest == stored {
+	if err != nil {
 		return nil, err
+	}
+	if rest == stored {
+		return nil, nil
 	}
 	admin, err := state.Value[bool](context.Background(), q, "stream setting",
 		`SELECT admin FROM stream_config WHERE video_id = `+liveID+` AND name = ?2`, c.Stream, c.Name)

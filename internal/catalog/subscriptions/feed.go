@@ -14,8 +14,11 @@ func (s *Subscriptions) FeedToken(ctx context.Context, user int64) (token string
 	if err := s.reader.Read(ctx, func(q state.Querier) (err error) {
 		token, err = queryValue[string](ctx, q, `SELECT token FROM subscription_feed WHERE user = ?`, user)
 		return err
-	}); err != nil || token != "" {
+	}); err != nil {
 		return token, err
+	}
+	if token != "" {
+		return token, nil
 	}
 	return state.Do[string](ctx, s.proposer, putFeed{User: user, Token: uuid.NewString()})
 }

@@ -32,7 +32,8 @@ func (s *Subscriptions) List(ctx context.Context, user int64) ([]Subscription, e
 func (s *Subscriptions) Names(ctx context.Context, user int64) ([]string, error) {
 	names := []string{}
 	err := s.reader.Read(ctx, func(q state.Querier) error {
-		all, err := state.List(ctx, q, "subscriptions", state.ScanColumn[string], `SELECT channel FROM subscription WHERE user = ? ORDER BY channel`, user)
+		all, err := state.List(ctx, q, "subscriptions", state.ScanColumn[string],
+			`SELECT channel FROM subscription WHERE user = ? ORDER BY channel`, user)
 		names = append(names[:0], all...)
 		return err
 	})
@@ -86,7 +87,9 @@ func (s *Subscriptions) HasSubscriber(ctx context.Context, urls ...string) (foun
 		return false, fmt.Errorf("look up subscriptions: %w", err)
 	}
 	err = s.reader.Read(ctx, func(q state.Querier) (err error) {
-		found, err = queryValue[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM subscription_elsewhere WHERE url IN (SELECT value FROM json_each(?)))`, string(list))
+		found, err = queryValue[bool](ctx, q,
+			`SELECT EXISTS (SELECT 1 FROM subscription_elsewhere WHERE url IN (SELECT value FROM json_each(?)))`,
+			string(list))
 		return err
 	})
 	return found, err

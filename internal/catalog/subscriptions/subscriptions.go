@@ -26,7 +26,10 @@ var (
 		Code: "subscriptions_full",
 		Text: fmt.Sprintf("You have reached the limit of %d subscriptions. Unsubscribe from a channel first.", maxPerUser),
 	}
-	ErrInstanceFull = &state.Refusal{Code: "subscriptions_full_here", Text: "This instance has reached its subscription limit. Contact an administrator."}
+	ErrInstanceFull = &state.Refusal{
+		Code: "subscriptions_full_here",
+		Text: "This instance has reached its subscription limit. Contact an administrator.",
+	}
 )
 
 // Channel identifies a channel to subscribe to.
@@ -88,7 +91,8 @@ func (p putSubscription) Apply(tx *state.Tx) (any, error) {
 // subscription would exceed a limit.
 func (p putSubscription) checkLimits(tx *state.Tx) error {
 	var exists, subscribed, userFull, instanceFull bool
-	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE id = ?1) AND (?3 <> '' OR EXISTS (SELECT 1 FROM channel WHERE name = ?2)),
+	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE id = ?1)
+		AND (?3 <> '' OR EXISTS (SELECT 1 FROM channel WHERE name = ?2)),
 		EXISTS (SELECT 1 FROM subscription WHERE user = ?1 AND channel = ?2),
 		(SELECT count(*) FROM subscription WHERE user = ?1) >= ?4,
 		(SELECT count(*) FROM subscription) >= ?5 OR ?3 <> '' AND NOT EXISTS (SELECT 1 FROM subscription_elsewhere WHERE channel = ?2)
@@ -131,8 +135,11 @@ func (d dropSubscription) Apply(tx *state.Tx) (any, error) {
 // ActivityPub ID.
 func (s *Subscriptions) RemoveChannel(ctx context.Context, url string) error {
 	known, err := s.HasSubscriber(ctx, url)
-	if err != nil || !known {
+	if err != nil {
 		return err
+	}
+	if !known {
+		return nil
 	}
 	_, err = state.Do[bool](ctx, s.proposer, forgetChannel{url})
 	return err

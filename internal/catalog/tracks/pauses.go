@@ -44,7 +44,8 @@ func (c setPauses) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	for _, p := range c.Pauses {
-		_, err := tx.Exec(`INSERT OR REPLACE INTO track_pause SELECT id, ?, ? FROM video WHERE uuid = ?`, int64(p.Start), int64(p.Stop), c.Video)
+		_, err := tx.Exec(`INSERT OR REPLACE INTO track_pause SELECT id, ?, ? FROM video WHERE uuid = ?`,
+			int64(p.Start), int64(p.Stop), c.Video)
 		if err != nil {
 			return nil, err
 		}

@@ -60,7 +60,8 @@ func (s *Store) search(ctx context.Context, f filter) (ids []int64, total time.D
 			FROM recording r`+audioUploads+joinTags+` WHERE r.account_id = ?1 AND CASE
 				WHEN ?2 = 0 THEN 1
 				WHEN ?2 > 0 THEN r.video_id IN (SELECT video FROM playlist_video WHERE playlist = ?2)
-				ELSE r.video_id NOT IN (SELECT e.video FROM playlist p JOIN playlist_video e ON e.playlist = p.id WHERE p.account = ?1) END`,
+				ELSE r.video_id NOT IN (SELECT e.video FROM playlist p JOIN playlist_video e ON e.playlist = p.id
+					WHERE p.account = ?1) END`,
 			f.account, f.playlist)
 	})
 	slices.SortFunc(matches, func(a, b match) int {

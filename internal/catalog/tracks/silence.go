@@ -68,7 +68,8 @@ func (s *Store) Silence(ctx context.Context, video int64) (silence Silence, err 
 			return err
 		}
 		silence.Pauses = pauses[video]
-		return state.Each(ctx, q, "silence", scan, `SELECT leading, trailing FROM video v JOIN silence s ON `+isMeasured+` WHERE v.id = ?`, video)
+		return state.Each(ctx, q, "silence", scan,
+			`SELECT leading, trailing FROM video v JOIN silence s ON `+isMeasured+` WHERE v.id = ?`, video)
 	})
 	return silence, err
 }

@@ -68,7 +68,8 @@ func scanTrack(r state.Row) (t Track, err error) {
 // Get returns any video as a track, or catalog.ErrNotFound.
 func (s *Store) Get(ctx context.Context, video int64) (t Track, err error) {
 	err = s.read(ctx, func(q state.Querier, joinTags string) error {
-		t, err = state.One(ctx, q, "track", catalog.ErrNotFound, scanTrack, `SELECT `+trackColumns+` FROM video v`+joinTags+` WHERE v.id = ?`, video)
+		t, err = state.One(ctx, q, "track", catalog.ErrNotFound, scanTrack,
+			`SELECT `+trackColumns+` FROM video v`+joinTags+` WHERE v.id = ?`, video)
 		return err
 	})
 	return t, err
@@ -82,8 +83,9 @@ func (s *Store) owned(ctx context.Context, account int64, ids []int64) (all []Tr
 		return nil, err
 	}
 	err = s.read(ctx, func(q state.Querier, joinTags string) error {
-		all, err = state.List(ctx, q, "tracks", scanTrack, `SELECT `+trackColumns+` FROM json_each(?) j CROSS JOIN recording r ON r.video_id = j.value`+
-			audioUploads+joinTags+` WHERE v.account_id = ? ORDER BY j.key`, string(list), account)
+		all, err = state.List(ctx, q, "tracks", scanTrack,
+			`SELECT `+trackColumns+` FROM json_each(?) j CROSS JOIN recording r ON r.video_id = j.value`+
+				audioUploads+joinTags+` WHERE v.account_id = ? ORDER BY j.key`, string(list), account)
 		return err
 	})
 	return all, err

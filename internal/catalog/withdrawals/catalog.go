@@ -39,8 +39,11 @@ func (c catalogKinds) heldStreams() Kind {
 		Apply: func(ctx context.Context, stream string, _, newer *struct{}) error {
 			open, err := c.catalog.OpenSessions(ctx)
 			isOnAir := slices.ContainsFunc(open, func(s catalog.Session) bool { return s.Video == stream })
-			if err != nil || newer == nil || isOnAir { // the list comes late, and someone has gone live since
+			if err != nil {
 				return err
+			}
+			if newer == nil || isOnAir { // the list comes late, and someone has gone live since
+				return nil
 			}
 			return c.catalog.UpdateEvent(ctx, stream, catalog.EventChange{Rehearsal: new(true), Released: new(false)})
 		},
@@ -131,7 +134,11 @@ func (c catalogKinds) channelDetails() Kind {
 // accountDetails leaves only the username of a deleted account.
 func (c catalogKinds) accountDetails() Kind {
 	return Content[texts]{
-		Info: Info{Name: "account details", Table: "account", Commands: []string{"catalog.user.update", "catalog.user.delete", "catalog.account.update"}},
+		Info: Info{
+			Name:     "account details",
+			Table:    "account",
+			Commands: []string{"catalog.user.update", "catalog.user.delete", "catalog.account.update"},
+		},
 		List: Query(`SELECT name, '', json_object('name', display, 'description', description)
 			FROM account WHERE user_id IS NOT NULL ORDER BY id`),
 		Apply: func(ctx context.Context, name string, _, newer *texts) error {
@@ -158,8 +165,11 @@ func (c catalogKinds) siteDetails() Kind {
 			'short', body ->> 'Short', 'terms', body ->> 'Terms') FROM settings`),
 		Apply: func(ctx context.Context, _ string, _, newer *details) error {
 			s, err := c.catalog.Settings(ctx)
-			if err != nil || newer == nil {
+			if err != nil {
 				return err
+			}
+			if newer == nil {
+				return nil
 			}
 			s.Name, s.Description, s.Short, s.Terms = newer.Name, newer.Description, newer.Short, newer.Terms
 			return c.catalog.UpdateSettings(ctx, s)

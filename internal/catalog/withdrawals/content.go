@@ -148,8 +148,11 @@ func (c Content[T]) plan(ctx context.Context, q state.Querier, newer []json.RawM
 		delete(unseen, it.Key)
 		return nil
 	})
-	if err != nil || !c.Additive {
+	if err != nil {
 		return steps, err
+	}
+	if !c.Additive {
+		return steps, nil
 	}
 	for _, l := range lines {
 		if unseen[l.Key] != nil && l.Value != nil {

@@ -34,7 +34,8 @@ const (
 	videosQuery = `SELECT v.uuid, coalesce(r.session, ''), v.privacy, NOT v.download,
 			CASE v.privacy WHEN 5 THEN
 				(SELECT json_group_array(hash ORDER BY position) FROM video_password WHERE video_id = v.id) END,
-			CASE WHEN l.video_id IS NULL THEN 0 WHEN l.save_replay THEN coalesce(nullif(l.replay_privacy, 0), v.privacy) ELSE 3 END AS replay,
+			CASE WHEN l.video_id IS NULL THEN 0
+				WHEN l.save_replay THEN coalesce(nullif(l.replay_privacy, 0), v.privacy) ELSE 3 END AS replay,
 			coalesce(t.start_at, 0), coalesce(t.end_at, 0)
 		FROM video v
 		LEFT JOIN live l ON l.video_id = v.id
@@ -101,8 +102,11 @@ func (l Limit) trimsMoreThan(other Limit) bool {
 func findAudience(ctx context.Context, q state.Querier, l Limit) (catalog.Audience, error) {
 	if l.UUID != "" {
 		a, err := catalog.ReadAudience(ctx, q, l.UUID, "")
-		if err != nil || !a.Deleted || l.Session == "" {
+		if err != nil {
 			return a, err
+		}
+		if !a.Deleted || l.Session == "" {
+			return a, nil
 		}
 	}
 	return catalog.ReadAudience(ctx, q, "", l.Session)
@@ -110,8 +114,11 @@ func findAudience(ctx context.Context, q state.Querier, l Limit) (catalog.Audien
 
 func (c catalogKinds) restrictVideo(ctx context.Context, own, limit Limit) error {
 	current, err := state.Get(ctx, c.reader, func(q state.Querier) (catalog.Audience, error) { return findAudience(ctx, q, limit) })
-	if err != nil || current.Deleted {
+	if err != nil {
 		return err
+	}
+	if current.Deleted {
+		return nil
 	}
 	if current.Video == "" { // the replay has yet to be recovered
 		return c.catalog.WithholdReplay(ctx, limit.Session)

@@ -127,8 +127,11 @@ func restrict(ctx context.Context, r grants.Revocation, change catalog.UserChang
 		r.Log.Warn("keeping the last administrator", "user", user.Name)
 		return fmt.Errorf("%w: %w", grants.ErrKept, err)
 	}
-	if err != nil || r.Event.Type == grants.Restore {
+	if err != nil {
 		return err
+	}
+	if r.Event.Type == grants.Restore {
+		return nil
 	}
 	_, err = r.Depart(ctx, user, former.Role, memberships)
 	return err
