@@ -120,8 +120,11 @@ func (p *plan) readCaptions(v *catalog.Video, language string) ([]byte, error) {
 		return nil, err
 	}
 	text, err := captions.Decompress(packed)
-	if err != nil || len(v.Recordings) == 0 {
+	if err != nil {
 		return text, err
+	}
+	if len(v.Recordings) == 0 {
+		return text, nil
 	}
 	trim, err := p.routes.Trims.Get(ctx, v.Recordings[0].Session)
 	return trim.Captions(text), err

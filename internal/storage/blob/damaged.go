@@ -46,5 +46,8 @@ func (s *Store) EraseDamaged(owner string) error {
 	if err := checkUUID(owner); err != nil {
 		return err
 	}
-	return errors.Join(os.RemoveAll(filepath.Join(s.recordingsDir, damagedDir, owner)), os.RemoveAll(filepath.Join(s.spoolDir, damagedDir, owner)))
+	return errors.Join(
+		os.RemoveAll(filepath.Join(s.recordingsDir, damagedDir, owner)),
+		os.RemoveAll(filepath.Join(s.spoolDir, damagedDir, owner)),
+	)
 }

@@ -28,7 +28,10 @@ func (s *Store) checkDevice() {
 	listed := exists(devicePath(s.deviceList, s.recordingsDir))
 	s.mu.Lock()
 	h := &s.health
-	due := len(s.growing) > 0 || h.readErr != nil || listed != h.listed || s.now().Sub(h.readAt) >= idleReadInterval
+	due := len(s.growing) > 0 || listed != h.listed || s.now().Sub(h.readAt) >= idleReadInterval
+	if h.readErr != nil {
+		due = true
+	}
 	h.listed = listed
 	s.mu.Unlock()
 	if due {

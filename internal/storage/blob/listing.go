@@ -28,7 +28,10 @@ type listing struct {
 // listDisk is like listIDs for the recordings directory.
 func (s *Store) listDisk(prefix string) ([]string, error) {
 	info, err := os.Stat(s.recordingsDir)
-	if err != nil || prefix != "" {
+	if err != nil {
+		return listIDs(s.recordingsDir, prefix)
+	}
+	if prefix != "" {
 		return listIDs(s.recordingsDir, prefix)
 	}
 	now, last := s.now(), s.listing.Load()

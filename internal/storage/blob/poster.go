@@ -34,7 +34,8 @@ const (
 )
 
 // ErrInvalidPoster means that the arguments of PutPoster are invalid.
-var ErrInvalidPoster = errors.New("invalid thumbnail: expected a JPEG of at most 4 MiB, in thumbnail or preview size, with a version of at least 1")
+var ErrInvalidPoster = errors.New("invalid thumbnail: expected a JPEG of at most 4 MiB, " +
+	"in thumbnail or preview size, with a version of at least 1")
 
 func (s PosterSize) valid() bool { return s == Thumbnail || s == Preview }
 

@@ -58,11 +58,22 @@ func (s *Store) runMover(ctx context.Context) {
 				continue
 			}
 			if err := s.move(ctx, session); err != nil && ctx.Err() == nil {
-				s.log.Warn("failed to move a recording to the recordings disk; it stays in the data directory", "session", session, "error", err)
+				s.log.Warn("failed to move a recording to the recordings disk; it stays in the data directory",
+					"session", session, "error", err)
 				retryAt[session] = s.now().Add(moveRetryDelay)
 			}
 		}
 	}
+}
+
+// sharesDevice reports whether the recordings directory is known to be on the same file system as
+// the data directory.
+func (s *Store) sharesDevice() bool {
+	dir, err := os.Stat(s.recordingsDir)
+	if err != nil {
+		return false
+	}
+	return sameDevice(dir, s.dataInfo)
 }
 
 // move moves a spooled recording to the disk. If the recording is growing, move copies what exists
@@ -75,7 +86,7 @@ func (s *Store) move(ctx context.Context, session string) error {
 		return nil
 	}
 	// Copy the bulk without the lock. Within one file system, finishMove only has to rename.
-	if dir, err := os.Stat(s.recordingsDir); err != nil || !sameDevice(dir, s.dataInfo) {
+	if !s.sharesDevice() {
 		if err := s.copyToDisk(ctx, session); err != nil {
 			return err
 		}
@@ -156,8 +167,11 @@ func (s *Store) finishMove(ctx context.Context, session string) error {
 
 // removeSpooled deletes the spool's copy of a recording, if there is one.
 func (s *Store) removeSpooled(session string) error {
-	if err := checkUUID(session); err != nil || !s.isSpooled(session) {
+	if err := checkUUID(session); err != nil {
 		return err
+	}
+	if !s.isSpooled(session) {
+		return nil
 	}
 	trash := filepath.Join(s.spoolDir, trashPrefix+session)
 	if err := os.Rename(filepath.Join(s.spoolDir, session), trash); err != nil && !errors.Is(err, fs.ErrNotExist) {

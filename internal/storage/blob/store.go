@@ -139,7 +139,8 @@ func (s *Store) measure() error {
 
 func (s *Store) registerMetrics(reg prometheus.Registerer) error {
 	gauge := func(name, help string, value func() int64) error {
-		return reg.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
+		read := func() float64 { return float64(value()) }
+		return reg.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, read))
 	}
 	return errors.Join(
 		gauge("shoal_blob_recordings_bytes", "Disk space used by recordings.", s.Usage),
@@ -150,7 +151,11 @@ func (s *Store) registerMetrics(reg prometheus.Registerer) error {
 
 // checkUUID returns ErrInvalidID unless id is a canonical UUID, which is safe to use in a path.
 func checkUUID(id string) error {
-	if got, err := media.ParseLiveID(id); err != nil || string(got) != id {
+	got, err := media.ParseLiveID(id)
+	if err != nil {
+		return fmt.Errorf("%q: %w", id, ErrInvalidID)
+	}
+	if string(got) != id {
 		return fmt.Errorf("%q: %w", id, ErrInvalidID)
 	}
 	return nil

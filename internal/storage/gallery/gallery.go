@@ -156,8 +156,11 @@ func (g *Gallery) capture(ctx context.Context, uuid string) (done bool) {
 // video already has a thumbnail.
 func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	v, err := g.catalog.Video(ctx, uuid)
-	if err != nil || v.Poster != 0 {
+	if err != nil {
 		return err
+	}
+	if v.Poster != 0 {
+		return nil
 	}
 	// A live stream in the Published state is on air. It may still become public, so the capture is
 	// postponed instead of dropped.
@@ -172,7 +175,10 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 		clip, err = g.awaitFirstSegment(ctx, v.LiveID(), v.State == catalog.Published)
 	} else {
 		for _, r := range v.Recordings {
-			if clip.Init, clip.Segment, err = g.clips.Clip(ctx, r.Session); err != nil || clip.Segment != nil {
+			if clip.Init, clip.Segment, err = g.clips.Clip(ctx, r.Session); err != nil {
+				break
+			}
+			if clip.Segment != nil {
 				break
 			}
 		}
@@ -189,15 +195,22 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	}
 	accessVersion, duration := v.Access, v.Duration
 	// A user may have uploaded a thumbnail meanwhile.
-	if v, err = g.catalog.Video(ctx, uuid); err != nil || v.Poster != 0 {
+	if v, err = g.catalog.Video(ctx, uuid); err != nil {
 		return err
+	}
+	if v.Poster != 0 {
+		return nil
 	}
 	if v.IsLive && v.Access != accessVersion {
 		return errNotPublic // the frame may have been broadcast under a different privacy setting
 	}
 	if v.IsLive {
-		if cutoff, err := g.catalog.Cutoff(ctx, uuid); err != nil || cutoff.ForbidsThumbnail() {
-			return err // the program may have changed meanwhile
+		cutoff, err := g.catalog.Cutoff(ctx, uuid)
+		if err != nil {
+			return err
+		}
+		if cutoff.ForbidsThumbnail() {
+			return nil // the program may have changed meanwhile
 		}
 	}
 	if duration > 0 && v.Duration != duration {
@@ -213,8 +226,12 @@ func (g *Gallery) SetDefault(ctx context.Context, uuid string, image io.Reader) 
 	if err != nil {
 		return err
 	}
-	if v, err := g.catalog.Video(ctx, uuid); err != nil || v.Poster != 0 && !g.isAutomatic(&v) {
+	v, err := g.catalog.Video(ctx, uuid)
+	if err != nil {
 		return err
+	}
+	if v.Poster != 0 && !g.isAutomatic(&v) {
+		return nil
 	}
 	return g.assign(ctx, uuid, set)
 }
@@ -238,8 +255,11 @@ func (g *Gallery) assign(ctx context.Context, uuid string, set poster.Set) error
 // wait continues.
 func (g *Gallery) awaitFirstSegment(ctx context.Context, id media.LiveID, isListedLive bool) (Clip, error) {
 	cutoff, err := g.catalog.Cutoff(ctx, string(id))
-	if err != nil || cutoff.ForbidsThumbnail() {
+	if err != nil {
 		return Clip{}, err
+	}
+	if cutoff.ForbidsThumbnail() {
+		return Clip{}, nil
 	}
 	// Segments before firstAllowed were split off into a replay that viewers may no longer watch.
 	firstAllowed, _ := cutoff.FirstSegment()

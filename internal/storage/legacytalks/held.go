@@ -26,8 +26,11 @@ const heldDir = "held"
 // holdRecording moves a session's recording to heldDir, unless the catalog already protects it.
 func (s *Service) holdRecording(ctx context.Context, session string) error {
 	hidden, err := s.Talks.HiddenFrom(ctx, session)
-	if err != nil || hidden != nil || s.Store.Size(session) == 0 {
+	if err != nil {
 		return err
+	}
+	if hidden != nil || s.Store.Size(session) == 0 {
+		return nil
 	}
 	replay, err := s.Catalog.VideoOfRecording(ctx, session)
 	if catalog.IgnoreNotFound(err) != nil || err == nil && replay.Privacy == catalog.Private {
@@ -75,8 +78,11 @@ func (s *Service) releaseHeldRecording(ctx context.Context, dir string, private 
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	ready, err := s.MayRecover(ctx)
-	if err != nil || !ready || s.Lives.IsUncommitted(session) {
+	if err != nil {
 		return err
+	}
+	if !ready || s.Lives.IsUncommitted(session) {
+		return nil
 	}
 	if !private[session] {
 		err := s.Talks.Hold(ctx, session)
@@ -86,8 +92,11 @@ func (s *Service) releaseHeldRecording(ctx context.Context, dir string, private 
 		private[session] = true
 	}
 	status, err := s.Lifecycle.Status(ctx, session)
-	if err != nil || status.State == catalog.RecordingOpen {
+	if err != nil {
 		return err
+	}
+	if status.State == catalog.RecordingOpen {
+		return nil
 	}
 	rec, err := recording.Open(dir)
 	if err != nil {

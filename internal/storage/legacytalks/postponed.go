@@ -74,8 +74,11 @@ func (s *Service) startPostponedTalk(ctx context.Context, id media.LiveID, h tal
 	}
 	p, err := s.Talks.Get(ctx, stream.ID)
 	startedElsewhere := p.InUnrecordedTalk() && !slices.Contains(h.Unrecorded, p.Now.ID)
-	if err != nil || startedElsewhere {
+	if err != nil {
 		return err
+	}
+	if startedElsewhere {
+		return nil
 	}
 	var talk talks.Talk
 	for _, t := range p.Talks {

@@ -22,8 +22,11 @@ type talkRescue struct {
 // recovers as a private video.
 func (s *Service) copyRescuedTalks(ctx context.Context, r talkRescue) error {
 	status, err := s.Lifecycle.Status(ctx, r.Copy)
-	if err != nil || status.State != catalog.RecordingUnknown || s.Store.Size(r.Copy) > 0 {
-		return err // nil if the copy was made before
+	if err != nil {
+		return err
+	}
+	if status.State != catalog.RecordingUnknown || s.Store.Size(r.Copy) > 0 {
+		return nil // the copy was made before
 	}
 	if !r.Closed {
 		r.To = catalog.NoEndSegment

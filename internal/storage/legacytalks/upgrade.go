@@ -57,16 +57,25 @@ func (s *Service) recordHiddenTalks(ctx context.Context, b *broadcast.Status) (b
 		return nil, nil
 	}
 	hidden, err := s.Talks.HiddenFrom(ctx, b.Session)
-	if err != nil || hidden == nil {
+	if err != nil {
 		return nil, err
+	}
+	if hidden == nil {
+		return nil, nil
 	}
 	talk, err := s.Talks.Session(ctx, b.Session)
-	if err != nil || talk == nil {
+	if err != nil {
 		return nil, err
 	}
+	if talk == nil {
+		return nil, nil
+	}
 	mark, err := s.Talks.CurrentMark(ctx, talk.Stream)
-	if err != nil || mark.Unrecorded {
+	if err != nil {
 		return nil, err
+	}
+	if mark.Unrecorded {
+		return nil, nil
 	}
 	return s.Recorder.Record(ctx, stream, &b.Live, uuid.NewString(), mark.Segment)
 }

@@ -27,8 +27,11 @@ var (
 // A recording that is still being written, or may have media of another session, is left for Sweep.
 func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	status, err := m.Status(ctx, session)
-	if err != nil || status.State != catalog.RecordingDiscarded {
+	if err != nil {
 		return false, err
+	}
+	if status.State != catalog.RecordingDiscarded {
+		return false, nil
 	}
 	m.sweep.settled.forget(session) // if the files remain, Sweep tries again
 	m.Rescan()
@@ -36,14 +39,24 @@ func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 		return false, nil
 	}
 	replaced, err := m.isReplaced(ctx, session)
-	if err != nil || replaced {
+	if err != nil {
 		return false, err
 	}
-	unexplained, err := m.isUnexplained(ctx, session)
-	if err != nil || unexplained {
+	if replaced {
 		return false, nil
 	}
-	if runs, err := m.runsWithTail(ctx, session, status.EndSegment); err != nil || len(runs) > 0 {
+	unexplained, err := m.isUnexplained(ctx, session)
+	if err != nil {
+		return false, nil
+	}
+	if unexplained {
+		return false, nil
+	}
+	runs, err := m.runsWithTail(ctx, session, status.EndSegment)
+	if err != nil {
+		return false, nil
+	}
+	if len(runs) > 0 {
 		return false, nil
 	}
 	err = m.opts.Store.EraseRecording(session)

@@ -127,8 +127,11 @@ func (m *Manager) lockFiles(session string) (unlock func()) {
 // Status is like catalog.Catalog.RecordingStatus, but includes tombstones.
 func (m *Manager) Status(ctx context.Context, session string) (catalog.RecordingStatus, error) {
 	status, err := m.opts.Catalog.RecordingStatus(ctx, session)
-	if err != nil || status.State == catalog.RecordingSaved || status.State == catalog.RecordingDiscarded {
+	if err != nil {
 		return status, err
+	}
+	if status.State == catalog.RecordingSaved || status.State == catalog.RecordingDiscarded {
+		return status, nil
 	}
 	deleted, err := m.opts.HasTombstone(ctx, session)
 	if deleted {
@@ -152,7 +155,8 @@ func (m *Manager) Repair(session string) (report recording.RepairReport, err err
 	defer m.lockFiles(session)()
 	report, err = recording.Repair(dir)
 	if err == nil && !report.Clean() {
-		m.opts.Log.Warn("recording repaired", "session", session, "segments", report.Segments, "bytes_cut", report.BytesCut, "damaged", report.Damaged)
+		m.opts.Log.Warn("recording repaired",
+			"session", session, "segments", report.Segments, "bytes_cut", report.BytesCut, "damaged", report.Damaged)
 	}
 	return report, err
 }
@@ -179,6 +183,13 @@ func (m *Manager) Listings(session string) ([]recording.Listing, error) {
 // CatalogEntry converts a recording's summary to the form that the catalog stores.
 func CatalogEntry(session string, s recording.Summary) catalog.Recording {
 	return catalog.Recording{
-		Session: session, Duration: s.Duration, Bytes: s.Bytes, Width: s.Width, Height: s.Height, Rate: s.Rate, HasVideo: s.HasVideo, HasAudio: s.HasAudio,
+		Session:  session,
+		Duration: s.Duration,
+		Bytes:    s.Bytes,
+		Width:    s.Width,
+		Height:   s.Height,
+		Rate:     s.Rate,
+		HasVideo: s.HasVideo,
+		HasAudio: s.HasAudio,
 	}
 }

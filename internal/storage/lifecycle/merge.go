@@ -88,8 +88,11 @@ func (m *Manager) BeforeExtend(ctx context.Context, session string, s recording.
 		return nil
 	}
 	status, err := m.Status(ctx, session)
-	if err != nil || status.State != catalog.RecordingSaved || s.Duration <= status.Recording.Duration {
+	if err != nil {
 		return err
+	}
+	if status.State != catalog.RecordingSaved || s.Duration <= status.Recording.Duration {
+		return nil
 	}
 	return m.opts.OnFallbackRecovered(ctx, session)
 }

@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -20,8 +19,12 @@ func (m *Manager) checkReady(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	if ok, err := m.Recovery.Ready(ctx); err != nil || !ok {
+	ok, err := m.Recovery.Ready(ctx)
+	if err != nil {
 		return errors.Join(errLater, err)
+	}
+	if !ok {
+		return errLater
 	}
 	return nil
 }
@@ -47,16 +50,27 @@ func (m *Manager) createVideo(ctx context.Context, session string, runs []record
 		return nil
 	}
 	// The command checks the status again, but it cannot see tombstones.
-	if status, err := m.Status(ctx, session); err != nil || status.State == catalog.RecordingDiscarded || status.State == catalog.RecordingSaved {
-		return cmp.Or(err, errLater)
+	status, err := m.Status(ctx, session)
+	if err != nil {
+		return err
+	}
+	if status.State == catalog.RecordingDiscarded || status.State == catalog.RecordingSaved {
+		return errLater
 	}
 	v, err := m.opts.Catalog.RecoverRecording(ctx, catalog.FoundRecording{
-		Recording: CatalogEntry(session, summary), Node: m.opts.Self, Start: runs[0].Run.Date, ReplayName: m.Recovery.ReplayName(ctx, session),
+		Recording:  CatalogEntry(session, summary),
+		Node:       m.opts.Self,
+		Start:      runs[0].Run.Date,
+		ReplayName: m.Recovery.ReplayName(ctx, session),
 	})
-	if err != nil || v == nil {
-		return cmp.Or(err, errLater)
+	if err != nil {
+		return err
 	}
-	m.opts.Log.Warn("recording recovered", "session", session, "video", v.UUID, "length", summary.Duration.Round(time.Second), "private", v.Privacy == catalog.Private)
+	if v == nil {
+		return errLater
+	}
+	m.opts.Log.Warn("recording recovered",
+		"session", session, "video", v.UUID, "length", summary.Duration.Round(time.Second), "private", v.Privacy == catalog.Private)
 	m.Recovery.OnVideo(v.UUID)
 	return nil
 }

@@ -28,8 +28,11 @@ func (m *Manager) revisitReplaced(ctx context.Context) error {
 // completeSuccessors adds a replaced recording's media to the recordings that have replaced it.
 func (m *Manager) completeSuccessors(ctx context.Context, session string) error {
 	replaced, err := m.isReplaced(ctx, session)
-	if err != nil || !replaced {
+	if err != nil {
 		return err
+	}
+	if !replaced {
+		return nil
 	}
 	if _, err := m.Repair(session); err != nil { // the node may have lost power while recording
 		return err

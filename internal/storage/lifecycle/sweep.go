@@ -108,8 +108,9 @@ func (m *Manager) revisitProvisional() bool {
 
 // isFailure reports whether err is more than a reason to wait.
 func isFailure(err error) bool {
-	return err != nil && !state.IsTemporary(err) &&
-		!slices.ContainsFunc([]error{errLater, ErrInProgress, ErrNoCopy, state.ErrNotYet}, func(wait error) bool { return errors.Is(err, wait) })
+	reasonsToWait := []error{errLater, ErrInProgress, ErrNoCopy, state.ErrNotYet}
+	matches := func(reason error) bool { return errors.Is(err, reason) }
+	return err != nil && !state.IsTemporary(err) && !slices.ContainsFunc(reasonsToWait, matches)
 }
 
 // pass holds what the recordings of one sweep share.
@@ -177,8 +178,11 @@ func (p *pass) repairAndList(session string) ([]recording.Listing, error) {
 	if store.IsGrowing(session) {
 		return nil, ErrInProgress
 	}
-	if err := store.MarkFinished(session); err != nil || store.Size(session) != size {
-		return nil, cmp.Or(err, errLater)
+	if err := store.MarkFinished(session); err != nil {
+		return nil, err
+	}
+	if store.Size(session) != size {
+		return nil, errLater
 	}
 	if previous, ok := p.sweep.repaired[session]; !ok || previous != size {
 		_, err := p.Repair(session)
@@ -211,7 +215,8 @@ func (p *pass) completeVideo(ctx context.Context, session string, status *catalo
 		if _, err := p.CorrectRecording(ctx, session, own); err != nil {
 			return err
 		}
-		p.opts.Log.Info("replay extended with recovered media", "session", session, "before", status.Recording.Duration, "now", own.Duration)
+		p.opts.Log.Info("replay extended with recovered media",
+			"session", session, "before", status.Recording.Duration, "now", own.Duration)
 	}
 	return errors.Join(p.moveTail(ctx, session, runs, status.EndSegment), p.opts.Store.MarkFinished(session))
 }

@@ -15,12 +15,18 @@ const tombstoneDelay = time.Minute
 // isUnexplained reports whether a discarded session has media that nobody may have meant to delete.
 func (m *Manager) isUnexplained(ctx context.Context, session string) (bool, error) {
 	unexplained, err := m.opts.IsUnexplained(ctx, session)
-	if err != nil || !unexplained {
+	if err != nil {
 		return false, err
 	}
+	if !unexplained {
+		return false, nil
+	}
 	replaced, err := m.isReplaced(ctx, session)
-	if err != nil || replaced {
+	if err != nil {
 		return false, err
+	}
+	if replaced {
+		return false, nil
 	}
 	runs, err := m.Listings(session)
 	return len(runs) > 0 && !isRewindOnly(runs), err

@@ -54,8 +54,11 @@ func (m *Manager) recoverRollover(ctx context.Context, session string, status *c
 	m.watchBoundary(session)
 	next := broadcast.NextSession(session)
 	nextRuns, err := m.Listings(next)
-	if err != nil || len(nextRuns) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(nextRuns) == 0 {
+		return nil
 	}
 	runs, err := m.Listings(session)
 	if err != nil {

@@ -89,7 +89,8 @@ const awsDomain = ".amazonaws.com"
 // RoundTrip implements http.RoundTripper.
 func (h hostGuard) RoundTrip(r *http.Request) (*http.Response, error) {
 	host := r.URL.Hostname()
-	if host != h.host && !strings.HasSuffix(host, "."+h.host) && !(strings.HasSuffix(h.host, awsDomain) && strings.HasSuffix(host, awsDomain)) {
+	bothOnAWS := strings.HasSuffix(h.host, awsDomain) && strings.HasSuffix(host, awsDomain)
+	if host != h.host && !strings.HasSuffix(host, "."+h.host) && !bothOnAWS {
 		if r.Body != nil {
 			_ = r.Body.Close()
 		}
@@ -268,7 +269,8 @@ func (b *Bucket) Remove(ctx context.Context, prefix string) error {
 		return fmt.Errorf("list incomplete multipart uploads: %w", b.translateError(reqCtx, err))
 	}
 	for _, u := range uploads {
-		if err := b.core.AbortMultipartUpload(reqCtx, b.bucket, u.Key, u.UploadID); err != nil && !errors.Is(b.translateError(reqCtx, err), ErrNotFound) {
+		err := b.core.AbortMultipartUpload(reqCtx, b.bucket, u.Key, u.UploadID)
+		if err != nil && !errors.Is(b.translateError(reqCtx, err), ErrNotFound) {
 			return fmt.Errorf("abort multipart upload: %w", b.translateError(reqCtx, err))
 		}
 	}

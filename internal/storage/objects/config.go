@@ -29,8 +29,7 @@ func (c Config) Validate() error {
 		return nil
 	}
 	var errs []error
-	u, err := url.Parse(c.Endpoint)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
+	if !isValidEndpoint(c.Endpoint) {
 		errs = append(errs, errors.New("endpoint must be a URL with only a scheme and host, such as https://s3.example.org"))
 	}
 	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil {
@@ -42,9 +41,28 @@ func (c Config) Validate() error {
 	if c.SecretKey == "" {
 		errs = append(errs, errors.New("secret_key is required: use the secret for s3.access_key"))
 	}
-	if c.Prefix != "" && (!strings.HasSuffix(c.Prefix, "/") || strings.HasPrefix(c.Prefix, "/") || strings.Contains(c.Prefix, "//") ||
-		strings.Contains("/"+c.Prefix, "/../") || strings.Contains("/"+c.Prefix, "/./") || len(c.Prefix) > 512 || strings.ContainsFunc(c.Prefix, func(r rune) bool { return r < ' ' || r > '~' })) {
+	if c.Prefix != "" && !isValidPrefix(c.Prefix) {
 		errs = append(errs, fmt.Errorf("prefix is %q: must be empty or a printable ASCII path ending in a slash, such as shoal/", c.Prefix))
 	}
 	return errors.Join(errs...)
+}
+
+// isValidEndpoint reports whether endpoint is an HTTP or HTTPS URL with only a scheme and a host.
+func isValidEndpoint(endpoint string) bool {
+	u, err := url.Parse(endpoint)
+	if err != nil {
+		return false
+	}
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	hasOtherParts := u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != ""
+	return isHTTP && u.Host != "" && !hasOtherParts
+}
+
+// isValidPrefix reports whether prefix is a clean relative path in printable ASCII that ends in a
+// slash.
+func isValidPrefix(prefix string) bool {
+	isRelativeFolder := strings.HasSuffix(prefix, "/") && !strings.HasPrefix(prefix, "/")
+	isClean := !strings.Contains(prefix, "//") && !strings.Contains("/"+prefix, "/../") && !strings.Contains("/"+prefix, "/./")
+	isPrintable := !strings.ContainsFunc(prefix, func(r rune) bool { return r < ' ' || r > '~' })
+	return isRelativeFolder && isClean && isPrintable && len(prefix) <= 512
 }

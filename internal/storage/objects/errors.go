@@ -22,7 +22,8 @@ var (
 	// ErrFull means that the server is out of space or a quota is exceeded.
 	ErrFull = errors.New("S3 storage is full: free up space or raise the bucket's quota")
 	// ErrRedirected means that the server redirected the request.
-	ErrRedirected = errors.New("S3 server returned a redirect, which is not followed: set s3.endpoint and s3.region to the bucket's location")
+	ErrRedirected = errors.New("S3 server returned a redirect, which is not followed: " +
+		"set s3.endpoint and s3.region to the bucket's location")
 	// ErrStalled means that a transfer stopped making progress.
 	ErrStalled = errors.New("S3 request stalled")
 	// ErrDamaged means that the stored object differs from what was uploaded.
@@ -47,7 +48,8 @@ func (b *Bucket) translateError(ctx context.Context, err error) error {
 		return err
 	}
 	// Some servers quote the access key in their message.
-	detail := fmt.Sprintf("%s (%s, status %d)", sanitizeMessage(b.redactor.Replace(response.Message)), sanitizeMessage(response.Code), response.StatusCode)
+	message := sanitizeMessage(b.redactor.Replace(response.Message))
+	detail := fmt.Sprintf("%s (%s, status %d)", message, sanitizeMessage(response.Code), response.StatusCode)
 	if kind := classify(response); kind != nil {
 		return fmt.Errorf("%w; server response: %s", kind, detail)
 	}
@@ -68,7 +70,8 @@ func classify(response minio.ErrorResponse) error {
 		return ErrNotFound
 	case minio.NoSuchBucket:
 		return ErrNoBucket
-	case minio.AccessDenied, "InvalidAccessKeyId", "SignatureDoesNotMatch", "AuthorizationHeaderMalformed", "InvalidRegion", "AllAccessDisabled",
+	case minio.AccessDenied, "InvalidAccessKeyId", "SignatureDoesNotMatch",
+		"AuthorizationHeaderMalformed", "InvalidRegion", "AllAccessDisabled",
 		"XAdminUserNotFound": // Versity's code for an unknown access key
 		return ErrDenied
 	case "QuotaExceeded", "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded", "EntityTooLarge":

@@ -30,7 +30,13 @@ const contentType = "application/octet-stream"
 // A large object is sent in parts. If an earlier upload of the same bytes was interrupted, even in
 // another process, Put skips the parts that the server already has. If throttle is not nil, Put
 // calls it after reading each block of at most 64 KiB. An error from throttle aborts the transfer.
-func (b *Bucket) Put(ctx context.Context, name string, source io.ReaderAt, size int64, throttle func(ctx context.Context, n int) error) error {
+func (b *Bucket) Put(
+	ctx context.Context,
+	name string,
+	source io.ReaderAt,
+	size int64,
+	throttle func(ctx context.Context, n int) error,
+) error {
 	u := &upload{Bucket: b, key: b.prefix + name, source: source, size: size, throttle: throttle}
 	u.request = newStallContext(ctx)
 	defer u.request.end()
@@ -95,7 +101,8 @@ func (u *upload) send() (tag string, err error) {
 		number := len(parts) + 1
 		existing, ok := uploaded[number]
 		if !ok || existing.Size != length || !strings.EqualFold(strings.Trim(existing.ETag, `"`), hex.EncodeToString(sum)) {
-			existing, err = u.core.PutObjectPart(u.request, u.bucket, u.key, uploadID, number, u.body(offset, length), length, minio.PutObjectPartOptions{
+			body := u.body(offset, length)
+			existing, err = u.core.PutObjectPart(u.request, u.bucket, u.key, uploadID, number, body, length, minio.PutObjectPartOptions{
 				Md5Base64: base64.StdEncoding.EncodeToString(sum), DisableContentSha256: u.secure,
 			})
 			if err != nil {
@@ -209,7 +216,8 @@ func (u *upload) verify(wantETag string) error {
 	if info.Size != u.size {
 		return fmt.Errorf("%w: size is %d, expected %d", ErrDamaged, info.Size, u.size)
 	}
-	encrypted := strings.HasPrefix(info.Metadata.Get("X-Amz-Server-Side-Encryption"), "aws:kms") || info.Metadata.Get("X-Amz-Server-Side-Encryption-Customer-Algorithm") != ""
+	encrypted := strings.HasPrefix(info.Metadata.Get("X-Amz-Server-Side-Encryption"), "aws:kms") ||
+		info.Metadata.Get("X-Amz-Server-Side-Encryption-Customer-Algorithm") != ""
 	if wantETag != "" && isMD5(info.ETag) && !strings.EqualFold(info.ETag, wantETag) && !encrypted {
 		return fmt.Errorf("%w: checksum mismatch", ErrDamaged)
 	}

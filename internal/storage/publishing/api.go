@@ -15,7 +15,14 @@ var destinationSubject = &api.Subject{Description: "ID of one of the caller's de
 // Operations implements api.Routes.
 func (q *Queue) Operations() []api.Operation {
 	one := func(id, method, suffix, summary string) api.Operation {
-		return api.Operation{ID: id, Method: method, Path: "/publishing/{id}" + suffix, Subject: destinationSubject, Access: api.User, Summary: summary}
+		return api.Operation{
+			ID:      id,
+			Method:  method,
+			Path:    "/publishing/{id}" + suffix,
+			Subject: destinationSubject,
+			Access:  api.User,
+			Summary: summary,
+		}
 	}
 	return []api.Operation{
 		api.Handle(api.Operation{
@@ -26,8 +33,10 @@ func (q *Queue) Operations() []api.Operation {
 			ID: "connectDestination", Method: "POST", Path: "/publishing", Access: api.User,
 			Summary: "Log in to a PeerTube account or a WebDAV folder. Doing so again renews the login.",
 		}, q.connect),
-		api.Handle(one("updateDestination", "PUT", "", "Choose the remote channel, and the channels that are published automatically."), q.configure),
-		api.Handle(one("disconnectDestination", "DELETE", "", "Log out of a destination. Its copies stay as they are until the same account is connected again."), q.disconnect),
+		api.Handle(one("updateDestination", "PUT", "",
+			"Choose the remote channel, and the channels that are published automatically."), q.configure),
+		api.Handle(one("disconnectDestination", "DELETE", "",
+			"Log out of a destination. Its copies stay as they are until the same account is connected again."), q.disconnect),
 		api.Handle(one("publishVideos", "POST", "/videos", "Publish videos, or replace or remove their copies."), q.changeCopies),
 		api.Handle(one("publishLive", "POST", "/lives", "Set whether a stream also goes live on a PeerTube account."), q.switchLive),
 	}
@@ -78,7 +87,10 @@ func (q *Queue) configure(c *api.Call, _ *api.None, in *settingsRequest) (none a
 	}
 	for _, id := range in.Automatic {
 		local, err := q.Catalog.ChannelByID(c.Context(), id)
-		if err != nil || local.Account.UserID != c.User.ID {
+		if err != nil {
+			return none, api.Invalid("automatic", "must list your own channels")
+		}
+		if local.Account.UserID != c.User.ID {
 			return none, api.Invalid("automatic", "must list your own channels")
 		}
 	}
@@ -216,8 +228,11 @@ func (q *Queue) switchLive(c *api.Call, _ *api.None, in *liveRequest) (none api.
 		}
 	})
 	previous := d.liveOf(v.UUID)
-	if err != nil || in.On || previous == nil {
+	if err != nil {
 		return none, err
+	}
+	if in.On || previous == nil {
+		return none, nil
 	}
 	return none, q.Restreams.Remove(c.Context(), v.LiveID(), previous.ID) // also while the login is expired
 }

@@ -61,7 +61,8 @@ func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply con
 	isNew := !slices.ContainsFunc(existing, func(other *destination) bool { return other.ID == d.ID })
 	if isNew && len(existing) >= maxDestinations {
 		q.logOut(c.Context(), d)
-		return reply, api.CodeErrorf(http.StatusConflict, "destination_limit", "You can connect at most %d accounts and folders.", maxDestinations)
+		return reply, api.CodeErrorf(http.StatusConflict, "destination_limit",
+			"You can connect at most %d accounts and folders.", maxDestinations)
 	}
 	if isNew {
 		if err := q.Store.resumeCopies(c.Context(), d); err != nil {
@@ -85,7 +86,10 @@ func normalizeURL(text, kind string, isAdmin bool) (string, error) {
 		text = "https://" + text
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Hostname() == "" || u.User != nil {
+	if err != nil {
+		return "", api.Invalid("url", "must be a URL without a username or password")
+	}
+	if u.Hostname() == "" || u.User != nil {
 		return "", api.Invalid("url", "must be a URL without a username or password")
 	}
 	if u.Scheme != "https" && (u.Scheme != "http" || !isAdmin) {
@@ -122,7 +126,8 @@ func (q *Queue) logIn(ctx context.Context, d *destination, in *connectRequest) (
 // connectError explains a failed login. Its status is never 401, which would end the caller's session.
 func connectError(err error) error {
 	if errors.Is(err, fetch.ErrForbidden) {
-		return api.CodeErrorf(http.StatusForbidden, api.CodePrivateAddress, "Only an administrator can use an address on a private network.")
+		return api.CodeErrorf(http.StatusForbidden, api.CodePrivateAddress,
+			"Only an administrator can use an address on a private network.")
 	}
 	e, ok := errors.AsType[*remote.Error](err)
 	if !ok {
@@ -133,7 +138,8 @@ func connectError(err error) error {
 	case remote.LoginNeeded:
 		return api.CodeErrorf(status, "remote_login", "That server has rejected the username or password.")
 	case remote.SingleSignOn:
-		return api.CodeErrorf(status, "remote_single_sign_on", "That server has rejected the username or password. Accounts that use its single sign-on cannot connect.")
+		return api.CodeErrorf(status, "remote_single_sign_on",
+			"That server has rejected the username or password. Accounts that use its single sign-on cannot connect.")
 	case remote.CodeNeeded:
 		return api.CodeErrorf(status, "remote_code_needed", "Enter the code from your authenticator app.")
 	case remote.WrongCode:

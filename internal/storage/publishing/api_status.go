@@ -60,8 +60,11 @@ type LiveStatus struct {
 func (q *Queue) getStatus(c *api.Call, query *statusQuery, _ *api.None) (Status, error) {
 	status := Status{Destinations: []DestinationStatus{}}
 	all, err := q.Store.destinations(c.Context(), c.User.ID)
-	if err != nil || len(all) == 0 {
+	if err != nil {
 		return status, err
+	}
+	if len(all) == 0 {
+		return status, nil
 	}
 	activities := q.activities(c.Context())
 	for _, d := range all {

@@ -40,7 +40,8 @@ func (q *Queue) streamOf(ctx context.Context, l remoteLive) (*catalog.Video, err
 
 // liveDetails changes whenever the remote live must be prepared again.
 func liveDetails(d *destination, v *catalog.Video) string {
-	return digest(d.Channel.ID, v.UUID, v.Name, v.Description, v.Tags, v.NSFW, v.Privacy, v.Licence, v.Category, v.Language, v.Comments, v.Download)
+	return digest(d.Channel.ID, v.UUID, v.Name, v.Description, v.Tags, v.NSFW,
+		v.Privacy, v.Licence, v.Category, v.Language, v.Comments, v.Download)
 }
 
 func (l remoteLive) isOff() bool { return l.Chosen == 0 }
@@ -191,8 +192,11 @@ func (q *Queue) releaseLive(ctx context.Context, t task, l remoteLive, turnOff b
 		}
 		saved.Details = ""
 	})
-	if err != nil || !l.InUse {
+	if err != nil {
 		return err
+	}
+	if !l.InUse {
+		return nil
 	}
 	if err := q.Restreams.Remove(ctx, media.LiveID(l.UsedBy), l.ID); err != nil {
 		return err

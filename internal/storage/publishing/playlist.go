@@ -95,8 +95,11 @@ func (q *Queue) removeEntry(ctx context.Context, it *item, t *transfer) error {
 	}
 	account := q.account(it.to)
 	playlist, err := account.FindPlaylist(ctx, t.Playlist, listed.Name)
-	if err != nil || playlist == "" {
+	if err != nil {
 		return err
+	}
+	if playlist == "" {
+		return nil
 	}
 	return account.Arrange(ctx, playlist, nil, t.Ref)
 }

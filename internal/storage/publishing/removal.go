@@ -60,7 +60,10 @@ func (q *Queue) checkReadable(ctx context.Context, it *item, reason remote.Reaso
 	if catalog.IgnoreNotFound(err) != nil {
 		return err
 	}
-	if err != nil || !q.isReadable(ctx, &v) {
+	if err != nil {
+		return &remote.Error{Reason: reason}
+	}
+	if !q.isReadable(ctx, &v) {
 		return &remote.Error{Reason: reason}
 	}
 	return nil

@@ -15,8 +15,11 @@ func (q *Queue) syncCopy(ctx context.Context, t task) error {
 		return err
 	}
 	it, err := q.Store.item(ctx, t.to.ID, t.subject)
-	if err != nil || it.nextStep() != t.step {
+	if err != nil {
 		return err
+	}
+	if it.nextStep() != t.step {
+		return nil
 	}
 	switch t.step {
 	case stepAdopt:

@@ -41,8 +41,11 @@ func update[T any](ctx context.Context, s *Store, c set, change func(*T) error) 
 			return err
 		}
 		c.Value, err = changeJSON(c.Old, change)
-		if err != nil || c.Value == c.Old {
+		if err != nil {
 			return err
+		}
+		if c.Value == c.Old {
+			return nil
 		}
 		_, err = s.proposer.Propose(ctx, c)
 		if !errors.Is(err, errConflict) || retry.Sleep(ctx, updateInterval) != nil {
@@ -57,8 +60,11 @@ func changeJSON[T any](text string, change func(*T) error) (string, error) {
 	if err := json.Unmarshal([]byte(cmp.Or(text, "{}")), &value); err != nil {
 		return "", err
 	}
-	if err := change(&value); err != nil || reflect.ValueOf(value).IsZero() {
+	if err := change(&value); err != nil {
 		return "", err
+	}
+	if reflect.ValueOf(value).IsZero() {
+		return "", nil
 	}
 	data, err := json.Marshal(value)
 	return string(data), err
@@ -167,7 +173,11 @@ func readItems(ctx context.Context, q state.Querier, d *destination, video strin
 		}
 		local.media = digest(it.uuid, local.mediaText)
 		local.details = digest(details)
-		return it, errors.Join(json.Unmarshal(value, &it.videoCopy), json.Unmarshal(shown, &local.excerpt), json.Unmarshal(talk, &local.event))
+		return it, errors.Join(
+			json.Unmarshal(value, &it.videoCopy),
+			json.Unmarshal(shown, &local.excerpt),
+			json.Unmarshal(talk, &local.event),
+		)
 	}
 	deletions, deletionsErr := catalog.DeletionTables(ctx, q)
 	talks, talksErr := videosIn(ctx, q, "talk_replay")
@@ -200,8 +210,11 @@ func (s *Store) item(ctx context.Context, destination, video string) (*item, err
 		return nil, err
 	}
 	items, err := s.items(ctx, d, video)
-	if len(items) == 0 || err != nil {
-		return nil, cmp.Or[error](err, catalog.ErrNotFound)
+	if err != nil {
+		return nil, err
+	}
+	if len(items) == 0 {
+		return nil, catalog.ErrNotFound
 	}
 	return items[0], nil
 }

@@ -89,8 +89,11 @@ func (s *Store) restoreCopy(ctx context.Context, key string, _, newer *listedCop
 	}
 	// Later, a person's restriction could not be told from one that the restore has made.
 	items, err := s.items(ctx, to, video)
-	if err != nil || len(items) == 0 || items[0].nextStep() != stepAdopt {
+	if err != nil {
 		return err
+	}
+	if len(items) == 0 || items[0].nextStep() != stepAdopt {
+		return nil
 	}
 	return s.adopt(ctx, items[0])
 }
@@ -107,8 +110,11 @@ func (s *Store) adopt(ctx context.Context, it *item) error {
 		return err
 	}
 	items, err := s.items(ctx, it.to, uuid)
-	if err != nil || len(items) == 0 {
-		return cmp.Or[error](err, catalog.ErrNotFound)
+	if err != nil {
+		return err
+	}
+	if len(items) == 0 {
+		return catalog.ErrNotFound
 	}
 	owner := items[0]
 	if c.Media == digest(it.uuid, owner.source.mediaText) {
@@ -123,8 +129,11 @@ func (s *Store) adopt(ctx context.Context, it *item) error {
 			*saved = c
 		}
 	})
-	if err != nil || uuid == it.uuid {
+	if err != nil {
 		return err
+	}
+	if uuid == it.uuid {
+		return nil
 	}
 	return s.updateCopy(ctx, it.to.ID, it.uuid, func(old *videoCopy) {
 		*old = videoCopy{}

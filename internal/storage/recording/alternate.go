@@ -48,7 +48,8 @@ func (r *Recording) Qualities() (all []Quality) {
 			}
 		}
 		maxShortfall := min(max(maxMissing, main.Duration*maxMissingPercent/100), main.Duration/2)
-		isDuplicateHeight := summary.Height == main.Height || slices.ContainsFunc(all, func(q Quality) bool { return q.Height == summary.Height })
+		hasSameHeight := func(q Quality) bool { return q.Height == summary.Height }
+		isDuplicateHeight := summary.Height == main.Height || slices.ContainsFunc(all, hasSameHeight)
 		if isDuplicateHeight || main.Duration-summary.Duration > maxShortfall {
 			continue
 		}

@@ -83,7 +83,10 @@ func segmentAudio(x *index, scan *scanner, i int, track uint32) (span audioSpan,
 		var c scannedChunk
 		c, err = scan.readChunkHeader(at, e.end())
 		at += c.size
-		if err != nil || c.track != track {
+		if err != nil {
+			continue
+		}
+		if c.track != track {
 			continue
 		}
 		if span.segments == 0 {

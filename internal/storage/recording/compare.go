@@ -50,8 +50,11 @@ func ContainedIn(dir string, other []Listing) (bool, error) {
 			continue
 		}
 		info, err := f.Info()
-		if err != nil || !slices.ContainsFunc(other, func(l Listing) bool { return l.Run.Name == name && l.Bytes() >= info.Size() }) {
+		if err != nil {
 			return false, err
+		}
+		if !slices.ContainsFunc(other, func(l Listing) bool { return l.Run.Name == name && l.Bytes() >= info.Size() }) {
+			return false, nil
 		}
 	}
 	plan := PlanMerge(other, local)

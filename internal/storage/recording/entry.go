@@ -29,7 +29,13 @@ type tally struct {
 }
 
 func (t tally) plus(o tally) tally {
-	return tally{t.payloadBytes + o.payloadBytes, t.samples + o.samples, t.chunks + o.chunks, t.keyframes + o.keyframes, t.mediaSegments + o.mediaSegments}
+	return tally{
+		payloadBytes:  t.payloadBytes + o.payloadBytes,
+		samples:       t.samples + o.samples,
+		chunks:        t.chunks + o.chunks,
+		keyframes:     t.keyframes + o.keyframes,
+		mediaSegments: t.mediaSegments + o.mediaSegments,
+	}
 }
 
 // Layout of an entry, little-endian, with offsets and field sizes in bytes:
@@ -81,7 +87,8 @@ func (e *entry) append(dst []byte, i int) []byte {
 		flags |= flagIndependent
 	}
 	for _, v := range [...]int64{
-		e.priorCounts.chunks, e.priorCounts.keyframes, e.priorCounts.mediaSegments, e.counts.payloadBytes, e.counts.samples, e.counts.chunks, e.counts.keyframes,
+		e.priorCounts.chunks, e.priorCounts.keyframes, e.priorCounts.mediaSegments,
+		e.counts.payloadBytes, e.counts.samples, e.counts.chunks, e.counts.keyframes,
 		int64(e.peakBitRate), int64(flags), 0, 0,
 	} {
 		dst = le.AppendUint32(dst, uint32(v))
@@ -120,7 +127,8 @@ func parseEntry(b []byte, i int, run *Run) (entry, error) {
 		e.counts.mediaSegments = 0
 	}
 	copy(e.SHA256[:], b[entryHash:])
-	if e.Number != run.First+uint64(i) || !e.inRange() || i == 0 && (e.Offset != run.InitSize || e.priorCounts != tally{}) || e.Offset < run.InitSize {
+	isBadFirst := i == 0 && (e.Offset != run.InitSize || e.priorCounts != tally{})
+	if e.Number != run.First+uint64(i) || !e.inRange() || isBadFirst || e.Offset < run.InitSize {
 		return entry{}, fmt.Errorf("index of %s: invalid entry %d: %w", run.Name, i, ErrDamaged)
 	}
 	return e, nil
@@ -131,13 +139,20 @@ func parseEntry(b []byte, i int, run *Run) (entry, error) {
 func (e *entry) inRange() bool {
 	const maxValue = math.MaxInt64 / 4
 	within := func(n, limit int64) bool { return n >= 0 && n <= limit }
-	timesOK := e.Duration >= 0 && e.Duration <= time.Hour && abs(e.Start) <= maxValue && abs(e.minDTS) <= maxValue && abs(e.maxEnd) <= maxValue && e.minDTS <= e.maxEnd
+	timesOK := e.Duration >= 0 && e.Duration <= time.Hour &&
+		abs(e.Start) <= maxValue && abs(e.minDTS) <= maxValue && abs(e.maxEnd) <= maxValue && e.minDTS <= e.maxEnd
 	// The size must fit in the 31 bits of a sidx reference.
 	offsetOK := within(e.Offset, maxValue) && within(e.Size, math.MaxInt32)
-	countsOK := within(e.counts.chunks, min(maxChunks, e.Size/minChunk)) && within(e.counts.samples, maxSamples) && e.counts.samples >= e.counts.chunks &&
-		within(e.counts.keyframes, e.counts.chunks) && within(e.counts.payloadBytes, e.Size-e.counts.chunks*minChunk) && (e.counts.chunks == 0) == (e.Size == 0)
-	priorOK := within(e.priorCounts.payloadBytes, e.Offset) && within(e.priorCounts.samples, e.Offset) && within(e.priorCounts.chunks, e.priorCounts.samples) &&
-		within(e.priorCounts.keyframes, e.priorCounts.chunks) && within(e.priorCounts.mediaSegments, e.priorCounts.chunks)
+	countsOK := within(e.counts.chunks, min(maxChunks, e.Size/minChunk)) &&
+		within(e.counts.samples, maxSamples) && e.counts.samples >= e.counts.chunks &&
+		within(e.counts.keyframes, e.counts.chunks) &&
+		within(e.counts.payloadBytes, e.Size-e.counts.chunks*minChunk) &&
+		(e.counts.chunks == 0) == (e.Size == 0)
+	priorOK := within(e.priorCounts.payloadBytes, e.Offset) &&
+		within(e.priorCounts.samples, e.Offset) &&
+		within(e.priorCounts.chunks, e.priorCounts.samples) &&
+		within(e.priorCounts.keyframes, e.priorCounts.chunks) &&
+		within(e.priorCounts.mediaSegments, e.priorCounts.chunks)
 	return timesOK && offsetOK && countsOK && priorOK
 }
 

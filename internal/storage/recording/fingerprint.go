@@ -31,6 +31,7 @@ func (m *MP4) Fingerprint() string {
 
 // continues reports whether p and the preceding downloadPiece could have been stored as one run.
 func (p *downloadPiece) continues(previous *downloadPiece) bool {
-	return (!p.run.Discontinuity || previous.last.endsAt(p.start)) && p.run.Epoch == previous.run.Epoch && p.run.Index == previous.run.Index &&
-		p.run.First == previous.last.Number+1
+	isContinuous := !p.run.Discontinuity || previous.last.endsAt(p.start)
+	hasSameInit := p.run.Epoch == previous.run.Epoch && p.run.Index == previous.run.Index
+	return isContinuous && hasSameInit && p.run.First == previous.last.Number+1
 }

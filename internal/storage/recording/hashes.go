@@ -219,8 +219,11 @@ func (r *Recording) FillHashCache(ctx context.Context) []byte {
 // streams, it sleeps after each segment for as long as the hashing took. It skips unreadable media.
 func (r *Recording) PrepareHashes(ctx context.Context) error {
 	view, err := r.Retimed()
-	if err != nil || view.shift == 0 && !slices.ContainsFunc(view.Runs(media.Main), func(run Run) bool { return run.UsesTS() }) {
+	if err != nil {
 		return err
+	}
+	if view.shift == 0 && !slices.ContainsFunc(view.Runs(media.Main), func(run Run) bool { return run.UsesTS() }) {
+		return nil
 	}
 	path := filepath.Join(r.dir, HashCacheFile)
 	b, _ := os.ReadFile(path)

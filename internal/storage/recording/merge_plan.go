@@ -164,7 +164,8 @@ func resolveConflict(local, remote *runPrefix) {
 // map.
 func (m *MergePlan) addMissing(local []runPrefix, remote *runPrefix, planned map[uint64]bool) {
 	covered := func(number uint64) bool {
-		return planned[number] || slices.ContainsFunc(local, func(prefix runPrefix) bool { return number >= prefix.Run.First && number < prefix.end() })
+		hasNumber := func(prefix runPrefix) bool { return number >= prefix.Run.First && number < prefix.end() }
+		return planned[number] || slices.ContainsFunc(local, hasNumber)
 	}
 	for i := 0; i < remote.count; {
 		number := remote.Run.First + uint64(i)
@@ -190,7 +191,8 @@ func (r *runPrefix) piece(from, to int, local []runPrefix) Piece {
 	}
 	// Older releases numbered pieces sequentially, so a different local run may already have this
 	// piece number. Use the next free number in that case.
-	for slices.ContainsFunc(local, func(prefix runPrefix) bool { return prefix.Run.Piece == p.Run.Piece && prefix.Run.First != p.Run.First }) && p.Run.Piece < math.MaxUint32 {
+	conflicts := func(prefix runPrefix) bool { return prefix.Run.Piece == p.Run.Piece && prefix.Run.First != p.Run.First }
+	for slices.ContainsFunc(local, conflicts) && p.Run.Piece < math.MaxUint32 {
 		p.Run.Piece++
 	}
 	p.Run.deriveFields()

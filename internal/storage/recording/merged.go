@@ -150,8 +150,12 @@ func (r *mergedReader) ReadAt(p []byte, at int64) (n int, err error) {
 			r.run = s.Run.Name
 		}
 		k, err := r.file.ReadAt(p[n:][:min(int64(len(p)-n), s.Size-at)], s.Offset+at)
-		if n, at = n+k, 0; err != nil || n == len(p) {
+		n, at = n+k, 0
+		if err != nil {
 			return n, eofAsDamaged(err)
+		}
+		if n == len(p) {
+			return n, nil
 		}
 	}
 	return n, io.EOF

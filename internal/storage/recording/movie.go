@@ -229,7 +229,13 @@ func (m *movie) addInit(parsed *movieInit, mute bool) ([]trackMapping, error) {
 		if err != nil {
 			return nil, err
 		}
-		mappings = append(mappings, trackMapping{id: t.id, track: output, description: uint32(entryIndex + 1), timescale: t.timescale, paramSets: paramSets})
+		mappings = append(mappings, trackMapping{
+			id:          t.id,
+			track:       output,
+			description: uint32(entryIndex + 1),
+			timescale:   t.timescale,
+			paramSets:   paramSets,
+		})
 	}
 	return mappings, nil
 }

@@ -114,8 +114,11 @@ func (m *MP4) planRun(run Run, output *movie, mute bool) (*downloadPiece, error)
 	}
 	defer idx.close()
 	last, ok, err := idx.last()
-	if err != nil || !ok {
+	if err != nil {
 		return &downloadPiece{}, err
+	}
+	if !ok {
+		return &downloadPiece{}, nil
 	}
 	if run.cut != nil && run.cut.skipped > 0 {
 		if last.minDTS, err = run.cut.minDTS(m.dir, m.remote, run.Name); err != nil {

@@ -80,7 +80,11 @@ func (pw *PieceWriter) Finish(dir string) error {
 			err = os.Rename(path+mediaExt, filepath.Join(dir, name+mediaExt))
 		}
 		if err == nil {
-			err = errors.Join(os.Rename(path+indexExt, filepath.Join(dir, name+indexExt)), atomicfile.Sync(dir), atomicfile.Sync(filepath.Dir(dir)))
+			err = errors.Join(
+				os.Rename(path+indexExt, filepath.Join(dir, name+indexExt)),
+				atomicfile.Sync(dir),
+				atomicfile.Sync(filepath.Dir(dir)),
+			)
 		}
 	}
 	if errors.Is(err, ErrDamaged) {

@@ -323,7 +323,13 @@ func (w *Writer) readChunk(s *scanner, at, limit int64) (trackChunk, error) {
 	}
 	for i := range w.run.Tracks {
 		if t := &w.run.Tracks[i]; t.ID == c.track {
-			return trackChunk{c, media.TicksToDuration(c.dts, t.Timescale), media.TicksToDuration(c.duration, t.Timescale), t.Kind == media.Video.String(), w.run.overhang(&c.fragment)}, nil
+			return trackChunk{
+				scannedChunk: c,
+				start:        media.TicksToDuration(c.dts, t.Timescale),
+				length:       media.TicksToDuration(c.duration, t.Timescale),
+				isVideo:      t.Kind == media.Video.String(),
+				overhang:     w.run.overhang(&c.fragment),
+			}, nil
 		}
 	}
 	return trackChunk{}, fmt.Errorf("chunk of unknown track %d: %w", c.track, ErrDamaged)

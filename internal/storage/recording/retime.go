@@ -85,8 +85,11 @@ type retimedFiles struct {
 func (s retimedFiles) Open(name string) (Media, error) {
 	run := s.sources[name]
 	f, err := s.section.Media(run)
-	if err != nil || s.view.Shift(&run) == 0 {
+	if err != nil {
 		return f, err
+	}
+	if s.view.Shift(&run) == 0 {
+		return f, nil
 	}
 	x, err := openIndex(s.section.dir, &run)
 	if err != nil {

@@ -21,11 +21,20 @@ type runCut struct {
 // as if the recorded run had started with the range.
 func (c *runCut) parse(b []byte, i int) (entry, error) {
 	e, err := parseEntry(b, c.skipped+i, &c.source)
-	if err != nil || c.skipped == 0 {
+	if err != nil {
 		return e, err
 	}
+	if c.skipped == 0 {
+		return e, nil
+	}
 	t, o := e.priorCounts, c.first.priorCounts
-	e.priorCounts = tally{t.payloadBytes - o.payloadBytes, t.samples - o.samples, t.chunks - o.chunks, t.keyframes - o.keyframes, t.mediaSegments - o.mediaSegments}
+	e.priorCounts = tally{
+		payloadBytes:  t.payloadBytes - o.payloadBytes,
+		samples:       t.samples - o.samples,
+		chunks:        t.chunks - o.chunks,
+		keyframes:     t.keyframes - o.keyframes,
+		mediaSegments: t.mediaSegments - o.mediaSegments,
+	}
 	e.Offset -= c.first.Offset - c.source.InitSize
 	e.minDTS = c.first.Start
 	return e, nil
@@ -82,8 +91,11 @@ type cutFile struct {
 
 func (f cutFile) ReadAt(p []byte, at int64) (n int, err error) {
 	if at < f.initSize {
-		if n, err = f.Media.ReadAt(p[:min(int64(len(p)), f.initSize-at)], at); err != nil || n == len(p) {
+		if n, err = f.Media.ReadAt(p[:min(int64(len(p)), f.initSize-at)], at); err != nil {
 			return n, err
+		}
+		if n == len(p) {
+			return n, nil
 		}
 	}
 	k, err := f.segments.ReadAt(p[n:], at+int64(n)-f.initSize)

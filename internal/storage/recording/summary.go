@@ -22,7 +22,10 @@ func (r *Recording) Summary() Summary {
 	s := Summary{Bytes: r.Bytes()}
 	for _, run := range r.Runs(media.Main) {
 		e, err := r.ExtentOf(run)
-		if err != nil || e.Segments == 0 {
+		if err != nil {
+			continue
+		}
+		if e.Segments == 0 {
 			continue
 		}
 		s.add(&run, e.Duration)

@@ -50,7 +50,10 @@ func (r *Recording) runDuration(run Run) time.Duration {
 	}
 	defer x.close()
 	last, ok, err := x.last()
-	if err != nil || !ok {
+	if err != nil {
+		return 0
+	}
+	if !ok {
 		return 0
 	}
 	first, err := x.readEntry(0)

@@ -219,7 +219,8 @@ func (w *Writer) dropBuffered() {
 // fails if the segment has too many chunks, or if a chunk is not in the format of segmenter/cmaf.
 func (w *Writer) EndSegment(s *media.Segment) error {
 	if s.Number != w.NextNumber() || int64(s.Size) != w.openEntry.Size {
-		return fmt.Errorf("record segment %d (%d bytes): expected segment %d (%d bytes): %w", s.Number, s.Size, w.NextNumber(), w.openEntry.Size, ErrOrder)
+		return fmt.Errorf("record segment %d (%d bytes): expected segment %d (%d bytes): %w",
+			s.Number, s.Size, w.NextNumber(), w.openEntry.Size, ErrOrder)
 	}
 	if w.segmentErr != nil {
 		return fmt.Errorf("record segment %d: %w", s.Number, w.segmentErr)
@@ -229,8 +230,15 @@ func (w *Writer) EndSegment(s *media.Segment) error {
 	}
 	e := w.openEntry
 	e.Segment = Segment{
-		Number: s.Number, Offset: w.mediaEnd - e.Size, Size: e.Size, Start: s.Start, Duration: s.Duration, Date: s.Date,
-		Discontinuity: s.Discontinuity || w.entryCount == 0 && w.run.Discontinuity, Independent: s.Independent, Chunks: int(e.counts.chunks),
+		Number:        s.Number,
+		Offset:        w.mediaEnd - e.Size,
+		Size:          e.Size,
+		Start:         s.Start,
+		Duration:      s.Duration,
+		Date:          s.Date,
+		Discontinuity: s.Discontinuity || w.entryCount == 0 && w.run.Discontinuity,
+		Independent:   s.Independent,
+		Chunks:        int(e.counts.chunks),
 	}
 	if e.Size > 0 {
 		w.hash.Sum(e.SHA256[:0])

@@ -112,11 +112,21 @@ func newArchive(o Options) *archive {
 	opened, _ := simplelru.NewLRU[string, *bucketRecording](maxOpenRecordings, nil)
 	blocks, _ := simplelru.NewLRU[blockID, *cachedBlock](maxBlocks, nil)
 	a := &archive{
-		bucket: o.Bucket, indexDir: o.IndexCacheDir, log: o.Log, now: time.Now, limiter: newRateLimiter(o.Config.Rate),
-		wake: make(chan struct{}, 1), thumbnailQueue: make(chan thumbnail, thumbnailQueueSize), readSlots: make(chan struct{}, maxBlockReads),
-		deletedAtCursor: map[string]bool{}, retries: map[string]retryState{}, pendingThumbnails: map[thumbnail]bool{},
-		rejectedAt: map[string]time.Time{}, uploaded: map[string]runOutline{},
-		opened: opened, blocks: blocks,
+		bucket:            o.Bucket,
+		indexDir:          o.IndexCacheDir,
+		log:               o.Log,
+		now:               time.Now,
+		limiter:           newRateLimiter(o.Config.Rate),
+		wake:              make(chan struct{}, 1),
+		thumbnailQueue:    make(chan thumbnail, thumbnailQueueSize),
+		readSlots:         make(chan struct{}, maxBlockReads),
+		deletedAtCursor:   map[string]bool{},
+		retries:           map[string]retryState{},
+		pendingThumbnails: map[thumbnail]bool{},
+		rejectedAt:        map[string]time.Time{},
+		uploaded:          map[string]runOutline{},
+		opened:            opened,
+		blocks:            blocks,
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	return a

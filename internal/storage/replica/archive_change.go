@@ -17,8 +17,11 @@ func (m *Manager) BucketProgress(ctx context.Context) (copied, total int, err er
 	}
 	for after := ""; ; {
 		batch, err := m.catalog.Recordings(ctx, after, batchSize)
-		if err != nil || len(batch) == 0 {
+		if err != nil {
 			return copied, total, err
+		}
+		if len(batch) == 0 {
+			return copied, total, nil
 		}
 		for _, r := range batch {
 			if inBucket[r.Session] {

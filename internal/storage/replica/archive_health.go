@@ -48,7 +48,8 @@ func (a *archive) do(ctx context.Context, op operation, f func(context.Context) 
 	}
 	err := f(ctx)
 	switch {
-	case errors.Is(ctx.Err(), context.Canceled), errors.Is(err, ErrGone), errors.Is(err, errLocal), errors.Is(err, errBackingOff), errors.Is(err, uplink.ErrHeld):
+	case errors.Is(ctx.Err(), context.Canceled),
+		errors.Is(err, ErrGone), errors.Is(err, errLocal), errors.Is(err, errBackingOff), errors.Is(err, uplink.ErrHeld):
 		// The bucket is not at fault.
 	case err == nil, op != opWrite && errors.Is(err, fs.ErrNotExist):
 		a.markWorking(opRead)

@@ -95,7 +95,9 @@ type bucketRecording struct {
 func (a *archive) open(session string, replicaUpdatedAt time.Time) (*recording.Recording, error) {
 	a.mu.Lock()
 	entry, cached := a.opened.Get(session)
-	if cached && (!entry.replicaUpdatedAt.Equal(replicaUpdatedAt) || !entry.failedAt.IsZero() && a.now().Sub(entry.failedAt) > reopenDelay) {
+	if cached && !entry.replicaUpdatedAt.Equal(replicaUpdatedAt) {
+		entry = nil
+	} else if cached && !entry.failedAt.IsZero() && a.now().Sub(entry.failedAt) > reopenDelay {
 		entry = nil
 	}
 	mustLoad, evicted := entry == nil, ""

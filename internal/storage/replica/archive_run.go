@@ -141,8 +141,12 @@ func (m *Manager) applyBucketDeletions(ctx context.Context) error {
 // deleteFromBucket deletes the objects of the recording or video with the given UUID, if its deletion
 // is recorded.
 func (m *Manager) deleteFromBucket(ctx context.Context, uuid string) error {
-	if status, err := m.Lifecycle.Status(ctx, uuid); err != nil || status.State != catalog.RecordingDiscarded {
+	status, err := m.Lifecycle.Status(ctx, uuid)
+	if err != nil {
 		return err
+	}
+	if status.State != catalog.RecordingDiscarded {
+		return nil
 	}
 	if err := m.archive.remove(ctx, recordingPrefix(uuid)); err != nil {
 		return err
@@ -179,7 +183,9 @@ func (m *Manager) uploadThumbnails(ctx context.Context) error {
 func (m *Manager) uploadDue(ctx context.Context, nodes []string) error {
 	a := m.archive
 	inputs := passInputs{index: m.state.Index(), nodes: strings.Join(nodes, " "), at: m.now()}
-	if last := a.lastPass; last.idle && last.index == inputs.index && last.nodes == inputs.nodes && inputs.at.Sub(last.at) < fullPassInterval {
+	last := a.lastPass
+	unchanged := last.index == inputs.index && last.nodes == inputs.nodes
+	if last.idle && unchanged && inputs.at.Sub(last.at) < fullPassInterval {
 		return nil
 	}
 	a.lastPass = passInputs{}
@@ -361,7 +367,8 @@ func (c bucketContents) has(session string, bytes int64) bool {
 // actually stores. It handles damaged replicas and removes the objects of deleted recordings.
 func (m *Manager) reconcileBucket(ctx context.Context, stored bucketContents) error {
 	registered := map[string]int64{}
-	err := m.eachReplica(ctx, func(replica Replica) { registered[replica.Session] = replica.Bytes }, `WHERE node = ? ORDER BY session`, ArchiveNodeID)
+	register := func(replica Replica) { registered[replica.Session] = replica.Bytes }
+	err := m.eachReplica(ctx, register, `WHERE node = ? ORDER BY session`, ArchiveNodeID)
 	if err != nil {
 		return err
 	}
@@ -430,11 +437,17 @@ func (m *Manager) queueMissingThumbnails(ctx context.Context, thumbnails map[str
 		after = batch[len(batch)-1].Session
 		for i := range batch {
 			s, err := m.catalog.Session(ctx, batch[i].Session)
-			if err != nil || s.Replay == "" {
+			if err != nil {
+				continue
+			}
+			if s.Replay == "" {
 				continue
 			}
 			v, err := m.catalog.Video(ctx, s.Replay)
-			if err != nil || v.Poster < 1 || thumbnails[v.UUID] >= v.Poster {
+			if err != nil {
+				continue
+			}
+			if v.Poster < 1 || thumbnails[v.UUID] >= v.Poster {
 				continue
 			}
 			for _, size := range thumbnailSizes {

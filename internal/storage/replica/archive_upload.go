@@ -58,8 +58,11 @@ func (m *Manager) uploadRecording(ctx context.Context, session string) error {
 		}
 	}
 	current, err := m.listings(session)
-	if err != nil || !slices.Equal(outlineOf(current), outlineOf(local)) {
+	if err != nil {
 		return errors.Join(fmt.Errorf("recording %s changed during upload to S3", session), err)
+	}
+	if !slices.Equal(outlineOf(current), outlineOf(local)) {
+		return fmt.Errorf("recording %s changed during upload to S3", session)
 	}
 	if _, err := m.proposer.Propose(ctx, putReplica{session, ArchiveNodeID, recording.SummaryOf(local).Bytes, true}); err != nil {
 		if errors.Is(err, ErrGone) {
@@ -111,7 +114,9 @@ func (m *Manager) commitManifest(ctx context.Context, previous, next *manifest) 
 		if _, ok := next.findRun(run); ok {
 			continue
 		}
-		if err := errors.Join(m.archive.remove(ctx, mediaObject(next.Session, run)), m.archive.remove(ctx, indexObject(next.Session, run))); err != nil {
+		mediaErr := m.archive.remove(ctx, mediaObject(next.Session, run))
+		indexErr := m.archive.remove(ctx, indexObject(next.Session, run))
+		if err := errors.Join(mediaErr, indexErr); err != nil {
 			return err
 		}
 	}
@@ -144,8 +149,12 @@ func (m *Manager) putRun(ctx context.Context, session string, outline runOutline
 			if err := m.applyBucketDeletions(ctx); err != nil {
 				return err
 			}
-			if deleted, err := m.isDeleted(ctx, session); deleted || err != nil {
+			deleted, err := m.isDeleted(ctx, session)
+			if err != nil {
 				return errors.Join(ErrGone, err)
+			}
+			if deleted {
+				return ErrGone
 			}
 		}
 		if err := m.uplink.Wait(ctx, n); err != nil {
@@ -165,15 +174,25 @@ func (m *Manager) putRun(ctx context.Context, session string, outline runOutline
 
 // putMedia uploads a run's media, unless an earlier attempt already uploaded it and failed only
 // afterwards.
-func (a *archive) putMedia(ctx context.Context, name string, outline runOutline, source io.ReaderAt, size int64, throttle func(context.Context, int) error) error {
+func (a *archive) putMedia(
+	ctx context.Context,
+	name string,
+	outline runOutline,
+	source io.ReaderAt,
+	size int64,
+	throttle func(context.Context, int) error,
+) error {
 	if a.uploaded[name] == outline {
 		found := false
 		err := a.list(ctx, name, func(listed string, n int64) error {
 			found = found || listed == name && n == size
 			return nil
 		})
-		if err != nil || found {
+		if err != nil {
 			return err
+		}
+		if found {
+			return nil
 		}
 	}
 	err := a.do(ctx, opWrite, func(ctx context.Context) error { return a.bucket.Put(ctx, name, source, size, throttle) })
@@ -186,11 +205,15 @@ func (a *archive) putMedia(ctx context.Context, name string, outline runOutline,
 // uploadThumbnail uploads the sizes of a thumbnail that the bucket lacks, and deletes all but the
 // two newest versions of the video's thumbnail.
 func (m *Manager) uploadThumbnail(ctx context.Context, thumb thumbnail) error {
-	if deleted, err := m.isDeleted(ctx, thumb.video); deleted || err != nil {
+	deleted, err := m.isDeleted(ctx, thumb.video)
+	if err != nil {
 		return err
 	}
+	if deleted {
+		return nil
+	}
 	stored := map[string]int64{}
-	err := m.archive.list(ctx, postersPrefix+thumb.video+"/", func(name string, size int64) error {
+	err = m.archive.list(ctx, postersPrefix+thumb.video+"/", func(name string, size int64) error {
 		stored[name] = size
 		return nil
 	})

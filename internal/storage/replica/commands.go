@@ -16,7 +16,10 @@ var (
 	ErrGone = &state.Refusal{Code: "copy_gone", Text: "This recording was deleted."}
 	// ErrTooFewReplicas means that a replica cannot be removed, because another replica was lost in
 	// the meantime.
-	ErrTooFewReplicas = &state.Refusal{Code: "copy_needed", Text: "This replica cannot be removed because the recording has too few others."}
+	ErrTooFewReplicas = &state.Refusal{
+		Code: "copy_needed",
+		Text: "This replica cannot be removed because the recording has too few others.",
+	}
 )
 
 // tombstoneTTL is how long tombstones are kept. A tombstone records that a recording or video was
@@ -123,7 +126,8 @@ func (cmd putTombstone) Apply(tx *state.Tx) (any, error) {
 		if _, err := tx.Exec(`DELETE FROM copy WHERE session = ?`, uuid); err != nil {
 			return nil, err
 		}
-		if _, err := tx.Exec(`INSERT INTO copy_gone (uuid, at) VALUES (?, ?) ON CONFLICT (uuid) DO NOTHING`, uuid, now.UnixMilli()); err != nil {
+		if _, err := tx.Exec(`INSERT INTO copy_gone (uuid, at) VALUES (?, ?) ON CONFLICT (uuid) DO NOTHING`,
+			uuid, now.UnixMilli()); err != nil {
 			return nil, err
 		}
 	}

@@ -33,8 +33,11 @@ func (m *Manager) OpenFullLength(ctx context.Context, session string) (*recordin
 		return nil, offlineErr
 	}
 	rec, err := m.openMerged(session)
-	if err != nil || offlineErr == nil {
+	if err != nil {
 		return rec, err
+	}
+	if offlineErr == nil {
+		return rec, nil
 	}
 	cataloged, err := m.catalog.Recording(ctx, session)
 	if err != nil {
@@ -66,8 +69,12 @@ func (m *Manager) openMerged(session string) (*recording.Recording, error) {
 func (m *Manager) IsLost(ctx context.Context, session string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	if registered, err := m.replicasOf(ctx, session); err != nil || len(registered) > 0 {
+	registered, err := m.replicasOf(ctx, session)
+	if err != nil {
 		return false, err
+	}
+	if len(registered) > 0 {
+		return false, nil
 	}
 	peers, err := m.allPeers(ctx)
 	if err != nil {

@@ -50,12 +50,17 @@ func (m *Manager) Drain(ctx context.Context, progress func(Remaining)) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("drain: %d recordings and %d thumbnails are not yet replicated: %w", remaining.Recordings, remaining.Thumbnails, ctx.Err())
+	return fmt.Errorf("drain: %d recordings and %d thumbnails are not yet replicated: %w",
+		remaining.Recordings, remaining.Thumbnails, ctx.Err())
 }
 
 // countRemaining counts the recordings and thumbnails that are not yet stored elsewhere. The two
 // maps remember, across calls, which recordings and thumbnails are already stored elsewhere.
-func (m *Manager) countRemaining(ctx context.Context, replicated map[string]bool, offered map[thumbnail]bool) (remaining Remaining, err error) {
+func (m *Manager) countRemaining(
+	ctx context.Context,
+	replicated map[string]bool,
+	offered map[thumbnail]bool,
+) (remaining Remaining, err error) {
 	members, err := m.nodes(ctx)
 	if err != nil {
 		return remaining, fmt.Errorf("list cluster members: %w", err)

@@ -82,7 +82,12 @@ func (m *Manager) Exports(ctx context.Context, selected map[string]bool) ([]Expo
 // export picks the longest replica of a recording. It returns nil if the local replica is the
 // longest. If no reachable replica is complete, it instead returns the unreachable holders, which
 // may have more of the recording.
-func (m *Manager) export(ctx context.Context, session string, wantDuration time.Duration, members []Node) (best *Export, unreachable []string) {
+func (m *Manager) export(
+	ctx context.Context,
+	session string,
+	wantDuration time.Duration,
+	members []Node,
+) (best *Export, unreachable []string) {
 	var bestDuration time.Duration
 	if rec, err := m.store.Open(session); err == nil {
 		bestDuration = rec.Summary().Duration

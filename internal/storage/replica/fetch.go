@@ -52,7 +52,8 @@ func (m *Manager) syncReplica(ctx context.Context, input *planInput, planned *st
 		}
 	}
 	requiredCount := len(planned.sourceNodes)
-	if requiredCount > 1 && planned.sourceNodes[requiredCount-1] == ArchiveNodeID && slices.ContainsFunc(input.replicas, func(replica Replica) bool { return replica.Complete && replica.Node == planned.sourceNodes[0] }) {
+	isCompleteSource := func(replica Replica) bool { return replica.Complete && replica.Node == planned.sourceNodes[0] }
+	if requiredCount > 1 && planned.sourceNodes[requiredCount-1] == ArchiveNodeID && slices.ContainsFunc(input.replicas, isCompleteSource) {
 		requiredCount-- // a response from the bucket is optional if a node has a complete replica
 	}
 	remotes, fetchErr := m.queryHolders(ctx, input.session, local, holders, requiredCount)
@@ -112,7 +113,13 @@ func (m *Manager) repairOnce(session string) error {
 // It also skips holders that are still recording, because they register their replicas later. The
 // first requiredCount holders have registered replicas. A failed query counts as an error only for
 // one of those holders.
-func (m *Manager) queryHolders(ctx context.Context, session string, local []recording.Listing, nodes []string, requiredCount int) (all []holderRuns, queryErr error) {
+func (m *Manager) queryHolders(
+	ctx context.Context,
+	session string,
+	local []recording.Listing,
+	nodes []string,
+	requiredCount int,
+) (all []holderRuns, queryErr error) {
 	for i, node := range nodes {
 		remote, err := m.queryHolder(ctx, session, local, node)
 		switch {
@@ -188,7 +195,13 @@ func (m *Manager) fetch(ctx context.Context, session string, holder *holderRuns,
 }
 
 // fetchPiece fetches one piece, resuming an earlier transfer if there is one.
-func (m *Manager) fetchPiece(ctx context.Context, src source, session, dir, staging string, piece *recording.Piece, deadline time.Time) error {
+func (m *Manager) fetchPiece(
+	ctx context.Context,
+	src source,
+	session, dir, staging string,
+	piece *recording.Piece,
+	deadline time.Time,
+) error {
 	pw, err := recording.OpenPieceWriter(staging, piece)
 	if err != nil {
 		return err
@@ -222,7 +235,14 @@ func (m *Manager) fetchPiece(ctx context.Context, src source, session, dir, stag
 // registerReplica registers the local replica if it is new or has changed, and corrects the catalog
 // if the recording is longer than the duration stored there. The last argument is the error of the
 // preceding fetch, if any. registerReplica returns that error after it has registered the replica.
-func (m *Manager) registerReplica(ctx context.Context, input *planInput, local []recording.Listing, remotes []holderRuns, changed bool, fetchErr error) error {
+func (m *Manager) registerReplica(
+	ctx context.Context,
+	input *planInput,
+	local []recording.Listing,
+	remotes []holderRuns,
+	changed bool,
+	fetchErr error,
+) error {
 	localReplica := input.replicaOn(m.self)
 	// A replica that was complete stays complete even if a query failed.
 	complete := fetchErr == nil || localReplica != nil && localReplica.Complete
@@ -231,7 +251,8 @@ func (m *Manager) registerReplica(ctx context.Context, input *planInput, local [
 			complete = false
 		}
 		// The other node compares only with newer replicas, and may have read this one before its repair.
-		if other := input.replicaOn(remotes[i].node); other != nil && localReplica != nil && other.Complete && other.At.After(localReplica.At) {
+		other := input.replicaOn(remotes[i].node)
+		if other != nil && localReplica != nil && other.Complete && other.At.After(localReplica.At) {
 			changed = changed || len(recording.PlanMerge(remotes[i].runs, local).Pieces) > 0
 		}
 	}
@@ -258,8 +279,11 @@ func (m *Manager) registerReplica(ctx context.Context, input *planInput, local [
 		}
 	}
 	cataloged, err := m.catalog.Recording(ctx, input.session)
-	if err != nil || cataloged.Duration >= summary.Duration {
+	if err != nil {
 		return err
+	}
+	if cataloged.Duration >= summary.Duration {
+		return nil
 	}
 	changed, err = m.Lifecycle.CorrectRecording(ctx, input.session, summary)
 	if err != nil {

@@ -47,7 +47,10 @@ func (m *Manager) Fragments(ctx context.Context, session string, id media.Rendit
 				return b, err
 			}
 			for f, err := range all[i].Fragments(section, read) {
-				if !yield(f, err) || err != nil {
+				if !yield(f, err) {
+					return
+				}
+				if err != nil {
 					return
 				}
 			}
@@ -58,23 +61,35 @@ func (m *Manager) Fragments(ctx context.Context, session string, id media.Rendit
 // openSource opens the local replica, or another node's replica if that replica is more complete.
 func (m *Manager) openSource(ctx context.Context, session string) (source, []recording.Listing, error) {
 	rec, err := m.Open(session)
-	if err != nil || m.Better(session) {
-		for _, node := range m.Holders([]string{session}) {
-			p, dialErr := m.dial(ctx, node)
-			if dialErr != nil {
-				continue
-			}
-			if all, err := p.listings(session, nil); err == nil {
-				return p, all, nil
-			}
-			p.close()
-		}
-	}
 	if err != nil {
+		if holder, all := m.openRemoteSource(ctx, session); holder != nil {
+			return holder, all, nil
+		}
 		return nil, nil, err
+	}
+	if m.Better(session) {
+		if holder, all := m.openRemoteSource(ctx, session); holder != nil {
+			return holder, all, nil
+		}
 	}
 	all, err := localSource{rec}.listings(session, nil)
 	return localSource{rec}, all, err
+}
+
+// openRemoteSource opens the replica of the first other node that responds. It returns nil if none
+// does.
+func (m *Manager) openRemoteSource(ctx context.Context, session string) (source, []recording.Listing) {
+	for _, node := range m.Holders([]string{session}) {
+		p, err := m.dial(ctx, node)
+		if err != nil {
+			continue
+		}
+		if all, err := p.listings(session, nil); err == nil {
+			return p, all
+		}
+		p.close()
+	}
+	return nil, nil
 }
 
 // localSource is a recording that this node can open.

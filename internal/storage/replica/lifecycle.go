@@ -50,8 +50,12 @@ func (m *Manager) RemovePosters(video string) error {
 func (m *Manager) announceDeletion(uuid string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), deleteTimeout)
 	defer cancel()
-	if single, err := m.isSingleNode(ctx); single && m.archive == nil || err != nil {
+	single, err := m.isSingleNode(ctx)
+	if err != nil {
 		return err
+	}
+	if single && m.archive == nil {
+		return nil
 	}
 	if _, err := m.proposer.Propose(ctx, putTombstone{[]string{uuid}}); err != nil {
 		return fmt.Errorf("delete replicas: %w", err)
@@ -129,15 +133,23 @@ func (m *Manager) recoverUnregistered(ctx context.Context) {
 // recoverFromBucket registers a recording that is in the bucket but has no known replica, as happens
 // after a restore from an older backup. It gives the recording a video if necessary.
 func (m *Manager) recoverFromBucket(ctx context.Context, session string) error {
-	if known, err := m.replicasOf(ctx, session); err != nil || len(known) > 0 || m.store.Size(session) > 0 {
+	known, err := m.replicasOf(ctx, session)
+	if err != nil {
 		return err
+	}
+	if len(known) > 0 || m.store.Size(session) > 0 {
+		return nil
 	}
 	runs, err := m.queryHolder(ctx, session, nil, ArchiveNodeID)
 	if err != nil {
 		return err
 	}
-	if saved, err := m.Lifecycle.RecoverRemote(ctx, session, runs); err != nil || !saved {
+	saved, err := m.Lifecycle.RecoverRemote(ctx, session, runs)
+	if err != nil {
 		return err
+	}
+	if !saved {
+		return nil
 	}
 	_, err = m.proposer.Propose(ctx, putReplica{
 		Session: session,

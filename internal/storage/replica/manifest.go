@@ -49,7 +49,8 @@ func parseManifest(session string, b []byte) (*manifest, error) {
 	}
 	for i := range m.Runs {
 		r := &m.Runs[i]
-		if _, ok := recording.ParseName(r.Run); !ok || r.Bytes < 0 || r.Bytes/blockSize > maxManifest || int64(len(r.Sums)) != 4*r.blocks() {
+		_, ok := recording.ParseName(r.Run)
+		if !ok || r.Bytes < 0 || r.Bytes/blockSize > maxManifest || int64(len(r.Sums)) != 4*r.blocks() {
 			return nil, fmt.Errorf("manifest of recording %s, run %d: %w", session, i, errBadResponse)
 		}
 	}

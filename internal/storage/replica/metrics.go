@@ -16,12 +16,15 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	f := obs.Try(reg)
 	m := &metrics{
-		received:        f.Counter("shoal_copies_received_bytes_total", "Recording bytes received from other nodes."),
-		sent:            f.Counter("shoal_copies_sent_bytes_total", "Recording bytes sent to other nodes."),
-		merged:          f.Counter("shoal_copies_merged_recordings_total", "Recordings into which missing segments were merged."),
-		removed:         f.Counter("shoal_copies_removed_recordings_total", "Local replicas removed because the recording was deleted or has enough other replicas."),
-		failed:          f.Counter("shoal_copies_failures_total", "Failed attempts to fetch, compare or remove a replica. Failures are retried."),
-		corrected:       f.Counter("shoal_copies_corrected_recordings_total", "Recordings found to be longer than their duration in the catalog."),
+		received: f.Counter("shoal_copies_received_bytes_total", "Recording bytes received from other nodes."),
+		sent:     f.Counter("shoal_copies_sent_bytes_total", "Recording bytes sent to other nodes."),
+		merged:   f.Counter("shoal_copies_merged_recordings_total", "Recordings into which missing segments were merged."),
+		removed: f.Counter("shoal_copies_removed_recordings_total",
+			"Local replicas removed because the recording was deleted or has enough other replicas."),
+		failed: f.Counter("shoal_copies_failures_total",
+			"Failed attempts to fetch, compare or remove a replica. Failures are retried."),
+		corrected: f.Counter("shoal_copies_corrected_recordings_total",
+			"Recordings found to be longer than their duration in the catalog."),
 		underReplicated: f.Gauge("shoal_copies_lacking_recordings", "Recordings with too few complete replicas on reachable nodes."),
 	}
 	return m, f.Err()

@@ -172,7 +172,11 @@ func (in *planInput) sources() []string {
 func (in *planInput) hasNewerReplica(localReplica *Replica) bool {
 	return slices.ContainsFunc(in.replicas, func(other Replica) bool {
 		n := in.node(other.Node)
-		return n != nil && n.alive && other.Node != in.self && (other.At.After(localReplica.At) || other.Bytes > localReplica.Bytes) && !in.comparedAt[other.Node].Equal(other.At)
+		if n == nil || !n.alive || other.Node == in.self {
+			return false
+		}
+		isNewer := other.At.After(localReplica.At) || other.Bytes > localReplica.Bytes
+		return isNewer && !in.comparedAt[other.Node].Equal(other.At)
 	})
 }
 

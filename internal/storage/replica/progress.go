@@ -107,7 +107,11 @@ func (m *Manager) HasWhole(session, node string, bytes int64) bool {
 // IsShort reports whether this node has some of a recording, but less than another node has
 // recorded. Unlike Truncated, it sends no request.
 func (m *Manager) IsShort(ctx context.Context, session string) bool {
-	if single, err := m.isSingleNode(ctx); single || err != nil {
+	single, err := m.isSingleNode(ctx)
+	if err != nil {
+		return false
+	}
+	if single {
 		return false
 	}
 	cataloged, err := m.catalog.Recording(ctx, session)

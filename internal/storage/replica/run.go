@@ -103,7 +103,9 @@ func (m *Manager) reconcile(ctx context.Context) (runAgain bool, err error) {
 	}
 	now := m.now()
 	inputs := passInputs{index: index, nodes: nodesText, local: strings.Join(local, " "), at: now}
-	if last := m.lastPass; last.idle && last.index == inputs.index && last.nodes == inputs.nodes && last.local == inputs.local && now.Sub(last.at) < fullPassInterval {
+	last := m.lastPass
+	unchanged := last.index == inputs.index && last.nodes == inputs.nodes && last.local == inputs.local
+	if last.idle && unchanged && now.Sub(last.at) < fullPassInterval {
 		return false, nil
 	}
 	m.lastPass = passInputs{}

@@ -56,7 +56,11 @@ func EndsBefore(rec *recording.Recording, end uint64) bool {
 	for _, id := range rec.Renditions() {
 		for _, run := range rec.Runs(id) {
 			first := int(min(end-min(end, run.First), math.MaxInt32-1))
-			if later, err := rec.Segments(run, first, first+1); err != nil || len(later) > 0 {
+			later, err := rec.Segments(run, first, first+1)
+			if err != nil {
+				return false
+			}
+			if len(later) > 0 {
 				return false
 			}
 		}
@@ -70,8 +74,11 @@ func (m *Manager) LengthFrom(session string, segment uint64) (time.Duration, err
 	if errors.Is(err, blob.ErrNotFound) {
 		return 0, m.store.Err()
 	}
-	if err != nil || EndsBefore(rec, segment) {
+	if err != nil {
 		return 0, err
+	}
+	if EndsBefore(rec, segment) {
+		return 0, nil
 	}
 	points, end, err := rec.CutPoints()
 	for _, p := range points {

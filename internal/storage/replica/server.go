@@ -76,8 +76,11 @@ func (m *Manager) respond(conn net.Conn, body io.Reader, size int64, err error) 
 	if err := conn.SetWriteDeadline(time.Now().Add(stallTimeout)); err != nil {
 		return err
 	}
-	if err := writeJSONLine(conn, header); err != nil || body == nil || header.Error != "" {
+	if err := writeJSONLine(conn, header); err != nil {
 		return err
+	}
+	if body == nil || header.Error != "" {
+		return nil
 	}
 	n, err := writeBlocks(conn, body, size)
 	m.metrics.sent.Add(float64(n))

@@ -59,7 +59,8 @@ func (m *MediaInfo) Sizes(session string) FileSizes {
 	m.mu.Lock()
 	cached, ok := m.sizes[session]
 	m.mu.Unlock()
-	if !ok || cached.section != section || !slices.Equal(cached.replicas, replicas) || cached.Main == 0 && m.manager.now().Sub(cached.fetchedAt) >= unknownSizeTTL {
+	isCurrent := ok && cached.section == section && slices.Equal(cached.replicas, replicas)
+	if !isCurrent || cached.Main == 0 && m.manager.now().Sub(cached.fetchedAt) >= unknownSizeTTL {
 		cached = cachedSizes{m.remoteSizes(session, section), replicas, section, m.manager.now()}
 		m.mu.Lock()
 		defer m.mu.Unlock()

@@ -82,7 +82,12 @@ func (s *bucketSource) listings(session string, local []recording.Listing) ([]re
 
 // listing returns the index of one run in the bucket. It downloads the index only if no local
 // listing has the same outline.
-func (s *bucketSource) listing(session string, r *manifestRun, local []recording.Listing, outlines []runOutline) (recording.Listing, error) {
+func (s *bucketSource) listing(
+	session string,
+	r *manifestRun,
+	local []recording.Listing,
+	outlines []runOutline,
+) (recording.Listing, error) {
 	for i := range outlines {
 		if outlines[i] == r.runOutline {
 			return local[i], nil

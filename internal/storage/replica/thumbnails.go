@@ -108,7 +108,8 @@ func (m *Manager) offerThumbnail(ctx context.Context, node string, thumb thumbna
 		return err
 	}
 	defer conn.close()
-	_, err = conn.requestAll(request{Type: requestFetchThumbnail, Video: thumb.video, Version: thumb.version, PosterSize: string(thumb.size)}, 0)
+	req := request{Type: requestFetchThumbnail, Video: thumb.video, Version: thumb.version, PosterSize: string(thumb.size)}
+	_, err = conn.requestAll(req, 0)
 	return err
 }
 
@@ -140,7 +141,10 @@ func (m *Manager) thumbnailsInUse(ctx context.Context) (all []thumbnail, err err
 // first request.
 func (m *Manager) fetchReplayThumbnail(ctx context.Context, session string) {
 	s, err := m.catalog.Session(ctx, session)
-	if err != nil || s.Replay == "" {
+	if err != nil {
+		return
+	}
+	if s.Replay == "" {
 		return
 	}
 	v, err := m.catalog.Video(ctx, s.Replay)
@@ -201,5 +205,6 @@ func (m *Manager) thumbnailFrom(ctx context.Context, node string, thumb thumbnai
 		return nil, err
 	}
 	defer conn.close()
-	return conn.requestAll(request{Type: requestThumbnail, Video: thumb.video, Version: thumb.version, PosterSize: string(thumb.size)}, maxThumbnail)
+	req := request{Type: requestThumbnail, Video: thumb.video, Version: thumb.version, PosterSize: string(thumb.size)}
+	return conn.requestAll(req, maxThumbnail)
 }

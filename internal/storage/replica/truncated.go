@@ -21,7 +21,11 @@ const durationTolerance = 500 * time.Millisecond
 func (m *Manager) Truncated(session string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	if single, err := m.isSingleNode(ctx); single && m.archive == nil || err != nil {
+	single, err := m.isSingleNode(ctx)
+	if err != nil {
+		return false
+	}
+	if single && m.archive == nil {
 		return false
 	}
 	cataloged, err := m.catalog.Recording(ctx, session)
@@ -31,7 +35,9 @@ func (m *Manager) Truncated(session string) bool {
 	var localSummary recording.Summary
 	switch rec, err := m.Open(session); {
 	case errors.Is(err, blob.ErrNotFound):
-	case err != nil || rec.IsRemote():
+	case err != nil:
+		return false
+	case rec.IsRemote():
 		return false
 	default:
 		localSummary = rec.Summary()
@@ -39,7 +45,9 @@ func (m *Manager) Truncated(session string) bool {
 	replicas := m.cachedReplicas(session)
 	isShort := localSummary.Duration+durationTolerance < cataloged.Duration
 	isRegisteredComplete := slices.ContainsFunc(replicas, func(replica Replica) bool { return replica.Node == m.self && replica.Complete })
-	hasLargerReplica := slices.ContainsFunc(replicas, func(replica Replica) bool { return replica.Node != m.self && replica.Bytes > localSummary.Bytes })
+	hasLargerReplica := slices.ContainsFunc(replicas, func(replica Replica) bool {
+		return replica.Node != m.self && replica.Bytes > localSummary.Bytes
+	})
 	if isShort && (hasLargerReplica || !isRegisteredComplete && localSummary.Duration > 0) {
 		return true
 	}
@@ -49,8 +57,12 @@ func (m *Manager) Truncated(session string) bool {
 	lacks, err := m.lacksSegments(ctx, session, localSummary, fmt.Sprint(cataloged, replicas))
 	if lacks {
 		m.Wake()
+		return true
 	}
-	return lacks || err != nil && (isShort || !isRegisteredComplete)
+	if err != nil {
+		return isShort || !isRegisteredComplete
+	}
+	return false
 }
 
 // lacksSegments asks the reachable nodes whether they have segments that the local replica lacks.

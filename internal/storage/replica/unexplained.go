@@ -38,8 +38,11 @@ func (m *Manager) isUnexplained(ctx context.Context, session string) (bool, erro
 		}
 		return state.Value[bool](ctx, q, "the cause of a deletion", `SELECT EXISTS (`+query+`)`, session)
 	})
-	if err != nil || !isListed {
+	if err != nil {
 		return false, err
+	}
+	if !isListed {
+		return false, nil
 	}
 	isSingle, err := m.isSingleNode(ctx) // it writes no tombstones
 	return !isSingle, err

@@ -152,12 +152,18 @@ func (e *Enforcer) diskCandidates(ctx context.Context, now time.Time) ([]catalog
 // the time between talks, which holds the start of a talk if the crew was late.
 func (e *Enforcer) deletableSessions(ctx context.Context, stream string, now time.Time) ([]catalog.Session, error) {
 	keepsAll, err := e.running.KeepsAllReplays(ctx, stream)
-	if err != nil || keepsAll {
+	if err != nil {
 		return nil, err
 	}
+	if keepsAll {
+		return nil, nil
+	}
 	rolled, err := e.running.Catalog.RolledSessions(ctx, stream, continuousAfter, now)
-	if err != nil || len(rolled) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if len(rolled) == 0 {
+		return nil, nil
 	}
 	v, err := e.catalog.Video(ctx, stream)
 	if err != nil {

@@ -43,11 +43,28 @@ type trimReply struct {
 func (t Routes) Operations() []api.Operation {
 	const path = "/videos/{id}/trim"
 	all := []api.Operation{
-		api.Handle(api.Operation{ID: "getTrim", Method: "GET", Path: path, Summary: "Get the part of a recording that viewers see."}, t.get),
-		api.Handle(api.Operation{ID: "putTrim", Method: "PUT", Path: path, Summary: "Trim a video. The original is kept: send 0 and 0 to restore it."}, t.put),
+		api.Handle(api.Operation{
+			ID:      "getTrim",
+			Method:  "GET",
+			Path:    path,
+			Summary: "Get the part of a recording that viewers see.",
+		}, t.get),
+		api.Handle(api.Operation{
+			ID:      "putTrim",
+			Method:  "PUT",
+			Path:    path,
+			Summary: "Trim a video. The original is kept: send 0 and 0 to restore it.",
+		}, t.put),
 		{
-			ID: "getOriginal", Method: "GET", Path: path + "/original.mp4", Summary: "Get the untrimmed recording.",
-			Status: http.StatusOK, AltStatus: http.StatusPartialContent, Reply: reflect.TypeFor[api.Raw](), ReplyType: api.TypeMP4, Run: t.original,
+			ID:        "getOriginal",
+			Method:    "GET",
+			Path:      path + "/original.mp4",
+			Summary:   "Get the untrimmed recording.",
+			Status:    http.StatusOK,
+			AltStatus: http.StatusPartialContent,
+			Reply:     reflect.TypeFor[api.Raw](),
+			ReplyType: api.TypeMP4,
+			Run:       t.original,
 		},
 	}
 	for i := range all {
@@ -65,7 +82,12 @@ func (t Routes) proxyToHolder(run func(*api.Call) error) func(*api.Call) error {
 		}
 		session := c.Video.Recordings[0].Session
 		truncated := t.Replicas.Truncated(session)
-		if _, err := t.Replicas.Open(session); (err != nil || truncated || t.Replicas.Better(session)) && t.Replicas.Pass(c.Writer, c.Request, []string{session}) {
+		_, err := t.Replicas.Open(session)
+		preferHolder := true
+		if err == nil {
+			preferHolder = truncated || t.Replicas.Better(session)
+		}
+		if preferHolder && t.Replicas.Pass(c.Writer, c.Request, []string{session}) {
 			return nil
 		}
 		if truncated {
@@ -91,7 +113,8 @@ func (t Routes) open(c *api.Call) (*recording.Recording, error) {
 }
 
 func recordingUnavailable() error {
-	return api.Errorf(http.StatusServiceUnavailable, "The recording is still being copied, or is on a server that cannot be reached. Try again later.")
+	return api.Errorf(http.StatusServiceUnavailable,
+		"The recording is still being copied, or is on a server that cannot be reached. Try again later.")
 }
 
 // get returns the video's current trim and its possible cut points.
@@ -128,7 +151,11 @@ func (t Routes) put(c *api.Call, _ *api.None, body *trimChange) (trimReply, erro
 	if err != nil {
 		return trimReply{}, err
 	}
-	request := Request{Start: time.Duration(body.Start) * time.Millisecond, End: time.Duration(body.End) * time.Millisecond, KeepThumbnail: body.KeepThumbnail}
+	request := Request{
+		Start:         time.Duration(body.Start) * time.Millisecond,
+		End:           time.Duration(body.End) * time.Millisecond,
+		KeepThumbnail: body.KeepThumbnail,
+	}
 	if err := t.Editor.Set(c.Context(), &c.Video, rec, request); errors.Is(err, ErrEmpty) {
 		return trimReply{}, api.Invalid("start", "must be followed by a keyframe and a whole segment before the end")
 	} else if err != nil {

@@ -15,7 +15,10 @@ import (
 
 var (
 	errCutTrimmed = &state.Refusal{Code: "cut_trimmed", Text: "One of the replays is trimmed at this cut. Undo that trim first."}
-	errCutCodecs  = &state.Refusal{Code: "cut_codecs", Text: "The cut cannot be moved, because the encoder's codecs or audio settings changed."}
+	errCutCodecs  = &state.Refusal{
+		Code: "cut_codecs",
+		Text: "The cut cannot be moved, because the encoder's codecs or audio settings changed.",
+	}
 )
 
 // A cut is the boundary between the replays of two talks.

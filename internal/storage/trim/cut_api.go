@@ -31,7 +31,12 @@ type cutReply struct {
 func (t Routes) cutOperations() []api.Operation {
 	const path = "/videos/{id}/cut"
 	all := []api.Operation{
-		api.Handle(api.Operation{ID: "getCut", Method: "GET", Path: path, Summary: "Get the cut between a talk's replay and the previous one."}, t.getCut),
+		api.Handle(api.Operation{
+			ID:      "getCut",
+			Method:  "GET",
+			Path:    path,
+			Summary: "Get the cut between a talk's replay and the previous one.",
+		}, t.getCut),
 		api.Handle(api.Operation{
 			ID: "moveCut", Method: "POST", Path: path, Status: http.StatusAccepted,
 			Summary: "Move the cut at the start of a talk's replay. Both recordings are copied in the background.",
@@ -42,8 +47,11 @@ func (t Routes) cutOperations() []api.Operation {
 		all[i].Subject, all[i].Access = api.VideoSubject, api.Owner
 		all[i].Run = func(c *api.Call) error {
 			forwarded, err := t.forwardCut(c)
-			if forwarded || err != nil {
+			if err != nil {
 				return err
+			}
+			if forwarded {
+				return nil
 			}
 			return run(c)
 		}
@@ -59,8 +67,10 @@ func (t Routes) forwardCut(c *api.Call) (forwarded bool, err error) {
 	}
 	sessions := []string{cut.earlier.session(), cut.later.session()}
 	lacks := func(session string) bool {
-		_, err := t.Replicas.Open(session)
-		return err != nil || t.Replicas.Truncated(session)
+		if _, err := t.Replicas.Open(session); err != nil {
+			return true
+		}
+		return t.Replicas.Truncated(session)
 	}
 	if !slices.ContainsFunc(sessions, lacks) {
 		return false, nil
@@ -78,7 +88,8 @@ func (t Routes) openCut(c *api.Call, open func(session string) (*recording.Recor
 	}
 	err = cut.open(c.Context(), t.Editor.Catalog, open)
 	if isUnavailable(err) {
-		err = api.CodeErrorf(http.StatusServiceUnavailable, "cut_unavailable", "Some of the recording has not reached this server. Connect the device that recorded it, and try again later.")
+		err = api.CodeErrorf(http.StatusServiceUnavailable, "cut_unavailable",
+			"Some of the recording has not reached this server. Connect the device that recorded it, and try again later.")
 	}
 	return cut, err
 }
@@ -100,7 +111,13 @@ func (t Routes) getCut(c *api.Call, _, _ *api.None) (cutReply, error) {
 }
 
 func (c *cut) reply(moveState string) cutReply {
-	reply := cutReply{Previous: c.earlier.video.UUID, PreviousDuration: c.earlier.length.Milliseconds(), Offsets: []int64{}, Version: c.version, State: moveState}
+	reply := cutReply{
+		Previous:         c.earlier.video.UUID,
+		PreviousDuration: c.earlier.length.Milliseconds(),
+		Offsets:          []int64{},
+		Version:          c.version,
+		State:            moveState,
+	}
 	for _, p := range c.targets() {
 		reply.Offsets = append(reply.Offsets, p.Time.Milliseconds())
 	}
@@ -138,7 +155,8 @@ func (t Routes) moveCut(c *api.Call, _ *api.None, body *cutChange) (cutReply, er
 	}
 	queued := t.Editor.moves.add(move{cut: cut, target: target})
 	if !queued {
-		return cutReply{}, api.CodeErrorf(http.StatusServiceUnavailable, api.CodeServerBusy, "Other cuts are being moved. Try again when they are done.")
+		return cutReply{}, api.CodeErrorf(http.StatusServiceUnavailable, api.CodeServerBusy,
+			"Other cuts are being moved. Try again when they are done.")
 	}
 	return cut.reply(moveRunning), nil
 }

@@ -97,12 +97,15 @@ func (r *movedReplay) apply(tx *state.Tx) (err error) {
 		}
 	}
 	exec(`DELETE FROM trim WHERE session = ?`, r.OldSession)
-	exec(`UPDATE recording SET session = ?, duration = ?, bytes = ?, width = ?, height = ?, rate = ?, has_video = ?, has_audio = ? WHERE session = ?`,
-		r.Trim.Session, int64(r.Duration), r.Bytes, r.Tracks.Width, r.Tracks.Height, r.Tracks.Rate, r.Tracks.Video, r.Tracks.Audio, r.OldSession)
+	exec(`UPDATE recording SET session = ?, duration = ?, bytes = ?, width = ?, height = ?, rate = ?, has_video = ?, has_audio = ?
+		WHERE session = ?`,
+		r.Trim.Session, int64(r.Duration), r.Bytes,
+		r.Tracks.Width, r.Tracks.Height, r.Tracks.Rate, r.Tracks.Video, r.Tracks.Audio, r.OldSession)
 	exec(`INSERT INTO deleted_recording VALUES (?) ON CONFLICT DO NOTHING`, r.OldSession)
 	exec(`DELETE FROM caption WHERE video_id = (SELECT id FROM video WHERE uuid = ?)`, r.Video)
 	for _, language := range slices.Sorted(maps.Keys(r.Captions)) {
-		exec(`INSERT INTO caption (video_id, language, updated, body) SELECT id, ?, 0, ? FROM video WHERE uuid = ?`, language, r.Captions[language], r.Video)
+		exec(`INSERT INTO caption (video_id, language, updated, body) SELECT id, ?, 0, ? FROM video WHERE uuid = ?`,
+			language, r.Captions[language], r.Video)
 	}
 	if err == nil {
 		_, err = r.Trim.Apply(tx)
@@ -114,6 +117,8 @@ func (r *movedReplay) apply(tx *state.Tx) (err error) {
 func cutVersion(ctx context.Context, q state.Querier, earlier, later string) (string, error) {
 	text, err := state.Value[[]byte](ctx, q, "version of replays", `SELECT json_group_array(json_array(r.session, r.duration, t.modified,
 			(SELECT group_concat(language || updated ORDER BY language) FROM caption WHERE video_id = v.id)) ORDER BY v.id)
-		FROM video v CROSS JOIN recording r ON r.video_id = v.id LEFT JOIN trim t ON t.session = r.session WHERE v.uuid IN (?, ?)`, earlier, later)
+		FROM video v CROSS JOIN recording r ON r.video_id = v.id
+		LEFT JOIN trim t ON t.session = r.session WHERE v.uuid IN (?, ?)`,
+		earlier, later)
 	return fmt.Sprintf("%.12x", sha256.Sum256(text)), err
 }

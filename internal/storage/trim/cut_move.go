@@ -84,7 +84,13 @@ func (s *Splitter) copyRange(ctx context.Context, c *cut, dir, session string, f
 
 // describe returns a replay's state once it uses the recording in dir, which starts later by offset.
 // A trim at the replay's other end stays at the same frame.
-func (s *Splitter) describe(ctx context.Context, old *side, dir, session string, offset time.Duration, losesMedia bool) (r movedReplay, err error) {
+func (s *Splitter) describe(
+	ctx context.Context,
+	old *side,
+	dir, session string,
+	offset time.Duration,
+	losesMedia bool,
+) (r movedReplay, err error) {
 	rec, err := recording.Open(dir)
 	if err != nil {
 		return r, err

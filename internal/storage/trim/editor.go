@@ -97,12 +97,16 @@ func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bo
 		all = append(all, [2]int64{v.ID, v.Poster})
 	}
 	s, err := e.Catalog.Session(ctx, v.Recordings[0].Session)
-	if err != nil || s.Video == v.UUID {
+	if err != nil {
 		return all, "" // an upload has no session, and the stream may have been deleted
+	}
+	if s.Video == v.UUID {
+		return all, ""
 	}
 	stream, err := e.Catalog.Video(ctx, s.Video)
 	// Poster is the thumbnail's version, which is its creation time in Unix milliseconds.
-	if captured := time.UnixMilli(stream.Poster); err == nil && captured.After(s.Start) && captured.Before(s.End) && !e.Thumbnails.IsUploaded(&stream) {
+	captured := time.UnixMilli(stream.Poster)
+	if err == nil && captured.After(s.Start) && captured.Before(s.End) && !e.Thumbnails.IsUploaded(&stream) {
 		all = append(all, [2]int64{stream.ID, stream.Poster})
 		if stream.State == catalog.Published {
 			runningStream = stream.UUID

@@ -19,7 +19,12 @@ import (
 // The last argument is true if some runs do not record whether they came from the source or the
 // fallback. In that case chooseFormat picks the first format that may have come from the source,
 // because a broadcast never starts with the fallback.
-func chooseFormat(rec *recording.Recording, formats []recording.Format, section recording.Section, hasUnmarkedRuns bool) (kept recording.Format, keptSummary recording.Summary, err error) {
+func chooseFormat(
+	rec *recording.Recording,
+	formats []recording.Format,
+	section recording.Section,
+	hasUnmarkedRuns bool,
+) (kept recording.Format, keptSummary recording.Summary, err error) {
 	var maxDuration time.Duration
 	for _, section.Format = range formats {
 		view, err := rec.Section(section)

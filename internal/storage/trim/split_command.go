@@ -59,7 +59,8 @@ func (c splitReplay) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	var modified int64
-	if err := tx.QueryRow(`SELECT modified FROM trim WHERE session = ?`, c.Trim.Session).Scan(&modified); err != nil && !errors.Is(err, sql.ErrNoRows) {
+	err := tx.QueryRow(`SELECT modified FROM trim WHERE session = ?`, c.Trim.Session).Scan(&modified)
+	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return nil, err
 	}
 	if modified != c.Modified {

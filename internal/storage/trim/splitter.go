@@ -169,16 +169,22 @@ func (s *Splitter) publishFailures() {
 // That can be so after an earlier split, because releases up to 0.5.0 only compared codecs.
 func (s *Splitter) split(ctx context.Context, session string, current Trim) error {
 	v, err := s.Catalog.VideoOfRecording(ctx, session)
-	if err != nil || len(v.Recordings) != 1 {
+	if err != nil {
 		return err
+	}
+	if len(v.Recordings) != 1 {
+		return nil
 	}
 	rec, err := s.Replicas.Open(session)
 	if err != nil {
 		return err
 	}
 	visible, err := rec.Section(current.Section)
-	if err != nil || len(visible.Formats()) < 2 {
+	if err != nil {
 		return err
+	}
+	if len(visible.Formats()) < 2 {
+		return nil
 	}
 	// Runs that arrived after the split would belong to no video, so the replica must be complete.
 	if rec, err = s.Replicas.OpenComplete(ctx, session); err != nil {
@@ -206,7 +212,8 @@ func (s *Splitter) split(ctx context.Context, session string, current Trim) erro
 	}
 	for _, p := range cmd.Parts {
 		s.Thumbnails.Want(p.Video)
-		s.Log.Info("format changed during broadcast; saved as a separate replay", "video", v.UUID, "part", p.Video, "format", p.Label, "made_private", cmd.Private)
+		s.Log.Info("format changed during broadcast; saved as a separate replay",
+			"video", v.UUID, "part", p.Video, "format", p.Label, "made_private", cmd.Private)
 	}
 	return nil
 }

@@ -112,7 +112,8 @@ func (s *Store) Get(ctx context.Context, session string) (t Trim, err error) {
 			t.Section.Limited, t.Section.Limit = true, *limit
 		}
 		var section []byte
-		err = q.QueryRowContext(ctx, `SELECT section, modified, start_at, end_at, description, description_start FROM trim WHERE session = ?`, session).
+		err = q.QueryRowContext(ctx,
+			`SELECT section, modified, start_at, end_at, description, description_start FROM trim WHERE session = ?`, session).
 			Scan(&section, &t.Section.Modified, &t.Start, &t.End, &t.description, &t.descriptionStart)
 		if err != nil {
 			return err
@@ -152,7 +153,8 @@ func (s *Store) Parts(ctx context.Context) ([]Part, error) {
 		return p, err
 	}
 	return state.Get(ctx, s.reader, func(q state.Querier) ([]Part, error) {
-		return state.List(ctx, q, "videos of parts", scan, `SELECT v.uuid, t.session, t.section ->> 'origin', coalesce(t.section -> 'format', '{}')
+		return state.List(ctx, q, "videos of parts", scan,
+			`SELECT v.uuid, t.session, t.section ->> 'origin', coalesce(t.section -> 'format', '{}')
 			FROM trim t CROSS JOIN recording r ON r.session = t.session CROSS JOIN video v ON v.id = r.video_id
 			WHERE instr(t.section, '"origin":') ORDER BY v.id`)
 	})

@@ -119,7 +119,11 @@ func (u *Uploads) queuedFiles() []*file {
 		}
 	}
 	slices.SortFunc(complete, func(a, b *file) int {
-		return cmp.Or(cmp.Compare(u.lastStart[a.User], u.lastStart[b.User]), a.lastDataAt.Compare(b.lastDataAt), strings.Compare(a.path, b.path))
+		return cmp.Or(
+			cmp.Compare(u.lastStart[a.User], u.lastStart[b.User]),
+			a.lastDataAt.Compare(b.lastDataAt),
+			strings.Compare(a.path, b.path),
+		)
 	})
 	// Keep failed files only while they fit in the free space, newest first.
 	slices.SortFunc(failed, func(a, b *file) int { return b.Failed.Compare(a.Failed) })

@@ -42,7 +42,10 @@ func (r *probeResult) interleaveArgs(audio *probedStream) []string {
 // parseRatio parses ffprobe's "30000/1001". It returns 0 for anything else.
 func parseRatio(text string) float64 {
 	var num, den int64
-	if _, err := fmt.Sscanf(text, "%d/%d", &num, &den); err != nil || den == 0 {
+	if _, err := fmt.Sscanf(text, "%d/%d", &num, &den); err != nil {
+		return 0
+	}
+	if den == 0 {
 		return 0
 	}
 	return float64(num) / float64(den)

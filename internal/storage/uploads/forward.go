@@ -36,7 +36,9 @@ func (u *Uploads) ForwardToOwner(api http.Handler, proxy *forward.Proxy, isMembe
 		default:
 			w.Header().Set("Retry-After", "5")
 			httpd.WriteError(w, &httpd.Error{
-				Status: http.StatusServiceUnavailable, Message: "The server that holds this file is unreachable. Try again in a moment.", Cause: err,
+				Status:  http.StatusServiceUnavailable,
+				Message: "The server that holds this file is unreachable. Try again in a moment.",
+				Cause:   err,
 			})
 		}
 	})

@@ -25,7 +25,10 @@ func readID3(r io.ReaderAt) map[string]string {
 	version, body := h[3], io.NewSectionReader(r, headerSize, synchsafe(h[6:]))
 	frames, offset := map[string]string{}, int64(0)
 	for range maxFrames {
-		if _, err := body.ReadAt(h[:], offset); err != nil || h[0] == 0 {
+		if _, err := body.ReadAt(h[:], offset); err != nil {
+			break
+		}
+		if h[0] == 0 {
 			break
 		}
 		id, size := string(h[:4]), int64(binary.BigEndian.Uint32(h[4:]))

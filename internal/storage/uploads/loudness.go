@@ -54,8 +54,11 @@ func (u *Uploads) saveLoudness(ctx context.Context, file *os.File, format string
 		m, err = parseLoudness(r)
 		return err
 	})
-	if err != nil || m.loudness <= gateLoudness {
+	if err != nil {
 		return err
+	}
+	if m.loudness <= gateLoudness {
+		return nil
 	}
 	if err := u.OnLoudness(ctx, video, m.loudness, m.peak); err != nil {
 		return err
@@ -78,7 +81,8 @@ func parseLoudness(r io.Reader) (measurement, error) {
 		switch {
 		case key == "lavfi.r128.M": // each block counts, whatever its value
 			m.momentary = append(m.momentary, float32(value))
-		case err != nil || math.IsNaN(value) || math.IsInf(value, 0):
+		case err != nil: // not a number
+		case math.IsNaN(value) || math.IsInf(value, 0):
 		case key == "lavfi.r128.I":
 			m.loudness = min(value, -gateLoudness)
 		case strings.HasPrefix(key, "lavfi.r128.sample_peaks_ch"):

@@ -120,7 +120,13 @@ func (e badFileError) Error() string { return string(e) }
 func (u *Uploads) probe(ctx context.Context, format string, file *os.File) (*probeResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	args := append([]string{"-v", "error", "-show_program_version", "-show_streams", "-show_format", "-show_entries", "packet=stream_index,flags", "-read_intervals", "%+#200", "-of", "json=string_validation=ignore"}, inputArgs(format)...)
+	args := append([]string{
+		"-v", "error",
+		"-show_program_version", "-show_streams", "-show_format",
+		"-show_entries", "packet=stream_index,flags",
+		"-read_intervals", "%+#200",
+		"-of", "json=string_validation=ignore",
+	}, inputArgs(format)...)
 	out, err := u.runForOutput(ctx, file, "ffprobe", args)
 	if err != nil {
 		if exitErr := (*exec.ExitError)(nil); ctx.Err() == nil && errors.As(err, &exitErr) && exitErr.Exited() {
@@ -141,7 +147,8 @@ func (u *Uploads) probe(ctx context.Context, format string, file *os.File) (*pro
 func (r *probeResult) defaultStream(kind string) (found *probedStream) {
 	for i := range r.Streams {
 		t := &r.Streams[i]
-		if t.Kind == kind && t.Disposition.Attached == 0 && t.Codec != "" && (found == nil || t.Disposition.Default > found.Disposition.Default) {
+		isCandidate := t.Kind == kind && t.Disposition.Attached == 0 && t.Codec != ""
+		if isCandidate && (found == nil || t.Disposition.Default > found.Disposition.Default) {
 			found = t
 		}
 	}
@@ -166,7 +173,10 @@ func (r *probeResult) losesTrack() bool {
 // duration returns the duration that the file declares, or 0.
 func (r *probeResult) duration() time.Duration {
 	seconds, err := strconv.ParseFloat(r.Format.Duration, 64)
-	if err != nil || !(seconds > 0) {
+	if err != nil {
+		return 0
+	}
+	if !(seconds > 0) {
 		return 0
 	}
 	return time.Duration(min(seconds, math.MaxInt32) * float64(time.Second))
@@ -186,8 +196,12 @@ func (s *probedStream) canCopyVideo() bool {
 		rotated = rotated || side.Rotation != 0
 	}
 	profiles := []string{"Constrained Baseline", "Baseline", "Main", "High"}
-	return s.Codec == "h264" && !rotated && slices.Contains(profiles, s.Profile) && slices.Contains([]string{"yuv420p", "yuvj420p"}, s.PixelFormat) &&
-		slices.Contains([]string{"", "unknown", "progressive"}, s.FieldOrder) && slices.Contains([]string{"", "0:1", "1:1"}, s.Aspect) && min(s.Width, s.Height) <= copyHeight && max(s.Width, s.Height) <= copyWidth
+	isSupported := s.Codec == "h264" && slices.Contains(profiles, s.Profile) &&
+		slices.Contains([]string{"yuv420p", "yuvj420p"}, s.PixelFormat)
+	isProgressive := slices.Contains([]string{"", "unknown", "progressive"}, s.FieldOrder)
+	hasSquarePixels := slices.Contains([]string{"", "0:1", "1:1"}, s.Aspect)
+	fits := min(s.Width, s.Height) <= copyHeight && max(s.Width, s.Height) <= copyWidth
+	return isSupported && !rotated && isProgressive && hasSquarePixels && fits
 }
 
 // copiesVideo reports whether the video stream t is copied without transcoding.
@@ -237,7 +251,8 @@ func (r *probeResult) ffmpegArgs(format string) (args []string, copiesAnyStream 
 	case video != nil && video.Width*video.Height > maxPixels:
 		return nil, false, badFileError("The resolution is higher than 8K. Reduce it and upload the file again.")
 	case video != nil && video.dolbyVisionOnly():
-		return nil, false, badFileError("Dolby Vision profile 5 is not supported. Export the video as SDR, HDR10 or HLG and upload it again.")
+		return nil, false, badFileError("Dolby Vision profile 5 is not supported. " +
+			"Export the video as SDR, HDR10 or HLG and upload it again.")
 	}
 	args = append([]string{"-hide_banner", "-nostdin", "-v", "error", "-threads", ffmpegThreads}, inputArgs(format)...)
 	audioInput := "0:"
@@ -294,7 +309,8 @@ var ffmpegThreads = strconv.Itoa(max(1, runtime.NumCPU()/2))
 const (
 	x264Args = "-c:v libx264 -preset veryfast -crf 23 -maxrate 6M -bufsize 12M -profile:v high -pix_fmt yuv420p " +
 		"-force_key_frames expr:gte(t,n_forced*2) -sc_threshold 0"
-	scaleFilter = "scale='max(2,iw*sar)':ih,setsar=1,scale='if(gte(iw,ih),min(1920,iw),min(1080,iw))':'if(gte(iw,ih),min(1080,ih),min(1920,ih))':" +
+	scaleFilter = "scale='max(2,iw*sar)':ih,setsar=1," +
+		"scale='if(gte(iw,ih),min(1920,iw),min(1080,iw))':'if(gte(iw,ih),min(1080,ih),min(1920,ih))':" +
 		"force_original_aspect_ratio=decrease:force_divisible_by=2,setsar=1"
 )
 

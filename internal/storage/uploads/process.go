@@ -148,7 +148,8 @@ func (u *Uploads) failLost(ctx context.Context) error {
 				reason = "The uploaded file is missing from the server. Upload it again."
 			}
 		} else if u.isNodeLost(upload.Node) {
-			reason = fmt.Sprintf("The server that stores this file (%s) is offline. Processing will resume when it returns, or you can upload the file again.", u.NameOf(upload.Node))
+			reason = fmt.Sprintf("The server that stores this file (%s) is offline. "+
+				"Processing will resume when it returns, or you can upload the file again.", u.NameOf(upload.Node))
 		}
 		if reason == "" {
 			continue
@@ -225,8 +226,11 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 		}
 	}
 	if meta.Film == nil { // the file has not been converted yet
-		if err := u.probeOrConvert(ctx, f, l, &meta); err != nil || meta.Film == nil {
+		if err := u.probeOrConvert(ctx, f, l, &meta); err != nil {
 			return err
+		}
+		if meta.Film == nil {
+			return nil
 		}
 	}
 	if meta.LostTrack && u.OnTrackLost != nil {
@@ -247,7 +251,8 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 		return nil
 	}
 	u.OnReady(video)
-	u.Log.Info("upload processed", "video", video, "length", meta.Film.Duration.Round(time.Second), "took", u.Now().Sub(receivedAt).Round(time.Second))
+	u.Log.Info("upload processed",
+		"video", video, "length", meta.Film.Duration.Round(time.Second), "took", u.Now().Sub(receivedAt).Round(time.Second))
 	return nil
 }
 
@@ -419,7 +424,9 @@ func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary
 	}
 	fileErr, uneven := badFileError(""), (*DiscontinuityError)(nil)
 	switch {
-	case err == nil || ctx.Err() != nil || errors.Is(err, errRemoved) || errors.Is(err, ErrNoSpace) || errors.Is(err, catalog.ErrQuota) || errors.As(err, &fileErr):
+	case err == nil || ctx.Err() != nil:
+		return summary, err
+	case errors.Is(err, errRemoved) || errors.Is(err, ErrNoSpace) || errors.Is(err, catalog.ErrQuota) || errors.As(err, &fileErr):
 		return summary, err
 	case errors.As(err, &uneven):
 		// Give up if full transcoding with padding has already been tried.
@@ -444,7 +451,13 @@ func (u *Uploads) requeue(f *file) error {
 }
 
 // record runs ffmpeg with args and records its output.
-func (u *Uploads) record(ctx context.Context, f *file, file *os.File, args []string, meta *Metadata) (summary recording.Summary, err error) {
+func (u *Uploads) record(
+	ctx context.Context,
+	f *file,
+	file *os.File,
+	args []string,
+	meta *Metadata,
+) (summary recording.Summary, err error) {
 	session := meta.Video.Session
 	if err := u.DiscardAttempt(ctx, session); err != nil { // left by an earlier attempt
 		return summary, err
@@ -461,7 +474,8 @@ func (u *Uploads) record(ctx context.Context, f *file, file *os.File, args []str
 		if slices.Contains(args, closeGapsFilter) {
 			flv = retimeAudio(bufio.NewReader(flv))
 		}
-		summary, err = u.Record(ctx, &limitedOutput{Reader: flv, u: u, ctx: ctx, meta: meta}, dir, func(at time.Duration) { f.progress.Store(int64(at)) })
+		setProgress := func(at time.Duration) { f.progress.Store(int64(at)) }
+		summary, err = u.Record(ctx, &limitedOutput{Reader: flv, u: u, ctx: ctx, meta: meta}, dir, setProgress)
 		return err
 	})
 	if err != nil {
@@ -487,7 +501,8 @@ type limitedOutput struct {
 func (o *limitedOutput) Read(p []byte) (int, error) {
 	if o.size >= o.nextCheck {
 		if o.size > growthAllowance+maxGrowthFactor*o.meta.Size {
-			return 0, badFileError("The processed video would be far larger than the uploaded file. Convert it to another format and upload it again.")
+			return 0, badFileError("The processed video would be far larger than the uploaded file. " +
+				"Convert it to another format and upload it again.")
 		}
 		if o.u.isDeleted(o.ctx, &o.meta.Video) {
 			return 0, errRemoved

@@ -206,7 +206,10 @@ func (u *Uploads) findProcessed(ctx context.Context, user int64, id string, notF
 		return catalog.Video{}, notFound
 	}
 	v, err := u.Catalog.Video(ctx, id)
-	if err != nil || v.Channel.Account.UserID != user {
+	if err != nil {
+		return catalog.Video{}, notFound
+	}
+	if v.Channel.Account.UserID != user {
 		return catalog.Video{}, notFound
 	}
 	return v, nil

@@ -26,10 +26,14 @@ func (u *Uploads) recoverFile(ctx context.Context, f *file, l lane, meta *Metada
 // isDeleted reports whether an upload's video is known to have been deleted.
 func (u *Uploads) isDeleted(ctx context.Context, upload *catalog.NewUpload) bool {
 	// In this order, a video that is replicated between the two reads is not mistaken for deleted.
-	if untracked, err := u.IsUntracked(ctx, upload.Session); untracked || err != nil {
+	untracked, err := u.IsUntracked(ctx, upload.Session)
+	if err != nil {
 		return false
 	}
-	_, err := u.Catalog.Video(ctx, upload.UUID)
+	if untracked {
+		return false
+	}
+	_, err = u.Catalog.Video(ctx, upload.UUID)
 	return errors.Is(err, catalog.ErrNotFound)
 }
 

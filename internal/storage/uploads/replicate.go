@@ -75,12 +75,19 @@ func (u *Uploads) nextUnreplicated() (next *file, meta Metadata) {
 		// the file that was checked longest ago, and then the oldest file.
 		awaitsConversion := candidate.Whole && candidate.Video.Session != "" && candidate.Film == nil && candidate.Failed.IsZero()
 		isDue := u.Now().Sub(candidate.lastDataAt) >= replicateDelay && u.Now().Sub(candidate.replicaCheckedAt) >= replicaCheckInterval
-		if awaitsConversion && isDue &&
-			(next == nil || cmp.Or(candidate.replicaCheckedAt.Compare(next.replicaCheckedAt), candidate.lastDataAt.Compare(next.lastDataAt)) < 0) {
+		if !awaitsConversion || !isDue {
+			continue
+		}
+		if next == nil || compareReplicaPriority(candidate, next) < 0 {
 			next, meta = candidate, candidate.Metadata
 		}
 	}
 	return next, meta
+}
+
+// compareReplicaPriority orders files by their last replica check, and then by age.
+func compareReplicaPriority(a, b *file) int {
+	return cmp.Or(a.replicaCheckedAt.Compare(b.replicaCheckedAt), a.lastDataAt.Compare(b.lastDataAt))
 }
 
 // sendReplica sends a replica to node. It returns errRemoved if the file is removed meanwhile, for
@@ -102,9 +109,13 @@ func (u *Uploads) sendReplica(ctx context.Context, node string, f *file, meta Me
 		return fmt.Errorf("send upload: %w", err)
 	}
 	var reply rpc.Line
-	if err := conn.Receive(&reply); err != nil || reply == replyStored {
+	if err := conn.Receive(&reply); err != nil {
 		return err
-	} else if reply != replySend {
+	}
+	if reply == replyStored {
+		return nil
+	}
+	if reply != replySend {
 		return errors.New(string(reply))
 	}
 	b := make([]byte, bufferSize)
@@ -226,17 +237,21 @@ func (u *Uploads) takeOver(ctx context.Context, f *file) error {
 	}
 	// If the owner is unreachable, a failure may only mean that another node declared it lost first.
 	failedOnOwner := err == nil && v.State == catalog.ProcessingFailed && upload.Node == meta.Of && u.Alive(meta.Of)
+	published := err == nil && v.State == catalog.Published
+	takenOver := err == nil && upload.Node != meta.Of && upload.Node != u.Self
 	switch {
 	// The replica is obsolete if processing failed, its video was deleted or published, or a third
 	// node has taken over.
-	case failedOnOwner || errors.Is(err, catalog.ErrNotFound) || err == nil && (v.State == catalog.Published || upload.Node != meta.Of && upload.Node != u.Self):
+	case failedOnOwner || errors.Is(err, catalog.ErrNotFound) || published || takenOver:
 		u.mu.Lock()
 		delete(u.replicas, meta.Video.UUID)
 		u.mu.Unlock()
 		f.remove()
 		return nil
-	case err != nil || upload.Node != u.Self:
+	case err != nil:
 		return err
+	case upload.Node != u.Self:
+		return nil
 	}
 	return u.adopt(f, upload.Session)
 }

@@ -66,7 +66,14 @@ func (u *Uploads) runForOutput(ctx context.Context, file *os.File, name string, 
 // runScheduled runs a program on a file and passes its output to the consume function. That
 // function must either read to the end or return an error, which stops the program. The program may
 // run for timeLimit, not counting the time that it is paused.
-func (u *Uploads) runScheduled(ctx context.Context, file *os.File, name string, args []string, timeLimit time.Duration, consume func(context.Context, io.Reader) error) error {
+func (u *Uploads) runScheduled(
+	ctx context.Context,
+	file *os.File,
+	name string,
+	args []string,
+	timeLimit time.Duration,
+	consume func(context.Context, io.Reader) error,
+) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	cmd, err := commandFor(ctx, file, name, args)

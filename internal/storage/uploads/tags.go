@@ -72,7 +72,8 @@ func (r *probeResult) tags(file io.ReaderAt, format, name string) tracks.Tags {
 	// ffprobe joins the repeated tags of FLAC and Ogg files with semicolons.
 	t.Artist = strings.NewReplacer("; ", ", ", ";", ", ", "\x00", ", ").Replace(t.Artist)
 	for _, text := range []*string{&t.Artist, &t.Title, &t.Album} {
-		words := strings.FieldsFunc(norm.NFC.String(*text), func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) || r == '\ufeff' })
+		isSeparator := func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) || r == '\ufeff' }
+		words := strings.FieldsFunc(norm.NFC.String(*text), isSeparator)
 		*text = strings.Join(words, " ")
 		if placeholder.MatchString(*text) {
 			*text = ""

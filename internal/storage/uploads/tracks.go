@@ -41,8 +41,11 @@ func (u *Uploads) saveTags(ctx context.Context, details *catalog.NewUpload, tags
 	case name != "":
 		_, err = u.Catalog.UpdateVideo(ctx, details.UUID, catalog.VideoChange{Name: &name})
 	}
-	if err != nil || !isAudio || u.OnTags == nil {
+	if err != nil {
 		return err
+	}
+	if !isAudio || u.OnTags == nil {
+		return nil
 	}
 	return u.OnTags(ctx, details.UUID, tags)
 }

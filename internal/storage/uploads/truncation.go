@@ -25,7 +25,8 @@ func checkSize(file *os.File, format string) error {
 	}
 	const slack = 16 // some writers miscount their own header or padding
 	if want := declaredSize(file, format, head, offset); want > info.Size()+slack {
-		return badFileError(fmt.Sprintf("The file is incomplete: it has only %d%% of its data. Copy or export it again, then upload it.", 100*info.Size()/want))
+		return badFileError(fmt.Sprintf("The file is incomplete: it has only %d%% of its data. Copy or export it again, then upload it.",
+			100*info.Size()/want))
 	}
 	return nil
 }
@@ -130,7 +131,8 @@ func (r *probeResult) checkDuration(format string, got time.Duration) error {
 		want = r.duration() - parseProbeTime(audio.Start)
 	}
 	if want = min(want, r.duration()); got < want-want/50-time.Second {
-		return badFileError(fmt.Sprintf("The file is incomplete or corrupt: only %v of %v can be played. Copy or export it again, then upload it.",
+		return badFileError(fmt.Sprintf("The file is incomplete or corrupt: only %v of %v can be played. "+
+			"Copy or export it again, then upload it.",
 			got.Round(time.Second), want.Round(time.Second)))
 	}
 	return nil

@@ -126,7 +126,14 @@ type Uploads struct {
 
 // New returns an Uploads and loads the files that were received before a restart.
 func New(o Options) (*Uploads, error) {
-	u := &Uploads{Options: o, wake: make(chan struct{}, 1), unreachableSince: map[string]time.Time{}, lastStart: map[int64]int64{}, files: map[string]*file{}, replicas: map[string]*file{}}
+	u := &Uploads{
+		Options:          o,
+		wake:             make(chan struct{}, 1),
+		unreachableSince: map[string]time.Time{},
+		lastStart:        map[int64]int64{},
+		files:            map[string]*file{},
+		replicas:         map[string]*file{},
+	}
 	if err := os.MkdirAll(o.Folder, 0o700); err != nil {
 		return nil, fmt.Errorf("create uploads directory: %w", err)
 	}
@@ -161,7 +168,11 @@ func New(o Options) (*Uploads, error) {
 			}
 			continue
 		}
-		if err != nil || f.Video.UUID != id {
+		isDamaged := f.Video.UUID != id
+		if err != nil {
+			isDamaged = true
+		}
+		if isDamaged {
 			o.Log.Warn("upload's metadata is damaged; rebuilding it", "video", id, "error", err)
 			f.Metadata = Metadata{Size: info.Size(), Whole: true, Video: catalog.NewUpload{UUID: id}} // see rebuildMetadata
 		}

@@ -38,8 +38,11 @@ func (c *Client) do(ctx context.Context, method, path string, header http.Header
 		return c.HTTP.Do(ctx, method, c.URL+"/api/v1/"+path, header, body)
 	}
 	reply, err := send()
-	if err != nil || reply.Status != http.StatusUnauthorized || c.Renew == nil {
+	if err != nil {
 		return reply, err
+	}
+	if reply.Status != http.StatusUnauthorized || c.Renew == nil {
+		return reply, nil
 	}
 	token, err := c.Renew(ctx, c.Token)
 	if err != nil {
@@ -175,8 +178,11 @@ func search[T any](ctx context.Context, c *Client, path string, match func(T) (b
 		}
 		for _, e := range page.Data {
 			found, err := match(e)
-			if found || err != nil {
+			if err != nil {
 				return e, err
+			}
+			if found {
+				return e, nil
 			}
 		}
 		if len(page.Data) < pageSize {

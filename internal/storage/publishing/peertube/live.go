@@ -30,7 +30,12 @@ func (c *Client) CreateLive(ctx context.Context, name string) (remote.Ref, error
 
 // PrepareLive gives a live stream the texts of v, and returns its RTMP URL and key. The server
 // refuses to change the privacy during a broadcast.
-func (c *Client) PrepareLive(ctx context.Context, ref remote.Ref, v *catalog.Video, privacy catalog.Privacy) (address, key string, err error) {
+func (c *Client) PrepareLive(
+	ctx context.Context,
+	ref remote.Ref,
+	v *catalog.Video,
+	privacy catalog.Privacy,
+) (address, key string, err error) {
 	fields := texts(v)
 	fields["channelId"] = c.Channel.ID
 	fields["privacy"] = privacy

@@ -102,8 +102,11 @@ func (c *Client) Arrange(ctx context.Context, playlist string, talks []remote.Re
 // addElement skips a video that was deleted, blocked or restricted on the server.
 func (c *Client) addElement(ctx context.Context, playlist string, ref remote.Ref) error {
 	video, err := c.details(ctx, ref)
-	if err != nil || video.Privacy.ID != catalog.Public || video.Blacklisted {
+	if err != nil {
 		return ignoreGone(err)
+	}
+	if video.Privacy.ID != catalog.Public || video.Blacklisted {
+		return nil
 	}
 	return c.call(ctx, "POST", playlistPath(playlist)+"/videos", object{"videoId": video.ID}.body(), nil)
 }

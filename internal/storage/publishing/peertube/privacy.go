@@ -57,8 +57,11 @@ func (c *Client) SetPrivacy(ctx context.Context, ref remote.Ref, privacy catalog
 // stricter setting that was chosen on the server.
 func (c *Client) Restrict(ctx context.Context, ref remote.Ref, privacy catalog.Privacy) error {
 	video, err := c.details(ctx, ref)
-	if err != nil || !video.Privacy.ID.MorePublicThan(privacy) {
+	if err != nil {
 		return err
+	}
+	if !video.Privacy.ID.MorePublicThan(privacy) {
+		return nil
 	}
 	return c.SetPrivacy(ctx, ref, privacy)
 }
@@ -71,8 +74,11 @@ func (c *Client) CheckPlayable(ctx context.Context, ref remote.Ref) error {
 	if err != nil {
 		return err
 	}
-	if err := video.processing(); err != nil || !video.Blacklisted {
+	if err := video.processing(); err != nil {
 		return err
+	}
+	if !video.Blacklisted {
+		return nil
 	}
 	return errBlocked
 }

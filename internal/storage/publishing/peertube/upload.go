@@ -38,9 +38,12 @@ func (c *Client) Begin(ctx context.Context, v *remote.Video, f remote.File) (rem
 		}
 		return c.isResult(ctx, e, u)
 	})
-	if err != nil || existing.UUID != "" {
-		u.After = existing.ID - 1
+	if err != nil {
 		return u, err
+	}
+	if existing.UUID != "" {
+		u.After = existing.ID - 1
+		return u, nil
 	}
 	header := http.Header{
 		"X-Upload-Content-Length": {strconv.FormatInt(f.Size, 10)},
@@ -165,7 +168,10 @@ func storedBytes(header string, size int64) (int64, error) {
 		return 0, nil
 	}
 	last, err := strconv.ParseInt(strings.TrimPrefix(header, "bytes=0-"), 10, 64)
-	if err != nil || last < -1 || last >= size-1 {
+	if err != nil {
+		return 0, errUnexpected
+	}
+	if last < -1 || last >= size-1 {
 		return 0, errUnexpected
 	}
 	return last + 1, nil

@@ -92,8 +92,11 @@ func (r *Reply) Failure() *Error {
 func (c *Client) Do(ctx context.Context, method, address string, header http.Header, body Body) (*Reply, error) {
 	for retries := 0; ; retries++ {
 		reply, err := c.roundTrip(ctx, method, address, header, body, nil)
-		if err != nil || reply.Status != http.StatusTooManyRequests {
+		if err != nil {
 			return reply, err
+		}
+		if reply.Status != http.StatusTooManyRequests {
+			return reply, nil
 		}
 		failure := reply.Failure()
 		if failure.RetryAfter > maxInlineWait || retries == maxInlineRetries {
@@ -115,7 +118,13 @@ func (c *Client) Download(ctx context.Context, address string, header http.Heade
 }
 
 // roundTrip sends one request. If receive is not nil, it gets the body of a reply with status 200.
-func (c *Client) roundTrip(ctx context.Context, method, address string, header http.Header, body Body, receive func(io.Reader) error) (*Reply, error) {
+func (c *Client) roundTrip(
+	ctx context.Context,
+	method, address string,
+	header http.Header,
+	body Body,
+	receive func(io.Reader) error,
+) (*Reply, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stall := time.AfterFunc(stallTimeout, func() { cancel(errors.New("the server does not respond")) })

@@ -65,8 +65,11 @@ func (c *Client) HidingPlace(ref remote.Ref) remote.Ref {
 func (c *Client) Move(ctx context.Context, from, to remote.Ref) error {
 	// Some servers empty the destination before they notice that the source is missing.
 	reply, err := c.do(ctx, "HEAD", from.URL, http.Header{}, remote.Body{}, http.StatusNotFound)
-	if err != nil || !reply.OK() {
+	if err != nil {
 		return err
+	}
+	if !reply.OK() {
+		return nil
 	}
 	return c.move(ctx, c.folderOf(from.ID), c.folderOf(to.ID), http.Header{})
 }

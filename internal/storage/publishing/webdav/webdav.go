@@ -33,11 +33,20 @@ func (c *Client) authorization() string {
 }
 
 // do sends a request, which fails unless its status is 2xx or one of those accepted.
-func (c *Client) do(ctx context.Context, method, address string, header http.Header, body remote.Body, accepted ...int) (*remote.Reply, error) {
+func (c *Client) do(
+	ctx context.Context,
+	method, address string,
+	header http.Header,
+	body remote.Body,
+	accepted ...int,
+) (*remote.Reply, error) {
 	header.Set("Authorization", c.authorization())
 	reply, err := c.HTTP.Do(ctx, method, address, header, body)
-	if err != nil || reply.OK() || slices.Contains(accepted, reply.Status) {
+	if err != nil {
 		return reply, err
+	}
+	if reply.OK() || slices.Contains(accepted, reply.Status) {
+		return reply, nil
 	}
 	failure := reply.Failure()
 	if reply.Status == http.StatusUnauthorized {
@@ -65,8 +74,11 @@ func (c *Client) delete(ctx context.Context, address string) error {
 // size returns the length of a file, or -1 if it does not exist.
 func (c *Client) size(ctx context.Context, name string) (int64, error) {
 	reply, err := c.do(ctx, "HEAD", c.URL+name, http.Header{}, remote.Body{}, http.StatusNotFound)
-	if err != nil || !reply.OK() {
+	if err != nil {
 		return -1, err
+	}
+	if !reply.OK() {
+		return -1, nil
 	}
 	size, _ := strconv.ParseInt(reply.Header.Get("Content-Length"), 10, 64) // 0 matches no file
 	return size, nil
@@ -80,7 +92,8 @@ func (c *Client) Check(ctx context.Context) error {
 		return err
 	}
 	name := "shoal-test-" + rand.Text()
-	reply, err := c.do(ctx, "PUT", c.URL+name, http.Header{}, remote.Bytes("text/plain", []byte(name)), http.StatusConflict, http.StatusMethodNotAllowed)
+	body := remote.Bytes("text/plain", []byte(name))
+	reply, err := c.do(ctx, "PUT", c.URL+name, http.Header{}, body, http.StatusConflict, http.StatusMethodNotAllowed)
 	if err != nil {
 		return err
 	}
@@ -122,8 +135,11 @@ func (c *Client) folderOf(name string) string {
 func (c *Client) Send(ctx context.Context, u remote.Upload, f remote.File) (remote.Ref, error) {
 	ref := remote.Ref{ID: u.Name, URL: c.URL + u.Name}
 	size, err := c.size(ctx, u.Name)
-	if err != nil || size == u.Size {
+	if err != nil {
 		return ref, err
+	}
+	if size == u.Size {
+		return ref, nil
 	}
 	if err := c.createFolder(ctx, c.folderOf(u.Name), http.Header{}); err != nil {
 		return ref, err
