@@ -45,15 +45,25 @@ type skipRequest struct {
 // Operations implements api.Routes.
 func (s *Service) Operations() []api.Operation {
 	op := func(id, method, path, summary string) api.Operation {
-		return api.Operation{ID: id, Method: method, Path: "/lives/{id}/calendar" + path, Summary: summary, Subject: api.LiveSubject, Access: api.Owner}
+		return api.Operation{
+			ID:      id,
+			Method:  method,
+			Path:    "/lives/{id}/calendar" + path,
+			Summary: summary,
+			Subject: api.LiveSubject,
+			Access:  api.Owner,
+		}
 	}
 	return []api.Operation{
 		api.Handle(op("getStreamCalendar", "GET", "", "Get the times at which a stream goes live and ends by itself."), s.get),
-		api.Handle(op("putStreamCalendar", "PUT", "", "Make a stream go live and end by itself. It rehearses at all other times."), withRetries(s.put)),
-		api.Handle(op("deleteStreamCalendar", "DELETE", "", "Remove a stream's calendar. The stream must not be live, and then waits for Go live."), withRetries(s.remove)),
+		api.Handle(op("putStreamCalendar", "PUT", "",
+			"Make a stream go live and end by itself. It rehearses at all other times."), withRetries(s.put)),
+		api.Handle(op("deleteStreamCalendar", "DELETE", "",
+			"Remove a stream's calendar. The stream must not be live, and then waits for Go live."), withRetries(s.remove)),
 		api.Handle(op("extendBroadcast", "POST", "/extend", "Postpone the end of a scheduled broadcast."), withRetries(s.extend)),
 		api.Handle(op("skipBroadcast", "POST", "/skip", "Skip one scheduled broadcast."), withRetries(s.skip)),
-		api.Handle(op("putStreamTimeZone", "PUT", "/zone", "Report the organizer's time zone. Replay titles use it if the site has no schedule."), s.putZone),
+		api.Handle(op("putStreamTimeZone", "PUT", "/zone",
+			"Report the organizer's time zone. Replay titles use it if the site has no schedule."), s.putZone),
 	}
 }
 
@@ -123,7 +133,8 @@ func (s *Service) put(c *api.Call, _ *api.None, in *StreamCalendar) (calendarRep
 	v.coming = v.upcoming(v.now)
 	_, onAir := v.current()
 	if !onAir && s.isOpen(c.Video.LiveID()) {
-		return calendarReply{}, api.CodeErrorf(http.StatusConflict, "already_live", "The stream is live, and these times would end it. End the stream first.")
+		return calendarReply{}, api.CodeErrorf(http.StatusConflict, "already_live",
+			"The stream is live, and these times would end it. End the stream first.")
 	}
 	return s.saveAndReply(c, v)
 }
@@ -172,7 +183,8 @@ func (s *Service) remove(c *api.Call, _, _ *api.None) (api.None, error) {
 		return api.None{}, err
 	}
 	if s.isOpen(c.Video.LiveID()) {
-		return api.None{}, api.CodeErrorf(http.StatusConflict, "already_live", "The stream is live, and nothing would end it. End the stream first.")
+		return api.None{}, api.CodeErrorf(http.StatusConflict, "already_live",
+			"The stream is live, and nothing would end it. End the stream first.")
 	}
 	ctx, id := c.Context(), c.Video.LiveID()
 	err = s.opts.Catalog.UpdateEvent(ctx, c.Video.UUID, withoutCalendar())

@@ -21,8 +21,11 @@ func (s *Service) applyEnds(ctx context.Context, id media.LiveID, v *view) error
 	}
 	var err error
 	v.endedBreak, err = s.opts.Catalog.EndedBreak(ctx, string(id))
-	if err != nil || v.endedBreak == "" || v.endedBreak == v.AppliedBreak {
+	if err != nil {
 		return err
+	}
+	if v.endedBreak == "" || v.endedBreak == v.AppliedBreak {
+		return nil
 	}
 	period, onAir := v.current()
 	if onAir && !s.beganBefore(ctx, id, v, v.endedBreak, period) {

@@ -64,8 +64,11 @@ func removeTime(ctx context.Context, r grants.Revocation, end func(context.Conte
 		isLast = len(c.Times) == 0
 		return !isLast && len(c.Times) < before
 	})
-	if err != nil || !isLast {
-		return err // the ingest node ends a broadcast that is outside the remaining times
+	if err != nil {
+		return err
+	}
+	if !isLast {
+		return nil // the ingest node ends a broadcast that is outside the remaining times
 	}
 	if err := r.Catalog.UpdateEvent(ctx, string(stream), withoutCalendar()); err != nil {
 		return err

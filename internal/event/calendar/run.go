@@ -186,8 +186,11 @@ func (s *Service) announce(ctx context.Context, id media.LiveID, v *view) error 
 	}
 	starts := v.starts()
 	event, err := s.opts.Catalog.Catalog.Event(ctx, string(id))
-	if err != nil || slices.EqualFunc(starts, event.Schedules, time.Time.Equal) {
+	if err != nil {
 		return err
+	}
+	if slices.EqualFunc(starts, event.Schedules, time.Time.Equal) {
+		return nil
 	}
 	return s.opts.Catalog.UpdateEvent(ctx, string(id), catalog.EventChange{Schedules: &starts})
 }

@@ -30,8 +30,11 @@ func (s *Service) putZone(c *api.Call, _ *api.None, in *streamZone) (api.None, e
 		return api.None{}, errInvalidZone()
 	}
 	stored, err := streamconfig.Get[streamZone](c.Context(), s.opts.Settings, c.Video.LiveID(), zoneSetting)
-	if err != nil || stored != nil && *stored == *in {
+	if err != nil {
 		return api.None{}, err
+	}
+	if stored != nil && *stored == *in {
+		return api.None{}, nil
 	}
 	return api.None{}, s.opts.Settings.Set(c.Context(), c.Video.LiveID(), zoneSetting, in, false)
 }
@@ -45,13 +48,19 @@ func (s *Service) ReplayZone(ctx context.Context, id media.LiveID) (*time.Locati
 	}
 	for _, name := range []string{stations.StationSetting, stations.ScheduleSetting} {
 		setting, err := streamconfig.Get[struct{}](ctx, s.opts.Settings, id, name)
-		if err != nil || setting != nil {
+		if err != nil {
 			return nil, err
+		}
+		if setting != nil {
+			return nil, nil
 		}
 	}
 	name, err := s.streamTimeZone(ctx, id)
-	if err != nil || name == "" {
+	if err != nil {
 		return nil, err
+	}
+	if name == "" {
+		return nil, nil
 	}
 	return recurrence.Zone(name)
 }
@@ -66,8 +75,11 @@ func (s *Service) streamTimeZone(ctx context.Context, id media.LiveID) (string, 
 		return v.TimeZone, nil
 	}
 	name, err := s.siteTimeZone(ctx)
-	if err != nil || name != "" {
+	if err != nil {
 		return name, err
+	}
+	if name != "" {
+		return name, nil
 	}
 	reported, err := streamconfig.Get[streamZone](ctx, s.opts.Settings, id, zoneSetting)
 	if reported == nil {

@@ -96,8 +96,8 @@ func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
 func scanEntry(row state.Row) (e entry, err error) {
 	var date int64
 	var title, episode string
-	err = row.Scan(&e.uuid, &e.privacy, &date, &e.isTalk, &e.account, &e.channel, &e.channelName, &e.stream, &e.streamName, &e.streamPrivacy,
-		&title, &episode)
+	err = row.Scan(&e.uuid, &e.privacy, &date, &e.isTalk, &e.account, &e.channel, &e.channelName,
+		&e.stream, &e.streamName, &e.streamPrivacy, &title, &episode)
 	// An owner who takes the show's name out of a title must not find it in the heading.
 	if show := stations.ShowOf(episode); strings.Contains(title, show) {
 		e.show = show

@@ -74,8 +74,11 @@ func (r *Routes) onIngestNode(op api.Operation) api.Operation {
 	run := op.Run
 	op.Run = func(c *api.Call) error {
 		forwarded, err := r.opts.Forward(c)
-		if forwarded || err != nil {
+		if err != nil {
 			return err
+		}
+		if forwarded {
+			return nil
 		}
 		return run(c)
 	}

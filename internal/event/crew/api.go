@@ -31,11 +31,13 @@ func (r Routes) Operations() []api.Operation {
 	}
 	return []api.Operation{
 		api.Handle(op("listCrewLinks", "GET", "", api.User, "List your channel's unused invitation links."), r.list),
-		api.Handle(op("createCrewLink", "POST", "", api.User, "Create a link with which one person can join your channel's crew within 7 days."), r.create),
+		api.Handle(op("createCrewLink", "POST", "", api.User,
+			"Create a link with which one person can join your channel's crew within 7 days."), r.create),
 		api.Handle(op("deleteCrewLink", "DELETE", "/{link}", api.User, "Withdraw an invitation link."), r.withdraw),
 		api.Handle(op("checkCrewLink", "POST", "/check", api.Anyone, "Describe an invitation without using it."), r.check),
 		api.Handle(op("acceptCrewLink", "POST", "/accept", api.User, "Join a crew with an invitation link."), r.accept),
-		api.Handle(op("registerWithCrewLink", "POST", "/register", api.Anyone, "Create an account and join a crew with an invitation link."), r.register),
+		api.Handle(op("registerWithCrewLink", "POST", "/register", api.Anyone,
+			"Create an account and join a crew with an invitation link."), r.register),
 	}
 }
 

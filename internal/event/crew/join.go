@@ -51,8 +51,11 @@ func (r Routes) check(c *api.Call, _ *api.None, b *crewToken) (crewInvitation, e
 
 func (r Routes) accept(c *api.Call, _ *api.None, b *crewToken) (api.None, error) {
 	l, _, err := r.find(c, b.Token)
-	if err != nil || auth.CanStream(c.Caller(), &c.Channel) { // an owner who tries the link does not use it up
+	if err != nil {
 		return api.None{}, err
+	}
+	if auth.CanStream(c.Caller(), &c.Channel) { // an owner who tries the link does not use it up
+		return api.None{}, nil
 	}
 	return api.None{}, r.join(c, l, func(context.Context) (catalog.User, error) { return c.Caller(), nil })
 }

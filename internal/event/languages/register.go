@@ -89,8 +89,11 @@ func (r Register) BreakTimeout(ctx context.Context, id media.LiveID) (time.Durat
 		return r.Rehearsals.BreakTimeout(ctx, id)
 	}
 	_, lastWithheld, err := r.Store.library.Stream(l.parent)
-	if err != nil || id != r.Store.onAirID(l, lastWithheld) || !r.isOpen(l.parent) {
+	if err != nil {
 		return 0, catalog.IgnoreNotFound(err)
+	}
+	if id != r.Store.onAirID(l, lastWithheld) || !r.isOpen(l.parent) {
+		return 0, nil
 	}
 	return math.MaxInt64 / 2, nil
 }

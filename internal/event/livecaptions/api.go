@@ -29,7 +29,11 @@ const (
 var (
 	errBadLink     = &httpd.Error{Status: http.StatusForbidden, Message: "the caption link is invalid or has been revoked"}
 	errNoStream    = &httpd.Error{Status: http.StatusNotFound, Message: "stream not found"}
-	errUnavailable = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "captions are temporarily unavailable: try again in a moment", RetryAfter: time.Second}
+	errUnavailable = &httpd.Error{
+		Status:     http.StatusServiceUnavailable,
+		Message:    "captions are temporarily unavailable: try again in a moment",
+		RetryAfter: time.Second,
+	}
 )
 
 type linkRequest struct {
@@ -208,7 +212,10 @@ func (s *Service) servePost(w http.ResponseWriter, r *http.Request, p post) erro
 func (s *Service) serveStatus(w http.ResponseWriter, r *http.Request, p post) error {
 	receipt, err := s.submit(r.Context(), p)
 	v, ok := s.opts.Library.Video(string(p.Stream))
-	if err != nil || !ok {
+	if err != nil {
+		return errUnavailable
+	}
+	if !ok {
 		return errUnavailable
 	}
 	w.Header().Set("Content-Type", api.TypeJSON)

@@ -106,7 +106,8 @@ func (all positions) add(p position) positions {
 // has the session of that time, so a backlog stays with its own talk.
 func (all positions) entryBefore(now position, age time.Duration) entry {
 	written, next := now.at.Add(-age), now
-	if i, _ := slices.BinarySearchFunc(all, written, func(p position, t time.Time) int { return p.at.Compare(t) }); age > 0 && i < len(all) {
+	i, _ := slices.BinarySearchFunc(all, written, func(p position, t time.Time) int { return p.at.Compare(t) })
+	if age > 0 && i < len(all) {
 		next = all[i]
 	}
 	next.entry.Cue.Offset -= next.at.Sub(written)

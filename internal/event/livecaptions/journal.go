@@ -198,8 +198,11 @@ func (j *journals) carry(id journalID, nextSession string, selects func(cue) boo
 			tail = appendLine(tail, c)
 		}
 	})
-	if err != nil || tail == nil {
+	if err != nil {
 		return err
+	}
+	if tail == nil {
+		return nil
 	}
 	rest, err := os.ReadFile(j.path(next, journalExt))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) || bytes.HasPrefix(rest, tail) {

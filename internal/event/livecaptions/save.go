@@ -110,8 +110,11 @@ func (s *saver) process(ctx context.Context, id journalID) error {
 	defer cancel()
 	status, err := s.opts.Catalog.RecordingStatus(ctx, id.Session)
 	discarded := status.State == catalog.RecordingDiscarded
-	if err != nil || !discarded && status.State != catalog.RecordingSaved {
+	if err != nil {
 		return err
+	}
+	if !discarded && status.State != catalog.RecordingSaved {
+		return nil
 	}
 	from := sources{journalBytes: s.journals.size(id), duration: status.Recording.Duration}
 	// A rollover cuts in the past, so the last cues may belong to the next session.
@@ -182,8 +185,10 @@ func (s *saver) putTrack(ctx context.Context, id journalID, cues []placedCue, du
 		if s.savedAnywhere(ctx, id) {
 			return false, nil
 		}
-	case err != nil || !improves(old, len(cues), duration):
+	case err != nil:
 		return false, err
+	case !improves(old, len(cues), duration):
+		return false, nil
 	}
 	body, omitted, err := encodeTrack(cues, duration)
 	if err != nil {

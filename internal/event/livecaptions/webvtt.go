@@ -66,8 +66,11 @@ func encodeTrack(cues []placedCue, duration time.Duration) (body []byte, omitted
 			vtt = captions.AppendCue(vtt, b.start, b.end, escaper.Replace(strings.TrimSpace(cleanText(b.text))))
 		}
 		body, err = captions.Compress(vtt)
-		if err != nil || len(body) <= catalog.MaxCaptionBytes && len(vtt) <= captions.MaxTrackSize {
+		if err != nil {
 			return body, len(cues) - kept, err
+		}
+		if len(body) <= catalog.MaxCaptionBytes && len(vtt) <= captions.MaxTrackSize {
+			return body, len(cues) - kept, nil
 		}
 		if shortest == minDisplay {
 			shortest = 10 * time.Second

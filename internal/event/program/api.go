@@ -96,19 +96,43 @@ type talkReplay struct {
 func (r *Routes) Operations() []api.Operation {
 	const path = "/lives/{id}/talks"
 	start := api.Handle(api.Operation{
-		ID: "startTalk", Method: "PUT", Path: path + "/now", Access: api.Owner, Summary: "Start or finish a talk, and cut the recording there.",
+		ID:      "startTalk",
+		Method:  "PUT",
+		Path:    path + "/now",
+		Access:  api.Owner,
+		Summary: "Start or finish a talk, and cut the recording there.",
 	}, r.start)
 	run := start.Run
 	start.Run = func(c *api.Call) error {
-		if forwarded, err := r.o.Forward(c); forwarded || err != nil {
+		forwarded, err := r.o.Forward(c)
+		if err != nil {
 			return err
+		}
+		if forwarded {
+			return nil
 		}
 		return run(c)
 	}
 	all := []api.Operation{
-		api.Handle(api.Operation{ID: "getTalks", Method: "GET", Path: path, Summary: "Get a stream's program of talks, and their replays."}, r.list),
-		api.Handle(api.Operation{ID: "putTalks", Method: "PUT", Path: path, Access: api.Owner, Summary: "Replace a stream's program of talks. The stream becomes permanent."}, r.save),
-		api.Handle(api.Operation{ID: "getCurrentTalk", Method: "GET", Path: path + "/now", Summary: "Get the current talk and the next one."}, r.current),
+		api.Handle(api.Operation{
+			ID:      "getTalks",
+			Method:  "GET",
+			Path:    path,
+			Summary: "Get a stream's program of talks, and their replays.",
+		}, r.list),
+		api.Handle(api.Operation{
+			ID:      "putTalks",
+			Method:  "PUT",
+			Path:    path,
+			Access:  api.Owner,
+			Summary: "Replace a stream's program of talks. The stream becomes permanent.",
+		}, r.save),
+		api.Handle(api.Operation{
+			ID:      "getCurrentTalk",
+			Method:  "GET",
+			Path:    path + "/now",
+			Summary: "Get the current talk and the next one.",
+		}, r.current),
 		start,
 		r.importOperation("importTalks", path+"/import", api.Owner),
 	}
@@ -131,8 +155,11 @@ func (r *Routes) importOperation(id, path string, access api.Access) api.Operati
 func (r *Routes) load(ctx context.Context, stream int64) (*snapshot, error) {
 	held := r.o.Held(stream) // first, because a hold ends when its mark is stored
 	p, err := r.cache.get(ctx, r.o.Store, stream, r.o.Index())
-	if err != nil || held == nil {
+	if err != nil {
 		return p, err
+	}
+	if held == nil {
+		return p, nil
 	}
 	p = new(*p)
 	p.SetCurrent(held)
@@ -168,7 +195,14 @@ func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
 	if err != nil {
 		return talkList{}, err
 	}
-	reply := talkList{Revision: p.Revision, Talks: api.EmptyIfNil(p.Talks), Now: p.Now, Next: p.Next, Breaks: p.breaks, Replays: []talkReplay{}}
+	reply := talkList{
+		Revision: p.Revision,
+		Talks:    api.EmptyIfNil(p.Talks),
+		Now:      p.Now,
+		Next:     p.Next,
+		Breaks:   p.breaks,
+		Replays:  []talkReplay{},
+	}
 	for _, v := range p.replays {
 		isListed := v.Privacy == catalog.Public || v.Privacy == catalog.Internal && c.User != nil
 		if isListed || c.CanManage(&c.Video) {
@@ -237,8 +271,11 @@ func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, 
 // DoNotRecord, recording stops all the same.
 func (r *Routes) stopRecordingIfMarked(c *api.Call, edited []talks.Talk) error {
 	p, err := r.load(context.WithoutCancel(c.Context()), c.Video.ID)
-	if err != nil || p.Now == nil || p.Now.DoNotRecord || !r.o.Receives(c.Video.LiveID()) {
+	if err != nil {
 		return err
+	}
+	if p.Now == nil || p.Now.DoNotRecord || !r.o.Receives(c.Video.LiveID()) {
+		return nil
 	}
 	for _, talk := range edited {
 		if talk.ID == p.Now.ID && talk.DoNotRecord {
@@ -252,7 +289,8 @@ func (r *Routes) startTalk(c *api.Call, talk talks.Talk) error {
 	err := r.o.Start(c.Context(), &c.Video, talk)
 	if errors.Is(err, talks.ErrHeld) {
 		return api.CodeErrorf(http.StatusServiceUnavailable, "talk_not_saved",
-			"Recording has stopped, but the change could not be saved yet. Shoal keeps trying. If a server restarts, check that this talk is still the current one.")
+			"Recording has stopped, but the change could not be saved yet. Shoal keeps trying. "+
+				"If a server restarts, check that this talk is still the current one.")
 	}
 	return err
 }
@@ -339,7 +377,8 @@ func (r *Routes) importFile(c *api.Call) error {
 	case r.importing <- struct{}{}:
 		defer func() { <-r.importing }()
 	default:
-		return api.CodeErrorf(http.StatusServiceUnavailable, api.CodeServerBusy, "Other programs are being imported. Try again in a moment.")
+		return api.CodeErrorf(http.StatusServiceUnavailable, api.CodeServerBusy,
+			"Other programs are being imported. Try again in a moment.")
 	}
 	data, err := api.ReadAtMost(c.Request.Body, maxFileBytes)
 	if err != nil {

@@ -19,8 +19,9 @@ const (
 )
 
 var (
-	errWorkbook = errors.New("the file is a workbook; in Excel, LibreOffice or Numbers, choose File > Save As or Export, select CSV, and import that file")
-	errArchive  = errors.New("the ZIP file is damaged or has a password; unzip it and import the program inside")
+	errWorkbook = errors.New("the file is a workbook; in Excel, LibreOffice or Numbers, " +
+		"choose File > Save As or Export, select CSV, and import that file")
+	errArchive = errors.New("the ZIP file is damaged or has a password; unzip it and import the program inside")
 )
 
 // workbookFiles identify the formats of Excel, LibreOffice and Numbers, which are ZIP files too.

@@ -40,7 +40,8 @@ var vocabulary = indexWords(map[meaning]string{
 		lanche cafezinho coquetel credenciamento credenciacao inscricoes`,
 	socialWord: `networking social reception party afterparty gettogether empfang ausklang netzwerken reseautage accueil pot recepcion
 		ricevimento recepcao confraternizacao`,
-	fillerWord: `a an the of morning afternoon evening midday mid am pm short long quick light small comfort bio stretch first second day time
+	fillerWord: `a an the of morning afternoon evening midday mid am pm short long quick light ` +
+		`small comfort bio stretch first second day time
 		min mins minute minutes h hr hrs hour hours welcome conference speakers group photo poster posters exhibition expo sponsor sponsors
 		badge badges pickup desk open opens served provided included optional cake biscuits cookies vegan vegetarian
 		foyer lobby atrium cafeteria canteen restaurant courtyard garden terrace outside hall room area main
@@ -61,7 +62,8 @@ var (
 
 	titleToken = regexp.MustCompile(`[\pL\pM]+|[&+,/]|[:;|–—\n]| -+ `)
 	// sideRemark matches text in brackets, HTML tags, and a sponsor's name.
-	sideRemark = regexp.MustCompile(`(?i)\([^()]*\)|\[[^\[\]]*\]|</?\w+>|\b(sponsored|courtesy|powered|gesponsert|offerte?|offerto|patrocin).*`)
+	sideRemark = regexp.MustCompile(`(?i)\([^()]*\)|\[[^\[\]]*\]|</?\w+>|` +
+		`\b(sponsored|courtesy|powered|gesponsert|offerte?|offerto|patrocin).*`)
 	// nobody is what people write under Speakers for a break.
 	nobody = strings.Fields(`all everyone everybody you none na alle tous todos tutti`)
 )

@@ -48,7 +48,8 @@ var headings = [columnCount][]string{
 		data datainizio datadiinizio datadeinicio day weekday jour dia giorno tag wochentag`),
 	startColumn: strings.Fields(`starttime timestart start starts startsat startdatetime sessionstart eventstart begin begins begintime
 		beginn beginntum startzeit anfang heurededebut debut horadeinicio horainicio inicio comienzo orainizio oradiinizio inizio
-		time times timeslot datetime dateandtime scheduledat uhrzeit zeit heure horaire horaires hora horario ora orario from von when slot`),
+		time times timeslot datetime dateandtime scheduledat uhrzeit zeit heure ` +
+		`horaire horaires hora horario ora orario from von when slot`),
 	endDateColumn: strings.Fields(`enddate dateend enddatum endetam datedefin fechadefin datafine datadifine datadetermino`),
 	endColumn: strings.Fields(`endtime timeend end ends endsat enddatetime sessionend eventend finish finishtime stop ende endetum endzeit
 		heuredefin horadefin horafin fin orafine oradifine fine horadetermino termino fim until to bis`),
@@ -68,7 +69,8 @@ var headings = [columnCount][]string{
 	abstractColumn: strings.Fields(`abstract talkabstract sessionabstract summary shortdescription description sessiondescription
 		talkdescription synopsis zusammenfassung kurzbeschreibung beschreibung resume resumen descripcion riassunto descrizione
 		resumo descricao`),
-	kindColumn: strings.Fields(`type kind sessiontype eventtype format category categories typ art kategorie categorie tipo categoria formato`),
+	kindColumn: strings.Fields(`type kind sessiontype eventtype format category categories ` +
+		`typ art kategorie categorie tipo categoria formato`),
 }
 
 // layout maps the columns that a table has to their positions.

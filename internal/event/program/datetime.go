@@ -22,10 +22,13 @@ var (
 	dayRange     = regexp.MustCompile(`\d\.? ?[-–/&] ?\d`) // beside a month's name, as in "17-18 May"
 	dayPrefix    = regexp.MustCompile(`(?i)^(day|tag|jour|d[ií]a|giorno) \d\b`)
 	dateAndClock = regexp.MustCompile(`(?i)^(.*?)[T ,]+(\d\d?(?:[:h]|\.\d\d(?: |$)|(?:\.\d\d)? ?(?:[ap]\.? ?m\b|uhr)).*)$`)
-	clockPattern = regexp.MustCompile(`(?i)^'?(\d\d?)(?:(?:[:.]| ?h ?)?([0-5]\d)(?:[:.][0-5]\d(?:\.\d+)?)?)? ?(?:([ap])\.? ?m?|uhr|h|hrs?)?\.?$`)
-	clockRange   = regexp.MustCompile(`(?i)^(.+?)(?: ?[-–—−~]+ ?| (?:to|until|till|bis|à|a|às|alle) )(.+)$`)
+	clockPattern = regexp.MustCompile(`(?i)^'?(\d\d?)(?:(?:[:.]| ?h ?)?([0-5]\d)(?:[:.][0-5]\d(?:\.\d+)?)?)?` +
+		` ?(?:([ap])\.? ?m?|uhr|h|hrs?)?\.?$`)
+	clockRange = regexp.MustCompile(`(?i)^(.+?)(?: ?[-–—−~]+ ?| (?:to|until|till|bis|à|a|às|alle) )(.+)$`)
 	// clockRemark matches the words around a time, as in "from 18:00", "18:00 - late" and "2:30 PM EDT".
-	clockRemark = regexp.MustCompile(`^(?i:from|ab|von|dès|de|desde|dalle|ore|das|ca\.?) |(?i: onwards?| ?[-–—] ?(?:late|end|ende|open end|\?|…)?)$| \(?[A-FH-Z][A-Z]{0,2}T\)?$`)
+	clockRemark = regexp.MustCompile(`^(?i:from|ab|von|dès|de|desde|dalle|ore|das|ca\.?) |` +
+		`(?i: onwards?| ?[-–—] ?(?:late|end|ende|open end|\?|…)?)$|` +
+		` \(?[A-FH-Z][A-Z]{0,2}T\)?$`)
 	// A negative offset must follow seconds. Otherwise it is the end of a range, as in 09:00-10:00.
 	clockOffset   = regexp.MustCompile(`^(?:(.+?) ?(?:Z|UTC|GMT)|(.+?) ?(\+[01]\d):?(\d\d)?|(.+:.+:.+?) ?(-[01]\d):?(\d\d)?)$`)
 	hoursLength   = regexp.MustCompile(`(?i)^(\d\d?(?:[.,]\d\d?)?) ?(?::|h\pL*|std\.?|stunden?|or[ae]) ?(?:(\d\d?)(?::\d\d| ?m\pL*\.?)?)?$`)

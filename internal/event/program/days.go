@@ -29,7 +29,8 @@ var (
 		strings.Fields("five fifth v funf funfter cinq cinquieme cinco quinto cinque"),
 	}
 	// dayFillers can accompany a day in a row that divides the days.
-	dayFillers = strings.Fields(`st nd rd th er re e eme o a the of morning afternoon evening am pm program programme schedule agenda conference
+	dayFillers = strings.Fields(`st nd rd th er re e eme o a the of morning afternoon evening am ` +
+		`pm program programme schedule agenda conference
 		talks sessions workshops vormittag nachmittag abend programm du matin apres midi soir programa el de del por la manana tarde
 		programma di mattina pomeriggio sera feira manha noite`)
 

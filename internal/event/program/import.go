@@ -43,7 +43,8 @@ const (
 )
 
 var (
-	errFormat  = errors.New("the file is neither iCalendar (.ics), nor the schedule XML of frab or pretalx, nor CSV with headings such as Date, Start and Title")
+	errFormat = errors.New("the file is neither iCalendar (.ics), nor the schedule XML of frab or pretalx, " +
+		"nor CSV with headings such as Date, Start and Title")
 	errTooMany = fmt.Errorf("the file has more than %d talks", maxFileTalks)
 )
 

@@ -36,8 +36,11 @@ func (r *Routes) Period(ctx context.Context, stream int64, after time.Time, gap 
 func (r *Routes) DayEnd(ctx context.Context, stream int64, start time.Time) (time.Time, error) {
 	const night = 6 * time.Hour
 	day, err := r.Period(ctx, stream, start, night)
-	if err != nil || !day.End.After(start) || day.Start.Sub(start) > night {
+	if err != nil {
 		return time.Time{}, err
+	}
+	if !day.End.After(start) || day.Start.Sub(start) > night {
+		return time.Time{}, nil
 	}
 	return day.End, nil
 }
@@ -46,8 +49,11 @@ func (r *Routes) DayEnd(ctx context.Context, stream int64, start time.Time) (tim
 // and otherwise the zero time.
 func (r *Routes) FinishedUntil(ctx context.Context, stream int64) (time.Time, error) {
 	p, err := r.load(ctx, stream)
-	if err != nil || len(p.Talks) == 0 || p.hasTalkLeft() {
+	if err != nil {
 		return time.Time{}, err
+	}
+	if len(p.Talks) == 0 || p.hasTalkLeft() {
+		return time.Time{}, nil
 	}
 	return p.Talks[len(p.Talks)-1].End, nil
 }

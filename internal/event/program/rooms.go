@@ -8,7 +8,8 @@ import (
 )
 
 // allRoomsNames holds the ways to write "all rooms", as plainWord returns them.
-var allRoomsNames = strings.Fields(`all allrooms alltracks allstages allhalls allvenues alllocations allareas everyroom everywhere everyone both bothrooms
+var allRoomsNames = strings.Fields(`all allrooms alltracks allstages allhalls allvenues alllocations ` +
+	`allareas everyroom everywhere everyone both bothrooms
 	alle alleraume allesale allebuhnen uberall beide beideraume tous toutes toutessalles touteslessalles partout
 	todas todos todaslassalas ambas ambassalas tutte tutti tuttelesale tutteleaule entrambe ovunque todasassalas`)
 

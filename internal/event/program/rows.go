@@ -88,7 +88,8 @@ func (r *rowReader) read(rec record) error {
 	case r.isGrid && r.hasHeadings(rec.cells, afterDay):
 		r.readHeadings(rec)
 	case len(rec.cells) > len(r.cells) && slices.ContainsFunc(rec.cells[len(r.cells):], isFilled):
-		return fmt.Errorf("line %d has more cells than there are headings; put quotation marks around text that contains %q", rec.line, r.separator)
+		return fmt.Errorf("line %d has more cells than there are headings; put quotation marks around text that contains %q",
+			rec.line, r.separator)
 	case r.isGrid:
 		r.addGridRow(rec)
 	default:

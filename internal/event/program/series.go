@@ -99,8 +99,11 @@ func (c *calendarReader) addSeries(e component, first talks.Talk) error {
 		}
 		skipped[key] = true // RDATE may repeat it
 		t := talks.Talk{ID: occurrenceID(e, key), Title: first.Title, Start: start, End: start.Add(first.End.Sub(first.Start))}
-		if err := c.add(e.text("LOCATION"), t, isBreakKind(e.text("CATEGORIES"))); err != nil || !complete {
+		if err := c.add(e.text("LOCATION"), t, isBreakKind(e.text("CATEGORIES"))); err != nil {
 			return err
+		}
+		if !complete {
+			return nil
 		}
 	}
 	return nil

@@ -95,7 +95,8 @@ func (r Routes) export(c *api.Call, q *reportQuery, _ *api.None) (api.Raw, error
 		return api.Raw{}, err
 	}
 	if report.Truncated {
-		return api.Raw{}, api.Errorf(http.StatusBadRequest, "The report has more than %d talks and pauses. Choose a room or a shorter period.", maxSessions)
+		return api.Raw{}, api.Errorf(http.StatusBadRequest,
+			"The report has more than %d talks and pauses. Choose a room or a shorter period.", maxSessions)
 	}
 	rows := [][]string{columns}
 	for _, talk := range report.Talks {

@@ -23,8 +23,11 @@ func NewKey(stream media.LiveID) string { return string(stream) + "_" + rand.Tex
 func Find[T Link](ctx context.Context, settings *streamconfig.Store, name, key string) (*T, media.LiveID, error) {
 	id, _, _ := strings.Cut(key, "_")
 	link, err := streamconfig.Get[T](ctx, settings, media.LiveID(id), name)
-	if err != nil || link == nil {
+	if err != nil {
 		return nil, "", err
+	}
+	if link == nil {
+		return nil, "", nil
 	}
 	if subtle.ConstantTimeCompare([]byte(key), []byte((*link).Secret())) != 1 {
 		return nil, "", nil

@@ -8,8 +8,11 @@ func Withdrawals(stored streamconfig.Entry, link Link) ([]streamconfig.Withdrawa
 	var old struct {
 		Key string `json:"key"`
 	}
-	if err := stored.Decode(&old); err != nil || old.Key == link.Secret() {
+	if err := stored.Decode(&old); err != nil {
 		return nil, err
+	}
+	if old.Key == link.Secret() {
+		return nil, nil
 	}
 	return []streamconfig.Withdrawal{{
 		Where: streamconfig.Fields{"key": old.Key},

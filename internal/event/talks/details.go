@@ -68,8 +68,11 @@ func (s *Store) Details(ctx context.Context, v *catalog.Video) (*Details, error)
 		return state.One(ctx, q, "room of a replay", nil, state.ScanColumn[string],
 			`SELECT room FROM talk_replay WHERE video_id = (SELECT id FROM video WHERE uuid = ?)`, v.UUID)
 	})
-	if err != nil || room == "" {
+	if err != nil {
 		return nil, err
+	}
+	if room == "" {
+		return nil, nil
 	}
 	d := &Details{Room: room, Date: v.Original}
 	if d.Date.IsZero() {

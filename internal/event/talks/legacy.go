@@ -60,8 +60,11 @@ func (c startTalk) Apply(tx *state.Tx) (any, error) {
 // follows. It does nothing once no node writes such talks.
 func hideUnrecorded(tx *state.Tx, stream int64, session string) error {
 	upgraded, err := state.HasTable(context.Background(), tx, lateMarksTable)
-	if err != nil || upgraded {
+	if err != nil {
 		return err
+	}
+	if upgraded {
+		return nil
 	}
 	_, err = tx.Exec(`UPDATE talk_session AS t SET
 		hidden_from = (SELECT min(segment) FROM (SELECT t.hidden_from AS segment UNION ALL
@@ -72,8 +75,12 @@ func hideUnrecorded(tx *state.Tx, stream int64, session string) error {
 
 // HiddenFrom returns the first segment of a session's recording that must not be served, or nil.
 func HiddenFrom(ctx context.Context, q state.Querier, session string) (*uint64, error) {
-	if ok, err := state.HasTable(ctx, q, "talk_session"); err != nil || !ok {
+	migrated, err := state.HasTable(ctx, q, "talk_session")
+	if err != nil {
 		return nil, err
+	}
+	if !migrated {
+		return nil, nil
 	}
 	return state.Value[*uint64](ctx, q, "hidden segments", `SELECT (SELECT hidden_from FROM talk_session WHERE session = ?)`, session)
 }

@@ -36,7 +36,9 @@ func addMark(tx *state.Tx, stream int64, m Mark, title string) error {
 		return err
 	}
 	_, err = tx.Exec(`DELETE FROM talk_mark WHERE video_id = ?1 AND number <= (SELECT number FROM talk_current WHERE video_id = ?1) - ?2
-		AND number NOT IN (SELECT t.mark FROM session s CROSS JOIN talk_session t ON t.session = s.uuid WHERE s.video_id = ?1)`, stream, maxMarks)
+		AND number NOT IN (SELECT t.mark
+		FROM session s CROSS JOIN talk_session t ON t.session = s.uuid WHERE s.video_id = ?1)`,
+		stream, maxMarks)
 	return err
 }
 

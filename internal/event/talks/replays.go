@@ -15,10 +15,12 @@ const maxReplays = 300
 var (
 	errNoCut    = &state.Refusal{Code: "cut_missing", Text: "This replay does not directly follow another recording of its room."}
 	errAudience = &state.Refusal{
-		Code: "cut_audience", Text: "That would move part of a replay into one that more people can watch. Give both the same privacy first.",
+		Code: "cut_audience",
+		Text: "That would move part of a replay into one that more people can watch. Give both the same privacy first.",
 	}
 	errUnrecorded = &state.Refusal{
-		Code: "cut_unrecorded", Text: "That replay may contain a talk that must not be recorded, so nothing can be moved out of it. Trim it instead.",
+		Code: "cut_unrecorded",
+		Text: "That replay may contain a talk that must not be recorded, so nothing can be moved out of it. Trim it instead.",
 	}
 )
 
@@ -33,7 +35,8 @@ type Replay struct {
 }
 
 // followsReplay is Replay.HasCut for session s.
-const followsReplay = `EXISTS (SELECT 1 FROM session_continuation k CROSS JOIN session p ON p.uuid = k.previous WHERE k.session = s.uuid AND p.replay <> '')`
+const followsReplay = `EXISTS (SELECT 1 FROM session_continuation k CROSS JOIN session p ON p.uuid = k.previous
+	WHERE k.session = s.uuid AND p.replay <> '')`
 
 // Replays lists a stream's latest replays, oldest first.
 func (s *Store) Replays(ctx context.Context, stream int64) ([]Replay, error) {
@@ -43,7 +46,9 @@ func (s *Store) Replays(ctx context.Context, stream int64) ([]Replay, error) {
 			return r, err
 		}, `SELECT v.uuid, coalesce(m.talk, ''), v.name, v.privacy, v.duration, `+followsReplay+
 			sessionTables+` CROSS JOIN video v ON v.uuid = s.replay
-			WHERE s.video_id = ?1 AND v.account_id = (SELECT account_id FROM video WHERE id = ?1) ORDER BY s.id DESC LIMIT ?2`, stream, maxReplays)
+			WHERE s.video_id = ?1 AND v.account_id = (SELECT account_id FROM video WHERE id = ?1)
+			ORDER BY s.id DESC LIMIT ?2`,
+			stream, maxReplays)
 	})
 	slices.Reverse(all)
 	return all, err
@@ -90,7 +95,9 @@ func audienceOf(ctx context.Context, q state.Querier, replay string) (audience, 
 		return a, err
 	}, `SELECT iif(`+isInterval+`, t.privacy, v.privacy), v.account_id,
 			iif(`+isInterval+`, t.passwords, (SELECT json_group_array(hash ORDER BY hash) FROM video_password WHERE video_id = v.id)),
-			coalesce(m.unrecorded, 0) OR t.held`+sessionTables+` CROSS JOIN video v ON v.uuid = s.replay WHERE s.replay = ? AND s.replay <> ''`, replay)
+			coalesce(m.unrecorded, 0) OR t.held`+sessionTables+` CROSS JOIN video v ON v.uuid = s.replay
+			WHERE s.replay = ? AND s.replay <> ''`,
+		replay)
 }
 
 // CheckMove refuses to move media from one replay to another if that would widen its audience. A Raft

@@ -70,7 +70,8 @@ END;
 -- After a rollover the segment decides, because the crew may have moved on before the commit.
 CREATE TRIGGER talk_session_continued AFTER INSERT ON session_continuation BEGIN
 	UPDATE talk_session SET (mark, rewind_from) = (
-		SELECT coalesce((SELECT max(number) FROM talk_mark m WHERE m.video_id = s.video_id AND m.number > p.mark AND m.segment <= NEW.segment), p.mark),
+		SELECT coalesce((SELECT max(number) FROM talk_mark m ` +
+	`WHERE m.video_id = s.video_id AND m.number > p.mark AND m.segment <= NEW.segment), p.mark),
 			p.rewind_from
 		FROM talk_session p CROSS JOIN session s ON s.uuid = p.session WHERE p.session = NEW.previous)
 	WHERE session = NEW.session AND NEW.previous IN (SELECT session FROM talk_session);
@@ -81,7 +82,8 @@ CREATE TRIGGER talk_session_continued AFTER INSERT ON session_continuation BEGIN
 END;
 
 CREATE TRIGGER talk_session_assigned AFTER UPDATE OF mark ON talk_session WHEN NEW.saves BEGIN
-	UPDATE session SET save_replay = NOT EXISTS (SELECT 1 FROM talk_mark m WHERE m.video_id = session.video_id AND m.number = NEW.mark AND m.unrecorded)
+	UPDATE session SET save_replay = NOT EXISTS (SELECT 1 FROM talk_mark m ` +
+	`WHERE m.video_id = session.video_id AND m.number = NEW.mark AND m.unrecorded)
 		WHERE uuid = NEW.session;
 	UPDATE talk_session SET hidden_from = (SELECT min(m.segment) FROM session s CROSS JOIN talk_mark m ON m.video_id = s.video_id
 		WHERE s.uuid = NEW.session AND m.number >= NEW.mark AND m.unrecorded) WHERE session = NEW.session;

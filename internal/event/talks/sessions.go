@@ -62,15 +62,20 @@ type Cut struct {
 func (s *Store) PendingCut(ctx context.Context, session string) (*Cut, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) (*Cut, error) {
 		var cut Cut
-		if err := q.QueryRowContext(ctx, `SELECT max(m.segment, coalesce((SELECT segment + 1 FROM session_continuation WHERE session = ?1), 0)),
+		if err := q.QueryRowContext(ctx,
+			`SELECT max(m.segment, coalesce((SELECT segment + 1 FROM session_continuation WHERE session = ?1), 0)),
 				NOT EXISTS (SELECT 1 FROM talk_mark WHERE video_id = s.video_id AND number > t.mark AND NOT unrecorded)
-			FROM talk_session t CROSS JOIN session s ON s.uuid = t.session CROSS JOIN talk_mark m ON m.video_id = s.video_id AND m.number > t.mark
+			FROM talk_session t CROSS JOIN session s ON s.uuid = t.session
+			CROSS JOIN talk_mark m ON m.video_id = s.video_id AND m.number > t.mark
 			WHERE t.session = ?1 ORDER BY m.number LIMIT 1`, session).Scan(&cut.Segment, &cut.Discarded); err != nil {
 			return nil, state.RowError(err, "pending cut", nil)
 		}
 		wanted, err := rollsOver(ctx, q, session)
-		if err != nil || !wanted {
+		if err != nil {
 			return nil, err
+		}
+		if !wanted {
+			return nil, nil
 		}
 		return &cut, nil
 	})

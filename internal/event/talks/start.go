@@ -72,8 +72,11 @@ func (c startTalkV2) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
 	stream, err := state.One(ctx, tx, "stream", nil, state.ScanColumn[int64],
 		`SELECT v.id FROM video v JOIN live l ON l.video_id = v.id WHERE v.uuid = ?`, c.UUID)
-	if err != nil || stream == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if stream == 0 {
+		return nil, nil
 	}
 	planned, err := c.plannedTalk(tx, stream)
 	if err != nil {
@@ -124,8 +127,11 @@ func (c startTalkV2) mark(tx *state.Tx) (Mark, error) {
 // again, because it has taken place, and the crew needs it in the program to finish it.
 func (c startTalkV2) plannedTalk(tx *state.Tx, stream int64) (Talk, error) {
 	p, err := loadProgram(tx, stream)
-	if err != nil || c.Talk.ID == "" {
+	if err != nil {
 		return Talk{}, err
+	}
+	if c.Talk.ID == "" {
+		return Talk{}, nil
 	}
 	i := p.index(c.Talk.ID)
 	if i >= 0 {
@@ -151,8 +157,11 @@ func (c startTalkV2) interruptsUnrecorded(tx *state.Tx, stream int64, current Ma
 // mark as saving the program would have, so that what was recorded is kept private.
 func addLateMark(tx *state.Tx, stream int64, m Mark, title string, unrecorded bool) error {
 	err := addMark(tx, stream, m, title)
-	if err != nil || m.Unrecorded == unrecorded {
+	if err != nil {
 		return err
+	}
+	if m.Unrecorded == unrecorded {
+		return nil
 	}
 	_, err = tx.Exec(`UPDATE talk_mark SET unrecorded = 1
 		WHERE video_id = ?1 AND number = (SELECT number FROM talk_current WHERE video_id = ?1)`, stream)
@@ -172,8 +181,11 @@ func (c startTalkV2) withdrawIfEnded(tx *state.Tx) error {
 	ended, err := state.Value[bool](context.Background(), tx, "ended session", `SELECT EXISTS (
 		SELECT 1 FROM session WHERE uuid = ?1 AND end_at <> 0
 			AND NOT EXISTS (SELECT 1 FROM session_continuation WHERE previous = ?1))`, c.Session)
-	if err != nil || !ended {
+	if err != nil {
 		return err
+	}
+	if !ended {
+		return nil
 	}
 	return catalog.WithdrawReplayTx(tx, c.Session)
 }

@@ -82,8 +82,12 @@ func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk Talk) e
 // store adds a talk's mark, unless the talk is already running.
 func (s *Starter) store(ctx context.Context, stream *catalog.Video, talk Talk, at Position) error {
 	if talk.DoNotRecord {
-		if isRunning, err := s.forbidIfRunning(ctx, stream.ID, talk.ID); isRunning || err != nil {
+		isRunning, err := s.forbidIfRunning(ctx, stream.ID, talk.ID)
+		if err != nil {
 			return err
+		}
+		if isRunning {
+			return nil
 		}
 	}
 	return s.opts.Store.Start(ctx, stream, talk, at)
@@ -93,8 +97,11 @@ func (s *Starter) store(ctx context.Context, stream *catalog.Video, talk Talk, a
 // whether it is. That also makes the recorded part private.
 func (s *Starter) forbidIfRunning(ctx context.Context, stream int64, talk string) (bool, error) {
 	p, err := s.opts.Store.Get(ctx, stream)
-	if err != nil || p.Now == nil || p.Now.ID != talk || p.Now.DoNotRecord {
+	if err != nil {
 		return false, err
+	}
+	if p.Now == nil || p.Now.ID != talk || p.Now.DoNotRecord {
+		return false, nil
 	}
 	p.Talks[p.index(talk)].DoNotRecord = true
 	return true, s.opts.Store.Save(ctx, stream, p.Revision, p.Talks)
@@ -121,7 +128,10 @@ func (s *Starter) settle(ctx context.Context, id media.LiveID, held *hold) {
 		holds.release(id, held)
 		return
 	}
-	if err != nil || held.Talk == nil || holds.get(id) != held {
+	if err != nil {
+		return
+	}
+	if held.Talk == nil || holds.get(id) != held {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, retryTimeout)

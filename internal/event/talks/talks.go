@@ -76,7 +76,8 @@ func (s *Store) HasTalkBetween(ctx context.Context, from, to time.Time) (bool, e
 
 func readProgram(ctx context.Context, q state.Querier, stream int64) (p Program, err error) {
 	var text []byte
-	if err := q.QueryRowContext(ctx, `SELECT revision, talks FROM talk_program WHERE video_id = ?`, stream).Scan(&p.Revision, &text); err != nil {
+	if err := q.QueryRowContext(ctx, `SELECT revision, talks FROM talk_program WHERE video_id = ?`, stream).
+		Scan(&p.Revision, &text); err != nil {
 		return p, state.RowError(err, "program", nil)
 	}
 	if err := json.Unmarshal(text, &p.Talks); err != nil {

@@ -28,15 +28,18 @@ const sessionRewindStart = `coalesce((SELECT segment FROM session_continuation W
 
 // AfterUnrecorded lists the sessions of all streams that came after an unrecorded talk.
 func (s *Store) AfterUnrecorded(ctx context.Context) ([]Successor, error) {
-	const isUnrecorded = `(coalesce(m.unrecorded, 0) OR t.hidden_from IS NOT NULL OR coalesce(t.rewind_from, 0) > ` + sessionRewindStart + `)`
+	const isUnrecorded = `(coalesce(m.unrecorded, 0) OR t.hidden_from IS NOT NULL
+		OR coalesce(t.rewind_from, 0) > ` + sessionRewindStart + `)`
 	spans, err := state.Get(ctx, s.reader, func(q state.Querier) ([]sessionSpan, error) {
 		return state.List(ctx, q, "sessions after unrecorded talks", func(row state.Row) (s sessionSpan, err error) {
 			err = row.Scan(&s.Session, &s.Replay, &s.stream, &s.start, &s.end, &s.unrecorded, &s.length)
 			return s, err
 		}, `SELECT s.uuid, s.replay, s.video_id, s.start_at, s.end_at, `+isUnrecorded+`, coalesce(
-				(SELECT r.duration FROM video v CROSS JOIN recording r ON r.video_id = v.id WHERE v.uuid = s.replay AND r.session <> s.uuid),
+				(SELECT r.duration FROM video v CROSS JOIN recording r ON r.video_id = v.id
+				WHERE v.uuid = s.replay AND r.session <> s.uuid),
 				1000000 * max(s.end_at - s.start_at, 0))
-			FROM session s LEFT JOIN talk_session t ON t.session = s.uuid LEFT JOIN talk_mark m ON m.video_id = s.video_id AND m.number = t.mark
+			FROM session s LEFT JOIN talk_session t ON t.session = s.uuid
+			LEFT JOIN talk_mark m ON m.video_id = s.video_id AND m.number = t.mark
 			WHERE s.video_id IN (SELECT video_id FROM talk_mark WHERE unrecorded) ORDER BY s.video_id, s.id`)
 	})
 	return successors(spans), err

@@ -17,14 +17,20 @@ const programEntries = ` FROM talk_program p CROSS JOIN video v ON v.id = p.vide
 func (s *Store) Withdrawals() []withdrawals.Kind {
 	return []withdrawals.Kind{
 		withdrawals.Content[Talk]{
-			Info:  withdrawals.Info{Name: "talk", Table: "talk_program", Commands: []string{"talks.program.save", "talks.program.edit"}},
-			List:  withdrawals.Query(`SELECT v.uuid || '/' || (e.value ->> 'id'), v.uuid, e.value` + programEntries + ` ORDER BY v.id, e.key`),
+			Info: withdrawals.Info{Name: "talk", Table: "talk_program", Commands: []string{"talks.program.save", "talks.program.edit"}},
+			List: withdrawals.Query(`SELECT v.uuid || '/' || (e.value ->> 'id'), v.uuid, e.value` + programEntries + `
+				ORDER BY v.id, e.key`),
 			Apply: s.replaceTalk,
 		},
 		withdrawals.Content[Talk]{
-			Info:     withdrawals.Info{Name: "unrecorded talk", Table: "talk_program", Commands: []string{"talks.program.save", "talks.program.edit"}},
+			Info: withdrawals.Info{
+				Name:     "unrecorded talk",
+				Table:    "talk_program",
+				Commands: []string{"talks.program.save", "talks.program.edit"},
+			},
 			Additive: true,
-			List: withdrawals.Query(`SELECT v.uuid || '/' || (e.value ->> 'id'), v.uuid, json_remove(e.value, '$.abstract')` + programEntries + `
+			List: withdrawals.Query(`SELECT v.uuid || '/' || (e.value ->> 'id'),
+				v.uuid, json_remove(e.value, '$.abstract')` + programEntries + `
 				WHERE e.value ->> 'doNotRecord' ORDER BY v.id, e.key`),
 			Apply: s.forbidRecording,
 		},
@@ -64,8 +70,10 @@ func (s *Store) replaceTalk(ctx context.Context, key string, old, newer *Talk) e
 	stream, p, err := s.programOf(ctx, key)
 	i := p.index(old.ID)
 	switch {
-	case err != nil || i < 0:
+	case err != nil:
 		return err
+	case i < 0:
+		return nil
 	case newer != nil:
 		newer.DoNotRecord = newer.DoNotRecord || old.DoNotRecord
 		p.Talks[i] = *newer
@@ -80,8 +88,11 @@ func (s *Store) replaceTalk(ctx context.Context, key string, old, newer *Talk) e
 // forbidRecording also adds a talk that is missing, which would be recorded as a part of another.
 func (s *Store) forbidRecording(ctx context.Context, key string, _, newer *Talk) error {
 	stream, p, err := s.programOf(ctx, key)
-	if err != nil || newer == nil {
+	if err != nil {
 		return err
+	}
+	if newer == nil {
+		return nil
 	}
 	if i := p.index(newer.ID); i >= 0 {
 		p.Talks[i].DoNotRecord = true
@@ -95,14 +106,21 @@ func (s *Store) forbidRecording(ctx context.Context, key string, _, newer *Talk)
 // room alone that is already on the air again: the list then comes too late to say what is running.
 func (s *Store) resumeUnrecordedTalk(ctx context.Context, key string, _, newer *Talk) error {
 	stream, _, err := s.programOf(ctx, key)
-	if err != nil || newer == nil {
+	if err != nil {
 		return err
 	}
+	if newer == nil {
+		return nil
+	}
 	isOnAir, err := state.Get(ctx, s.reader, func(q state.Querier) (bool, error) {
-		return state.Value[bool](ctx, q, "open session", `SELECT EXISTS (SELECT 1 FROM session WHERE video_id = ? AND end_at = 0)`, stream.ID)
+		return state.Value[bool](ctx, q, "open session",
+			`SELECT EXISTS (SELECT 1 FROM session WHERE video_id = ? AND end_at = 0)`, stream.ID)
 	})
-	if err != nil || isOnAir {
+	if err != nil {
 		return err
+	}
+	if isOnAir {
+		return nil
 	}
 	newer.DoNotRecord = true
 	return s.Start(ctx, stream, *newer, Position{})
