@@ -110,7 +110,10 @@ func (s *Splitter) describe(
 	trim.NewDescription = shiftChapters(old.video.Description, -offset, trim.Duration, old.length)
 	trim.BaseDescription = trim.NewDescription
 	if losesMedia && old.video.Recordings[0].HasVideo {
-		trim.DropThumbnails, _ = s.staleThumbnails(ctx, &old.video, nil)
+		trim.DropThumbnails, _, err = s.staleThumbnails(ctx, &old.video, nil)
+		if err != nil {
+			return r, err
+		}
 	}
 	whole := rec.Summary()
 	return movedReplay{

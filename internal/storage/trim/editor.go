@@ -75,7 +75,10 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 	removesMedia := next.Start > current.Start || next.End > 0 && (current.End == 0 || next.End < current.End)
 	var runningStream string
 	if removesMedia && v.Recordings[0].HasVideo {
-		cmd.DropThumbnails, runningStream = e.staleThumbnails(ctx, v, request.KeepThumbnail)
+		cmd.DropThumbnails, runningStream, err = e.staleThumbnails(ctx, v, request.KeepThumbnail)
+		if err != nil {
+			return err
+		}
 	}
 	if _, err := e.proposer.Propose(ctx, cmd); err != nil {
 		return err
@@ -92,27 +95,36 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 // of a permanent stream, the list also has the stream's thumbnail, provided that it was captured
 // during this broadcast. If the stream loses its thumbnail while it is live, the second result is
 // the stream's UUID.
-func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bool) (all [][2]int64, runningStream string) {
+func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bool) (all [][2]int64, runningStream string, err error) {
 	if keep == nil && !e.Thumbnails.IsUploaded(v) || keep != nil && !*keep {
 		all = append(all, [2]int64{v.ID, v.Poster})
 	}
 	s, err := e.Catalog.Session(ctx, v.Recordings[0].Session)
+	if errors.Is(err, catalog.ErrNotFound) {
+		return all, "", nil // an upload has no session, and the stream may have been deleted
+	}
 	if err != nil {
-		return all, "" // an upload has no session, and the stream may have been deleted
+		return nil, "", err
 	}
 	if s.Video == v.UUID {
-		return all, ""
+		return all, "", nil
 	}
 	stream, err := e.Catalog.Video(ctx, s.Video)
+	if errors.Is(err, catalog.ErrNotFound) {
+		return all, "", nil
+	}
+	if err != nil {
+		return nil, "", err
+	}
 	// Poster is the thumbnail's version, which is its creation time in Unix milliseconds.
 	captured := time.UnixMilli(stream.Poster)
-	if err == nil && captured.After(s.Start) && captured.Before(s.End) && !e.Thumbnails.IsUploaded(&stream) {
+	if captured.After(s.Start) && captured.Before(s.End) && !e.Thumbnails.IsUploaded(&stream) {
 		all = append(all, [2]int64{stream.ID, stream.Poster})
 		if stream.State == catalog.Published {
 			runningStream = stream.UUID
 		}
 	}
-	return all, runningStream
+	return all, runningStream, nil
 }
 
 // snapToCutPoints returns the trim that keeps as much as possible of the range from start to end.

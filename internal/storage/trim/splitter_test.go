@@ -469,3 +469,36 @@ func TestSplitFromBucket(t *testing.T) {
 	n.check(t.Context(), showSession)
 	s.expect(n, twoParts, 1)
 }
+
+// failingReader is a database whose reads fail.
+type failingReader struct {
+	state.Reader
+	err error
+}
+
+func (r failingReader) Read(context.Context, func(state.Querier) error) error { return r.err }
+
+// TestTrimFailsIfThumbnailsAreUnknown checks that a trim is not saved while the stream's thumbnail
+// may still show the removed part.
+func TestTrimFailsIfThumbnailsAreUnknown(t *testing.T) {
+	s := newSite(t, fsmtest.New(t, registerSite))
+	n := s.record(s.start("a", t.TempDir()), "ooo")
+	v, err := n.Catalog.Video(t.Context(), showVideo)
+	s.check(err)
+	v.Recordings[0].HasVideo = true
+	rec, err := n.Files.Open(showSession)
+	s.check(err)
+	request := Request{Start: 2 * time.Second}
+
+	errRead := errors.New("disk I/O error")
+	failing := *n.Editor
+	failing.Catalog = catalog.New(s.db, failingReader{s.db, errRead})
+	if err := failing.Set(t.Context(), &v, rec, request); !errors.Is(err, errRead) {
+		t.Fatalf("Set returned %v, want %v", err, errRead)
+	}
+	s.expect(n, "Video: 6s", 1)
+
+	// A video without a session, such as an upload, can be trimmed.
+	s.check(n.Set(t.Context(), &v, rec, request))
+	s.expect(n, "Video: 4s", 1)
+}
