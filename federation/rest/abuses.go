@@ -17,14 +17,67 @@ import (
 // abuseOperations lists the routes for abuse reports, which PeerTube's API calls "abuses".
 func (a *API) abuseOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "listAbuses", Method: "GET", Path: "/abuses", Access: api.Moderator, Summary: "List abuse reports."}, a.getAbuses),
-		handle(api.Operation{ID: "reportAbuse", Method: "POST", Path: "/abuses", Access: api.User, Summary: "Report a video, a comment or an account to the moderators."}, a.postAbuse),
-		handle(api.Operation{ID: "updateAbuse", Method: "PUT", Path: "/abuses/{id}", Subject: reportSubject, Access: api.Moderator, Summary: "Update a report's state or moderation comment."}, a.putAbuse),
-		handle(api.Operation{ID: "deleteAbuse", Method: "DELETE", Path: "/abuses/{id}", Subject: reportSubject, Access: api.Moderator, Summary: "Delete a report."}, a.deleteAbuse),
-		handle(api.Operation{ID: "listAbuseMessages", Method: "GET", Path: "/abuses/{id}/messages", Subject: reportSubject, Access: api.User, Summary: "List the messages between the reporter and the moderators."}, a.getMessages),
-		handle(api.Operation{ID: "addAbuseMessage", Method: "POST", Path: "/abuses/{id}/messages", Subject: reportSubject, Access: api.User, Summary: "Add a message to a report."}, a.postMessage),
-		handle(api.Operation{ID: "deleteAbuseMessage", Method: "DELETE", Path: "/abuses/{id}/messages/{message}", Subject: reportSubject, Access: api.User, Summary: "Delete your own message. Moderators can delete any message."}, a.deleteMessage),
-		handle(api.Operation{ID: "listMyAbuses", Method: "GET", Path: "/users/me/abuses", Access: api.User, Summary: "List your reports."}, a.getMyAbuses),
+		handle(api.Operation{
+			ID:      "listAbuses",
+			Method:  "GET",
+			Path:    "/abuses",
+			Access:  api.Moderator,
+			Summary: "List abuse reports.",
+		}, a.getAbuses),
+		handle(api.Operation{
+			ID:      "reportAbuse",
+			Method:  "POST",
+			Path:    "/abuses",
+			Access:  api.User,
+			Summary: "Report a video, a comment or an account to the moderators.",
+		}, a.postAbuse),
+		handle(api.Operation{
+			ID:      "updateAbuse",
+			Method:  "PUT",
+			Path:    "/abuses/{id}",
+			Subject: reportSubject,
+			Access:  api.Moderator,
+			Summary: "Update a report's state or moderation comment.",
+		}, a.putAbuse),
+		handle(api.Operation{
+			ID:      "deleteAbuse",
+			Method:  "DELETE",
+			Path:    "/abuses/{id}",
+			Subject: reportSubject,
+			Access:  api.Moderator,
+			Summary: "Delete a report.",
+		}, a.deleteAbuse),
+		handle(api.Operation{
+			ID:      "listAbuseMessages",
+			Method:  "GET",
+			Path:    "/abuses/{id}/messages",
+			Subject: reportSubject,
+			Access:  api.User,
+			Summary: "List the messages between the reporter and the moderators.",
+		}, a.getMessages),
+		handle(api.Operation{
+			ID:      "addAbuseMessage",
+			Method:  "POST",
+			Path:    "/abuses/{id}/messages",
+			Subject: reportSubject,
+			Access:  api.User,
+			Summary: "Add a message to a report.",
+		}, a.postMessage),
+		handle(api.Operation{
+			ID:      "deleteAbuseMessage",
+			Method:  "DELETE",
+			Path:    "/abuses/{id}/messages/{message}",
+			Subject: reportSubject,
+			Access:  api.User,
+			Summary: "Delete your own message. Moderators can delete any message.",
+		}, a.deleteMessage),
+		handle(api.Operation{
+			ID:      "listMyAbuses",
+			Method:  "GET",
+			Path:    "/users/me/abuses",
+			Access:  api.User,
+			Summary: "List your reports.",
+		}, a.getMyAbuses),
 	}
 }
 
@@ -40,7 +93,11 @@ type abusesQuery struct {
 }
 
 // reportKindNames maps each kind of reported content to its name in PeerTube's API.
-var reportKindNames = map[moderation.Kind]string{moderation.OfVideo: "video", moderation.OfComment: "comment", moderation.OfAccount: "account"}
+var reportKindNames = map[moderation.Kind]string{
+	moderation.OfVideo:   "video",
+	moderation.OfComment: "comment",
+	moderation.OfAccount: "account",
+}
 
 func (q *abusesQuery) filter() moderation.ReportFilter {
 	f := moderation.ReportFilter{ID: q.ID, State: moderation.State(q.State), Search: q.Search, Category: q.PredefinedReason}
@@ -77,9 +134,20 @@ func (c *call) listAbuses(q *abusesQuery, f moderation.ReportFilter, asModerator
 // content still exists. If asModerator is false, the fields for moderators are left out.
 func (c *call) abuseOf(report *moderation.Report, asModerator bool) (reply shape.Abuse, err error) {
 	reply = shape.Abuse{
-		ID: report.ID, Reason: report.Text, PredefinedReasons: api.EmptyIfNil(report.Categories), State: shape.Named(shape.Moderated, int64(report.State)),
-		CreatedAt: report.Created, UpdatedAt: report.Updated, CountMessages: report.Messages,
-		Shoal: shape.AbuseExtra{Kind: reportKindNames[report.About.Kind], Title: report.About.Title, Account: report.About.Account, URL: report.About.URL, Passed: shape.Time(report.Passed)},
+		ID:                report.ID,
+		Reason:            report.Text,
+		PredefinedReasons: api.EmptyIfNil(report.Categories),
+		State:             shape.Named(shape.Moderated, int64(report.State)),
+		CreatedAt:         report.Created,
+		UpdatedAt:         report.Updated,
+		CountMessages:     report.Messages,
+		Shoal: shape.AbuseExtra{
+			Kind:    reportKindNames[report.About.Kind],
+			Title:   report.About.Title,
+			Account: report.About.Account,
+			URL:     report.About.URL,
+			Passed:  shape.Time(report.Passed),
+		},
 	}
 	if !asModerator && report.About.Kind != moderation.OfAccount {
 		video := report.About.Ref
@@ -87,17 +155,18 @@ func (c *call) abuseOf(report *moderation.Report, asModerator bool) (reply shape
 			video = report.About.Video
 		}
 		v, err := c.api.catalog.Video(c.Context(), video)
-		if err != nil && !errors.Is(err, catalog.ErrNotFound) {
+		isDeleted := errors.Is(err, catalog.ErrNotFound)
+		if err != nil && !isDeleted {
 			return reply, err
 		}
 		// Reveal nothing about a video that the caller may not list. The reporter may have guessed
 		// its ID, or the video may have been hidden since the report.
-		if err != nil || !c.CanList(&v) {
+		if isDeleted || !c.CanList(&v) {
 			reply.Shoal = shape.AbuseExtra{Kind: reply.Shoal.Kind}
 			if report.About.Kind == moderation.OfVideo {
-				reply.Video = &shape.AbuseVideo{Deleted: err != nil}
+				reply.Video = &shape.AbuseVideo{Deleted: isDeleted}
 			} else {
-				reply.Comment = &shape.AbuseComment{Deleted: err != nil}
+				reply.Comment = &shape.AbuseComment{Deleted: isDeleted}
 			}
 			return reply, nil
 		}
@@ -110,7 +179,9 @@ func (c *call) abuseOf(report *moderation.Report, asModerator bool) (reply shape
 		return reply, err
 	}
 	if asModerator {
-		reply.ModerationComment, reply.CountReportsForReporter, reply.CountReportsForReportee = &report.Note, &counts.Reporter, &counts.Account
+		reply.ModerationComment = &report.Note
+		reply.CountReportsForReporter = &counts.Reporter
+		reply.CountReportsForReportee = &counts.Account
 		if reply.ReporterAccount, err = c.accountOrStub(report.Reporter); err != nil {
 			return reply, err
 		}
@@ -139,7 +210,14 @@ func (c *call) abuseVideo(report *moderation.Report, n moderation.Counts) (*shap
 		}
 		return &n
 	}
-	s := &shape.AbuseVideo{UUID: report.About.Ref, Name: report.About.Title, StartAt: seconds(report.Start), EndAt: seconds(report.Until), CountReports: n.Same, NthReport: n.Nth}
+	s := &shape.AbuseVideo{
+		UUID:         report.About.Ref,
+		Name:         report.About.Title,
+		StartAt:      seconds(report.Start),
+		EndAt:        seconds(report.Until),
+		CountReports: n.Same,
+		NthReport:    n.Nth,
+	}
 	v, err := c.api.catalog.Video(c.Context(), report.About.Ref)
 	if errors.Is(err, catalog.ErrNotFound) {
 		s.Deleted = true
@@ -193,7 +271,13 @@ func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.Create
 		if err != nil {
 			return reply, api.ConvertNotFound(err, "Account not found")
 		}
-		report.About = moderation.Subject{Kind: moderation.OfAccount, Ref: account.Name, Title: account.DisplayName, Account: account.Name, URL: account.URL}
+		report.About = moderation.Subject{
+			Kind:    moderation.OfAccount,
+			Ref:     account.Name,
+			Title:   account.DisplayName,
+			Account: account.Name,
+			URL:     account.URL,
+		}
 	default:
 		return reply, api.Invalid("video", "is required unless comment or account is set; specify exactly one of the three")
 	}

@@ -9,9 +9,27 @@ import (
 func (a *API) accountOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "listAccounts", Method: "GET", Path: "/accounts", Summary: "List accounts."}, a.getAccounts),
-		handle(api.Operation{ID: "getAccount", Method: "GET", Path: "/accounts/{id}", Subject: api.AccountSubject, Summary: "Get an account."}, a.getAccount),
-		handle(api.Operation{ID: "listAccountVideos", Method: "GET", Path: "/accounts/{id}/videos", Subject: api.AccountSubject, Summary: "List an account's videos."}, a.getAccountVideos),
-		handle(api.Operation{ID: "listAccountChannels", Method: "GET", Path: "/accounts/{id}/video-channels", Subject: api.AccountSubject, Summary: "List an account's channels."}, a.getAccountChannels),
+		handle(api.Operation{
+			ID:      "getAccount",
+			Method:  "GET",
+			Path:    "/accounts/{id}",
+			Subject: api.AccountSubject,
+			Summary: "Get an account.",
+		}, a.getAccount),
+		handle(api.Operation{
+			ID:      "listAccountVideos",
+			Method:  "GET",
+			Path:    "/accounts/{id}/videos",
+			Subject: api.AccountSubject,
+			Summary: "List an account's videos.",
+		}, a.getAccountVideos),
+		handle(api.Operation{
+			ID:      "listAccountChannels",
+			Method:  "GET",
+			Path:    "/accounts/{id}/video-channels",
+			Subject: api.AccountSubject,
+			Summary: "List an account's channels.",
+		}, a.getAccountChannels),
 	}
 }
 

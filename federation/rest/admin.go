@@ -12,11 +12,41 @@ import (
 
 func (a *API) adminOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "getSettings", Method: "GET", Path: "/settings", Access: api.Admin, Summary: "Get the instance's settings."}, a.getSettings),
-		handle(api.Operation{ID: "updateSettings", Method: "PUT", Path: "/settings", Access: api.Admin, Summary: "Replace all instance settings."}, a.putSettings),
-		handle(api.Operation{ID: "setUp", Method: "PUT", Path: "/setup", Access: api.Admin, Summary: "Complete the initial setup."}, a.putSetUp),
-		handle(api.Operation{ID: "getStorage", Method: "GET", Path: "/storage", Access: api.Admin, Summary: "Get disk usage."}, a.getStorage),
-		handle(api.Operation{ID: "getStatus", Method: "GET", Path: "/status", Access: api.Admin, Summary: "Get the status of the node and its replicated state."}, a.getStatus),
+		handle(api.Operation{
+			ID:      "getSettings",
+			Method:  "GET",
+			Path:    "/settings",
+			Access:  api.Admin,
+			Summary: "Get the instance's settings.",
+		}, a.getSettings),
+		handle(api.Operation{
+			ID:      "updateSettings",
+			Method:  "PUT",
+			Path:    "/settings",
+			Access:  api.Admin,
+			Summary: "Replace all instance settings.",
+		}, a.putSettings),
+		handle(api.Operation{
+			ID:      "setUp",
+			Method:  "PUT",
+			Path:    "/setup",
+			Access:  api.Admin,
+			Summary: "Complete the initial setup.",
+		}, a.putSetUp),
+		handle(api.Operation{
+			ID:      "getStorage",
+			Method:  "GET",
+			Path:    "/storage",
+			Access:  api.Admin,
+			Summary: "Get disk usage.",
+		}, a.getStorage),
+		handle(api.Operation{
+			ID:      "getStatus",
+			Method:  "GET",
+			Path:    "/status",
+			Access:  api.Admin,
+			Summary: "Get the status of the node and its replicated state.",
+		}, a.getStatus),
 	}
 }
 
@@ -50,7 +80,12 @@ func (a *API) putSettings(c *call, _ *None, b *shape.Settings) (shape.Settings, 
 	if err != nil {
 		return shape.Settings{}, err
 	}
-	settings.Name, settings.Short, settings.Description, settings.Terms, settings.Language, settings.SetUp = b.Name, b.Short, b.Description, b.Terms, b.Language, b.SetUp
+	settings.Name = b.Name
+	settings.Short = b.Short
+	settings.Description = b.Description
+	settings.Terms = b.Terms
+	settings.Language = b.Language
+	settings.SetUp = b.SetUp
 	settings.Live = catalog.LiveLimits{
 		Enabled: b.Live.Enabled, MaxLives: b.Live.MaxLives, MaxUser: b.Live.MaxUser,
 		MaxDuration: time.Duration(b.Live.MaxDuration) * time.Second, MaxBitRate: b.Live.MaxBitRate,
@@ -74,7 +109,8 @@ func (a *API) putSetUp(c *call, _ *None, b *shape.SetUp) (None, error) {
 		return None{}, err
 	}
 	if settings.SetUp {
-		return None{}, api.CodeErrorf(http.StatusConflict, api.CodeAlreadySetUp, "Setup is already complete. Make further changes in the settings.")
+		return None{}, api.CodeErrorf(http.StatusConflict, api.CodeAlreadySetUp,
+			"Setup is already complete. Make further changes in the settings.")
 	}
 	if b.Password != nil {
 		if err := c.RequireLogin("set a password"); err != nil {
@@ -117,7 +153,11 @@ func (a *API) setUpFirstChannel(c *call, ch *shape.SetUpChannel) error {
 	case !errors.Is(err, catalog.ErrNotFound):
 		return err
 	}
-	created, err := a.catalog.CreateChannel(c.Context(), catalog.NewChannel{AccountID: c.User.Account.ID, Name: ch.Name, DisplayName: ch.DisplayName})
+	created, err := a.catalog.CreateChannel(c.Context(), catalog.NewChannel{
+		AccountID:   c.User.Account.ID,
+		Name:        ch.Name,
+		DisplayName: ch.DisplayName,
+	})
 	if err != nil {
 		return err
 	}
@@ -127,7 +167,8 @@ func (a *API) setUpFirstChannel(c *call, ch *shape.SetUpChannel) error {
 func (a *API) getStorage(c *call, _ *None, _ *None) (shape.Storage, error) {
 	disk := a.Storage.Disk()
 	if disk.Err != nil {
-		return shape.Storage{}, api.CodeErrorf(http.StatusInternalServerError, "disk_unavailable", "Cannot read the disk usage: %v.", disk.Err)
+		return shape.Storage{}, api.CodeErrorf(http.StatusInternalServerError, "disk_unavailable",
+			"Cannot read the disk usage: %v.", disk.Err)
 	}
 	_, oldest, err := a.catalog.ReplayUsage(c.Context())
 	if err != nil {
@@ -151,7 +192,13 @@ func (a *API) getStorage(c *call, _ *None, _ *None) (shape.Storage, error) {
 func (a *API) getStatus(c *call, _ *None, _ *None) (shape.Status, error) {
 	status := a.Node.Status()
 	return shape.Status{
-		Node: status.Node, Leader: status.Leader, Term: status.Term, Applied: status.Applied, DiskFull: status.DiskFull, Error: status.Error,
-		Uptime: c.Now.Sub(status.Started).Seconds(), Version: a.Version,
+		Node:     status.Node,
+		Leader:   status.Leader,
+		Term:     status.Term,
+		Applied:  status.Applied,
+		DiskFull: status.DiskFull,
+		Error:    status.Error,
+		Uptime:   c.Now.Sub(status.Started).Seconds(),
+		Version:  a.Version,
 	}, nil
 }

@@ -42,23 +42,106 @@ func (a *API) avatarOperations() []api.Operation {
 		return func(*call) avatars.Slot { return avatars.Slot{Kind: k} }
 	}
 	return []api.Operation{
-		handle(api.Operation{ID: "pickMyAvatar", Method: "POST", Path: "/users/me/avatar/pick", Access: api.User, Images: true, Summary: "Set your avatar."}, pickAvatar(account)),
-		handle(api.Operation{ID: "deleteMyAvatar", Method: "DELETE", Path: "/users/me/avatar", Access: api.User, Summary: "Delete your avatar."}, deleteImage(account)),
-		handle(api.Operation{ID: "pickChannelAvatar", Method: "POST", Path: "/video-channels/{id}/avatar/pick", Subject: api.ChannelSubject, Access: api.Owner, Images: true, Summary: "Set a channel's avatar."}, pickAvatar(channel(avatars.Avatar))),
-		handle(api.Operation{ID: "deleteChannelAvatar", Method: "DELETE", Path: "/video-channels/{id}/avatar", Subject: api.ChannelSubject, Access: api.Owner, Summary: "Delete a channel's avatar."}, deleteImage(channel(avatars.Avatar))),
-		handle(api.Operation{ID: "pickChannelBanner", Method: "POST", Path: "/video-channels/{id}/banner/pick", Subject: api.ChannelSubject, Access: api.Owner, Images: true, Summary: "Set a channel's banner."}, pickBanner(channel(avatars.Banner))),
-		handle(api.Operation{ID: "deleteChannelBanner", Method: "DELETE", Path: "/video-channels/{id}/banner", Subject: api.ChannelSubject, Access: api.Owner, Summary: "Delete a channel's banner."}, deleteImage(channel(avatars.Banner))),
-		handle(api.Operation{ID: "pickInstanceAvatar", Method: "POST", Path: "/config/instance-avatar/pick", Access: api.Admin, Images: true, Summary: "Set the instance's avatar."}, discardReply(pickAvatar(instance(avatars.Avatar)))),
-		handle(api.Operation{ID: "deleteInstanceAvatar", Method: "DELETE", Path: "/config/instance-avatar", Access: api.Admin, Summary: "Delete the instance's avatar."}, deleteImage(instance(avatars.Avatar))),
-		handle(api.Operation{ID: "pickInstanceBanner", Method: "POST", Path: "/config/instance-banner/pick", Access: api.Admin, Images: true, Summary: "Set the instance's banner."}, discardReply(pickBanner(instance(avatars.Banner)))),
-		handle(api.Operation{ID: "deleteInstanceBanner", Method: "DELETE", Path: "/config/instance-banner", Access: api.Admin, Summary: "Delete the instance's banner."}, deleteImage(instance(avatars.Banner))),
+		handle(api.Operation{
+			ID:      "pickMyAvatar",
+			Method:  "POST",
+			Path:    "/users/me/avatar/pick",
+			Access:  api.User,
+			Images:  true,
+			Summary: "Set your avatar.",
+		}, pickAvatar(account)),
+		handle(api.Operation{
+			ID:      "deleteMyAvatar",
+			Method:  "DELETE",
+			Path:    "/users/me/avatar",
+			Access:  api.User,
+			Summary: "Delete your avatar.",
+		}, deleteImage(account)),
+		handle(api.Operation{
+			ID:      "pickChannelAvatar",
+			Method:  "POST",
+			Path:    "/video-channels/{id}/avatar/pick",
+			Subject: api.ChannelSubject,
+			Access:  api.Owner,
+			Images:  true,
+			Summary: "Set a channel's avatar.",
+		}, pickAvatar(channel(avatars.Avatar))),
+		handle(api.Operation{
+			ID:      "deleteChannelAvatar",
+			Method:  "DELETE",
+			Path:    "/video-channels/{id}/avatar",
+			Subject: api.ChannelSubject,
+			Access:  api.Owner,
+			Summary: "Delete a channel's avatar.",
+		}, deleteImage(channel(avatars.Avatar))),
+		handle(api.Operation{
+			ID:      "pickChannelBanner",
+			Method:  "POST",
+			Path:    "/video-channels/{id}/banner/pick",
+			Subject: api.ChannelSubject,
+			Access:  api.Owner,
+			Images:  true,
+			Summary: "Set a channel's banner.",
+		}, pickBanner(channel(avatars.Banner))),
+		handle(api.Operation{
+			ID:      "deleteChannelBanner",
+			Method:  "DELETE",
+			Path:    "/video-channels/{id}/banner",
+			Subject: api.ChannelSubject,
+			Access:  api.Owner,
+			Summary: "Delete a channel's banner.",
+		}, deleteImage(channel(avatars.Banner))),
+		handle(api.Operation{
+			ID:      "pickInstanceAvatar",
+			Method:  "POST",
+			Path:    "/config/instance-avatar/pick",
+			Access:  api.Admin,
+			Images:  true,
+			Summary: "Set the instance's avatar.",
+		}, discardReply(pickAvatar(instance(avatars.Avatar)))),
+		handle(api.Operation{
+			ID:      "deleteInstanceAvatar",
+			Method:  "DELETE",
+			Path:    "/config/instance-avatar",
+			Access:  api.Admin,
+			Summary: "Delete the instance's avatar.",
+		}, deleteImage(instance(avatars.Avatar))),
+		handle(api.Operation{
+			ID:      "pickInstanceBanner",
+			Method:  "POST",
+			Path:    "/config/instance-banner/pick",
+			Access:  api.Admin,
+			Images:  true,
+			Summary: "Set the instance's banner.",
+		}, discardReply(pickBanner(instance(avatars.Banner)))),
+		handle(api.Operation{
+			ID:      "deleteInstanceBanner",
+			Method:  "DELETE",
+			Path:    "/config/instance-banner",
+			Access:  api.Admin,
+			Summary: "Delete the instance's banner.",
+		}, deleteImage(instance(avatars.Banner))),
 	}
 }
 
 func (a *API) avatarFileOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "getAvatar", Method: "GET", Path: links.Avatars + "{file}", CORS: true, ReplyType: api.TypeJPEG, Summary: "Get the avatar of an account, a channel or the instance."}, a.imageFile(avatars.Avatar)),
-		handle(api.Operation{ID: "getBanner", Method: "GET", Path: links.Banners + "{file}", CORS: true, ReplyType: api.TypeJPEG, Summary: "Get the banner of a channel or the instance."}, a.imageFile(avatars.Banner)),
+		handle(api.Operation{
+			ID:        "getAvatar",
+			Method:    "GET",
+			Path:      links.Avatars + "{file}",
+			CORS:      true,
+			ReplyType: api.TypeJPEG,
+			Summary:   "Get the avatar of an account, a channel or the instance.",
+		}, a.imageFile(avatars.Avatar)),
+		handle(api.Operation{
+			ID:        "getBanner",
+			Method:    "GET",
+			Path:      links.Banners + "{file}",
+			CORS:      true,
+			ReplyType: api.TypeJPEG,
+			Summary:   "Get the banner of a channel or the instance.",
+		}, a.imageFile(avatars.Banner)),
 	}
 }
 
@@ -125,7 +208,14 @@ func (c *call) localImageSizes(img avatars.Image) []shape.Image {
 	all := make([]shape.Image, len(sizes))
 	for i, size := range sizes {
 		path := links.ActorImage(img, size.Width)
-		all[len(sizes)-1-i] = shape.Image{Path: path, FileURL: c.absolute(path), Width: size.Width, Height: size.Height, CreatedAt: img.Updated, UpdatedAt: img.Updated}
+		all[len(sizes)-1-i] = shape.Image{
+			Path:      path,
+			FileURL:   c.absolute(path),
+			Width:     size.Width,
+			Height:    size.Height,
+			CreatedAt: img.Updated,
+			UpdatedAt: img.Updated,
+		}
 	}
 	return all
 }
@@ -135,7 +225,14 @@ func (c *call) localImageSizes(img avatars.Image) []shape.Image {
 func (c *call) imageSizes(slot avatars.Slot, remoteURL string, updated time.Time) []shape.Image {
 	if remoteURL != "" {
 		path, size := remoteImagePath(slot, remoteURL), slot.Kind.Sizes()[0]
-		return []shape.Image{{Path: path, FileURL: c.absolute(path), Width: size.Width, Height: size.Height, CreatedAt: updated, UpdatedAt: updated}}
+		return []shape.Image{{
+			Path:      path,
+			FileURL:   c.absolute(path),
+			Width:     size.Width,
+			Height:    size.Height,
+			CreatedAt: updated,
+			UpdatedAt: updated,
+		}}
 	}
 	if img, ok := c.loadAvatars()[slot]; ok {
 		return c.localImageSizes(img)
@@ -219,7 +316,10 @@ const cacheForever = "public, max-age=31536000, immutable"
 // remoteImageFile serves the current avatar or banner of a remote account or channel.
 func (c *call) remoteImageFile(imageKind avatars.Kind, ownerKind, ownerID string) (api.Raw, error) {
 	id, err := strconv.ParseInt(ownerID, 10, 64)
-	if err != nil || c.api.Assets == nil {
+	if err != nil {
+		return api.Raw{}, errNoImage
+	}
+	if c.api.Assets == nil {
 		return api.Raw{}, errNoImage
 	}
 	slot, url := avatars.Slot{OwnerType: avatars.Account, Owner: id, Kind: imageKind}, ""

@@ -17,18 +17,94 @@ import (
 // argument is true for a mute.
 func (a *API) blockOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "listAccountBlocks", Method: "GET", Path: "/server/blocklist/accounts", Access: api.Moderator, Summary: "List blocked accounts."}, a.getAccountBlocks(false)),
-		handle(api.Operation{ID: "blockAccount", Method: "POST", Path: "/server/blocklist/accounts", Access: api.Moderator, Summary: "Block a remote account, removing its videos and ignoring its activities."}, a.postAccountBlock(false)),
-		handle(api.Operation{ID: "unblockAccount", Method: "DELETE", Path: "/server/blocklist/accounts/{id}", Subject: blockedSubject, Access: api.Moderator, Summary: "Unblock an account."}, a.deleteBlock(false, false)),
-		handle(api.Operation{ID: "listServerBlocks", Method: "GET", Path: "/server/blocklist/servers", Access: api.Moderator, Summary: "List blocked instances."}, a.getServerBlocks(false)),
-		handle(api.Operation{ID: "blockServer", Method: "POST", Path: "/server/blocklist/servers", Access: api.Moderator, Summary: "Block an instance, removing its videos and follows and ignoring its activities."}, a.postServerBlock(false)),
-		handle(api.Operation{ID: "unblockServer", Method: "DELETE", Path: "/server/blocklist/servers/{id}", Subject: hostSubject, Access: api.Moderator, Summary: "Unblock an instance. Previous follows are not restored."}, a.deleteBlock(false, true)),
-		handle(api.Operation{ID: "listMutedAccounts", Method: "GET", Path: "/users/me/blocklist/accounts", Access: api.User, Summary: "List your muted accounts."}, a.getAccountBlocks(true)),
-		handle(api.Operation{ID: "muteAccount", Method: "POST", Path: "/users/me/blocklist/accounts", Access: api.User, Summary: "Mute an account, hiding its videos from your lists."}, a.postAccountBlock(true)),
-		handle(api.Operation{ID: "unmuteAccount", Method: "DELETE", Path: "/users/me/blocklist/accounts/{id}", Subject: blockedSubject, Access: api.User, Summary: "Unmute an account."}, a.deleteBlock(true, false)),
-		handle(api.Operation{ID: "listMutedServers", Method: "GET", Path: "/users/me/blocklist/servers", Access: api.User, Summary: "List your muted instances."}, a.getServerBlocks(true)),
-		handle(api.Operation{ID: "muteServer", Method: "POST", Path: "/users/me/blocklist/servers", Access: api.User, Summary: "Mute an instance, hiding its videos from your lists."}, a.postServerBlock(true)),
-		handle(api.Operation{ID: "unmuteServer", Method: "DELETE", Path: "/users/me/blocklist/servers/{id}", Subject: hostSubject, Access: api.User, Summary: "Unmute an instance."}, a.deleteBlock(true, true)),
+		handle(api.Operation{
+			ID:      "listAccountBlocks",
+			Method:  "GET",
+			Path:    "/server/blocklist/accounts",
+			Access:  api.Moderator,
+			Summary: "List blocked accounts.",
+		}, a.getAccountBlocks(false)),
+		handle(api.Operation{
+			ID:      "blockAccount",
+			Method:  "POST",
+			Path:    "/server/blocklist/accounts",
+			Access:  api.Moderator,
+			Summary: "Block a remote account, removing its videos and ignoring its activities.",
+		}, a.postAccountBlock(false)),
+		handle(api.Operation{
+			ID:      "unblockAccount",
+			Method:  "DELETE",
+			Path:    "/server/blocklist/accounts/{id}",
+			Subject: blockedSubject,
+			Access:  api.Moderator,
+			Summary: "Unblock an account.",
+		}, a.deleteBlock(false, false)),
+		handle(api.Operation{
+			ID:      "listServerBlocks",
+			Method:  "GET",
+			Path:    "/server/blocklist/servers",
+			Access:  api.Moderator,
+			Summary: "List blocked instances.",
+		}, a.getServerBlocks(false)),
+		handle(api.Operation{
+			ID:      "blockServer",
+			Method:  "POST",
+			Path:    "/server/blocklist/servers",
+			Access:  api.Moderator,
+			Summary: "Block an instance, removing its videos and follows and ignoring its activities.",
+		}, a.postServerBlock(false)),
+		handle(api.Operation{
+			ID:      "unblockServer",
+			Method:  "DELETE",
+			Path:    "/server/blocklist/servers/{id}",
+			Subject: hostSubject,
+			Access:  api.Moderator,
+			Summary: "Unblock an instance. Previous follows are not restored.",
+		}, a.deleteBlock(false, true)),
+		handle(api.Operation{
+			ID:      "listMutedAccounts",
+			Method:  "GET",
+			Path:    "/users/me/blocklist/accounts",
+			Access:  api.User,
+			Summary: "List your muted accounts.",
+		}, a.getAccountBlocks(true)),
+		handle(api.Operation{
+			ID:      "muteAccount",
+			Method:  "POST",
+			Path:    "/users/me/blocklist/accounts",
+			Access:  api.User,
+			Summary: "Mute an account, hiding its videos from your lists.",
+		}, a.postAccountBlock(true)),
+		handle(api.Operation{
+			ID:      "unmuteAccount",
+			Method:  "DELETE",
+			Path:    "/users/me/blocklist/accounts/{id}",
+			Subject: blockedSubject,
+			Access:  api.User,
+			Summary: "Unmute an account.",
+		}, a.deleteBlock(true, false)),
+		handle(api.Operation{
+			ID:      "listMutedServers",
+			Method:  "GET",
+			Path:    "/users/me/blocklist/servers",
+			Access:  api.User,
+			Summary: "List your muted instances.",
+		}, a.getServerBlocks(true)),
+		handle(api.Operation{
+			ID:      "muteServer",
+			Method:  "POST",
+			Path:    "/users/me/blocklist/servers",
+			Access:  api.User,
+			Summary: "Mute an instance, hiding its videos from your lists.",
+		}, a.postServerBlock(true)),
+		handle(api.Operation{
+			ID:      "unmuteServer",
+			Method:  "DELETE",
+			Path:    "/users/me/blocklist/servers/{id}",
+			Subject: hostSubject,
+			Access:  api.User,
+			Summary: "Unmute an instance.",
+		}, a.deleteBlock(true, true)),
 	}
 }
 
@@ -57,7 +133,12 @@ func (c *call) blockOwner(personal bool) int64 {
 // listBlocks returns a page of blocks. If personal is set, it lists the caller's mutes instead of
 // the instance-wide blocks. If listHosts is set, it lists blocked hosts instead of accounts. The
 // convert function receives each block and the account that set it.
-func listBlocks[S any](c *call, q *blocksQuery, personal, listHosts bool, convert func(*moderation.Block, *shape.Account, shape.BlockExtra) (S, error)) (shape.Page[S], error) {
+func listBlocks[S any](
+	c *call,
+	q *blocksQuery,
+	personal, listHosts bool,
+	convert func(*moderation.Block, *shape.Account, shape.BlockExtra) (S, error),
+) (shape.Page[S], error) {
 	f := moderation.BlockFilter{Owner: c.blockOwner(personal), Hosts: listHosts, Search: q.Search}
 	f.Start, f.Count = q.bounds()
 	all, total, err := c.api.Moderator.Moderation.Blocks(c.Context(), f)
@@ -71,20 +152,22 @@ func listBlocks[S any](c *call, q *blocksQuery, personal, listHosts bool, conver
 
 func (a *API) getAccountBlocks(personal bool) func(*call, *blocksQuery, *None) (shape.Page[shape.AccountBlock], error) {
 	return func(c *call, q *blocksQuery, _ *None) (shape.Page[shape.AccountBlock], error) {
-		return listBlocks(c, q, personal, false, func(b *moderation.Block, setter *shape.Account, extra shape.BlockExtra) (shape.AccountBlock, error) {
+		convert := func(b *moderation.Block, setter *shape.Account, extra shape.BlockExtra) (shape.AccountBlock, error) {
 			account, err := c.accountOrStub(b.Account)
 			return shape.AccountBlock{ByAccount: setter, BlockedAccount: *account, CreatedAt: b.Created, Shoal: extra}, err
-		})
+		}
+		return listBlocks(c, q, personal, false, convert)
 	}
 }
 
 func (a *API) getServerBlocks(personal bool) func(*call, *blocksQuery, *None) (shape.Page[shape.ServerBlock], error) {
 	return func(c *call, q *blocksQuery, _ *None) (shape.Page[shape.ServerBlock], error) {
-		return listBlocks(c, q, personal, true, func(b *moderation.Block, setter *shape.Account, extra shape.BlockExtra) (shape.ServerBlock, error) {
+		convert := func(b *moderation.Block, setter *shape.Account, extra shape.BlockExtra) (shape.ServerBlock, error) {
 			s := shape.ServerBlock{ByAccount: setter, CreatedAt: b.Created, Shoal: extra}
 			s.BlockedServer.Host = b.Host
 			return s, nil
-		})
+		}
+		return listBlocks(c, q, personal, true, convert)
 	}
 }
 
@@ -99,7 +182,8 @@ func (a *API) postAccountBlock(personal bool) func(*call, *None, *shape.NewAccou
 			case err != nil:
 				return None{}, err
 			case !personal:
-				return None{}, api.CodeErrorf(http.StatusConflict, codeBlockLocalUser, "%s is a local user. Block them from the user list instead.", name)
+				return None{}, api.CodeErrorf(http.StatusConflict, codeBlockLocalUser,
+					"%s is a local user. Block them from the user list instead.", name)
 			case account.ID == c.User.Account.ID:
 				return None{}, api.CodeErrorf(http.StatusConflict, codeMuteSelf, "You cannot mute yourself.")
 			}

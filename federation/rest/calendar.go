@@ -39,7 +39,8 @@ func (a *API) getCalendar(c *call, _, _ *None) (api.Raw, error) {
 	if v.Remote != nil {
 		pageURL = v.Remote.Page
 	}
-	c.Writer.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": catalog.ShortUUID(v.UUID) + ".ics"}))
+	disposition := mime.FormatMediaType("attachment", map[string]string{"filename": catalog.ShortUUID(v.UUID) + ".ics"})
+	c.Writer.Header().Set("Content-Disposition", disposition)
 	return api.Raw{Data: buildCalendar(v, periods, pageURL), Cache: "private, no-store"}, nil
 }
 

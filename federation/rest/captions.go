@@ -3,7 +3,6 @@ package rest
 import (
 	"errors"
 	"io"
-	"mime"
 	"mime/multipart"
 	"net/http"
 	"regexp"
@@ -21,20 +20,46 @@ const typeVTT = "text/vtt"
 
 func (a *API) captionOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "listCaptions", Method: "GET", Path: "/videos/{id}/captions", Subject: api.VideoSubject, Summary: "List a video's captions."}, a.getCaptions),
+		handle(api.Operation{
+			ID:      "listCaptions",
+			Method:  "GET",
+			Path:    "/videos/{id}/captions",
+			Subject: api.VideoSubject,
+			Summary: "List a video's captions.",
+		}, a.getCaptions),
 		{
-			ID: "putCaption", Method: "PUT", Path: "/videos/{id}/captions/{language}", Subject: api.VideoSubject, Access: api.Owner, Status: http.StatusNoContent,
-			Summary: "Add or replace captions for a language. Send WebVTT or SubRip as the multipart field captionfile or as the request body.",
-			Run:     rawHandler(a.putCaption),
+			ID:      "putCaption",
+			Method:  "PUT",
+			Path:    "/videos/{id}/captions/{language}",
+			Subject: api.VideoSubject,
+			Access:  api.Owner,
+			Status:  http.StatusNoContent,
+			Summary: "Add or replace captions for a language. " +
+				"Send WebVTT or SubRip as the multipart field captionfile or as the request body.",
+			Run: rawHandler(a.putCaption),
 		},
-		handle(api.Operation{ID: "deleteCaption", Method: "DELETE", Path: "/videos/{id}/captions/{language}", Subject: api.VideoSubject, Access: api.Owner, Summary: "Delete a video's captions for a language."}, a.deleteCaption),
+		handle(api.Operation{
+			ID:      "deleteCaption",
+			Method:  "DELETE",
+			Path:    "/videos/{id}/captions/{language}",
+			Subject: api.VideoSubject,
+			Access:  api.Owner,
+			Summary: "Delete a video's captions for a language.",
+		}, a.deleteCaption),
 	}
 }
 
 // captionFileOperations lists the caption routes outside /api/v1.
 func (a *API) captionFileOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "getCaptionFile", Method: "GET", Path: links.Captions + "{file}", CORS: true, ReplyType: typeVTT, Summary: "Get captions as WebVTT."}, a.getCaptionFile),
+		handle(api.Operation{
+			ID:        "getCaptionFile",
+			Method:    "GET",
+			Path:      links.Captions + "{file}",
+			CORS:      true,
+			ReplyType: typeVTT,
+			Summary:   "Get captions as WebVTT.",
+		}, a.getCaptionFile),
 	}
 }
 
@@ -85,11 +110,11 @@ func (a *API) putCaption(c *call) error {
 
 // captionText reads the uploaded caption file from a multipart form or the raw body.
 func (c *call) captionText() ([]byte, error) {
-	mediaType, params, err := mime.ParseMediaType(c.Request.Header.Get("Content-Type"))
-	if err != nil || mediaType != api.TypeMultipart || params["boundary"] == "" {
+	boundary := multipartBoundary(c.Request)
+	if boundary == "" {
 		return api.ReadAtMost(c.Request.Body, captions.MaxFileSize)
 	}
-	form := multipart.NewReader(http.MaxBytesReader(c.Writer, c.Request.Body, captions.MaxFileSize+api.FormOverhead), params["boundary"])
+	form := multipart.NewReader(http.MaxBytesReader(c.Writer, c.Request.Body, captions.MaxFileSize+api.FormOverhead), boundary)
 	for range api.MaxParts {
 		part, err := form.NextRawPart()
 		// A bare io.EOF marks the end of the form, whereas a wrapped EOF means a truncated body.
@@ -107,7 +132,8 @@ func (c *call) captionText() ([]byte, error) {
 }
 
 func (a *API) deleteCaption(c *call, _ *None, _ *None) (None, error) {
-	return None{}, api.ConvertNotFound(a.catalog.DropCaption(c.Context(), c.Video.UUID, c.Request.PathValue("language")), "Video caption not found")
+	err := a.catalog.DropCaption(c.Context(), c.Video.UUID, c.Request.PathValue("language"))
+	return None{}, api.ConvertNotFound(err, "Video caption not found")
 }
 
 // captionName matches a caption file's name, and captures the video's UUID and the language.
@@ -174,8 +200,11 @@ func (c *call) trimCaptions(v *catalog.Video, vtt []byte) ([]byte, error) {
 // untrimCaptions is the inverse of trimCaptions, for a file that is being uploaded.
 func (c *call) untrimCaptions(vtt []byte) ([]byte, error) {
 	t, err := c.trimOf(&c.Video)
-	if err != nil || t.Start == 0 && len(t.Gaps) == 0 {
+	if err != nil {
 		return vtt, err
+	}
+	if t.Start == 0 && len(t.Gaps) == 0 {
+		return vtt, nil
 	}
 	return captions.Remap(captions.Shift(vtt, t.Start, 0), t.Gaps.ToRecordingTime), nil
 }

@@ -11,11 +11,43 @@ import (
 func (a *API) channelOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "listChannels", Method: "GET", Path: "/video-channels", Summary: "List channels."}, a.getChannels),
-		handle(api.Operation{ID: "createChannel", Method: "POST", Path: "/video-channels", Access: api.User, Summary: "Create a channel."}, a.postChannel),
-		handle(api.Operation{ID: "getChannel", Method: "GET", Path: "/video-channels/{id}", Subject: api.ChannelSubject, Summary: "Get a channel."}, a.getChannel),
-		handle(api.Operation{ID: "updateChannel", Method: "PUT", Path: "/video-channels/{id}", Subject: api.ChannelSubject, Access: api.Owner, Summary: "Update a channel."}, a.putChannel),
-		handle(api.Operation{ID: "deleteChannel", Method: "DELETE", Path: "/video-channels/{id}", Subject: api.ChannelSubject, Access: api.Owner, Summary: "Delete a channel and all its videos."}, a.deleteChannel),
-		handle(api.Operation{ID: "listChannelVideos", Method: "GET", Path: "/video-channels/{id}/videos", Subject: api.ChannelSubject, Summary: "List a channel's videos."}, a.getChannelVideos),
+		handle(api.Operation{
+			ID:      "createChannel",
+			Method:  "POST",
+			Path:    "/video-channels",
+			Access:  api.User,
+			Summary: "Create a channel.",
+		}, a.postChannel),
+		handle(api.Operation{
+			ID:      "getChannel",
+			Method:  "GET",
+			Path:    "/video-channels/{id}",
+			Subject: api.ChannelSubject,
+			Summary: "Get a channel.",
+		}, a.getChannel),
+		handle(api.Operation{
+			ID:      "updateChannel",
+			Method:  "PUT",
+			Path:    "/video-channels/{id}",
+			Subject: api.ChannelSubject,
+			Access:  api.Owner,
+			Summary: "Update a channel.",
+		}, a.putChannel),
+		handle(api.Operation{
+			ID:      "deleteChannel",
+			Method:  "DELETE",
+			Path:    "/video-channels/{id}",
+			Subject: api.ChannelSubject,
+			Access:  api.Owner,
+			Summary: "Delete a channel and all its videos.",
+		}, a.deleteChannel),
+		handle(api.Operation{
+			ID:      "listChannelVideos",
+			Method:  "GET",
+			Path:    "/video-channels/{id}/videos",
+			Subject: api.ChannelSubject,
+			Summary: "List a channel's videos.",
+		}, a.getChannelVideos),
 	}
 }
 

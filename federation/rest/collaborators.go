@@ -16,14 +16,22 @@ import (
 // server/core/controllers/api/video-channels/video-channel-collaborators.ts.
 func (a *API) collaboratorOperations() []api.Operation {
 	op := func(id, method, path, summary string) api.Operation {
-		return api.Operation{ID: id, Method: method, Path: "/video-channels/{id}/collaborators" + path, Subject: api.ChannelSubject, Access: api.User, Summary: summary}
+		return api.Operation{
+			ID:      id,
+			Method:  method,
+			Path:    "/video-channels/{id}/collaborators" + path,
+			Subject: api.ChannelSubject,
+			Access:  api.User,
+			Summary: summary,
+		}
 	}
 	return []api.Operation{
 		handle(op("listCollaborators", "GET", "", "List a channel's crew and pending invitations."), a.getCollaborators),
 		handle(op("inviteCollaborator", "POST", "/invite", "Invite a local user to your channel's crew."), a.inviteCollaborator),
 		handle(op("acceptCollaboration", "POST", "/{collaborator}/accept", "Accept your invitation to a crew."), a.acceptCollaboration),
 		handle(op("rejectCollaboration", "POST", "/{collaborator}/reject", "Decline your invitation to a crew."), a.rejectCollaboration),
-		handle(op("removeCollaborator", "DELETE", "/{collaborator}", "Remove a member or an invitation, or leave the crew."), a.deleteCollaborator),
+		handle(op("removeCollaborator", "DELETE", "/{collaborator}", "Remove a member or an invitation, or leave the crew."),
+			a.deleteCollaborator),
 	}
 }
 
@@ -169,8 +177,11 @@ func (a *API) deleteCollaborator(c *call, q *removalQuery, _ *None) (None, error
 	}
 	revoke := func() (grants.Outcome, error) { return a.grants.LeaveCrews(ctx, user, m) }
 	_, err = grants.Around(revoke, func() error { return a.catalog.RemoveCrew(ctx, m.ID) })
-	if err != nil || !q.ResetKeys {
+	if err != nil {
 		return None{}, err
+	}
+	if !q.ResetKeys {
+		return None{}, nil
 	}
 	rotated, err := a.catalog.RotateKeys(ctx, c.Channel.ID)
 	for _, id := range rotated {

@@ -40,8 +40,11 @@ type videoCollection struct {
 func (a *API) getCollections(c *call, q *collectionsQuery, _ *None) (collectionList, error) {
 	reply := collectionList{Data: []videoCollection{}}
 	muted, err := c.mutes()
-	if err != nil || a.collections == nil {
+	if err != nil {
 		return reply, err
+	}
+	if a.collections == nil {
+		return reply, nil
 	}
 	filter := collections.Filter{LoggedIn: c.User != nil, Channel: c.LocalName(q.Channel), MutedAccounts: muted.Accounts}
 	all, err := a.collections.List(c.Context(), filter)

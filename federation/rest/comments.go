@@ -52,16 +52,83 @@ const (
 
 func (a *API) commentOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "listThreads", Method: "GET", Path: "/videos/{id}/comment-threads", Subject: api.VideoSubject, Summary: "List a video's comment threads, without replies."}, a.getThreads),
-		handle(api.Operation{ID: "createThread", Method: "POST", Path: "/videos/{id}/comment-threads", Subject: api.VideoSubject, Access: api.User, Status: http.StatusOK, Summary: "Comment on a video."}, a.postThread),
-		handle(api.Operation{ID: "getThread", Method: "GET", Path: "/videos/{id}/comment-threads/{comment}", Subject: api.VideoSubject, Summary: "Get a comment and its replies."}, a.getThread),
-		handle(api.Operation{ID: "answerComment", Method: "POST", Path: "/videos/{id}/comments/{comment}", Subject: api.VideoSubject, Access: api.User, Summary: "Reply to a comment."}, a.postReply),
-		handle(api.Operation{ID: "deleteComment", Method: "DELETE", Path: "/videos/{id}/comments/{comment}", Subject: api.VideoSubject, Access: api.User, Summary: "Delete your own comment, or a comment on one of your videos."}, a.deleteComment),
-		handle(api.Operation{ID: "approveComment", Method: "POST", Path: "/videos/{id}/comments/{comment}/approve", Subject: api.VideoSubject, Access: api.User, Summary: "Approve a comment that is held for review."}, a.postApprove),
-		handle(api.Operation{ID: "listComments", Method: "GET", Path: "/videos/comments", Access: api.Moderator, Summary: "List comments on all videos."}, a.getComments),
-		handle(api.Operation{ID: "listMyComments", Method: "GET", Path: "/users/me/videos/comments", Access: api.User, Summary: "List the comments on your videos."}, a.getMyComments),
-		handle(api.Operation{ID: "rateVideo", Method: "PUT", Path: "/videos/{id}/rate", Subject: api.VideoSubject, Access: api.User, Summary: "Like or dislike a video, or clear your rating."}, a.putRate),
-		handle(api.Operation{ID: "getMyRating", Method: "GET", Path: "/users/me/videos/{id}/rating", Subject: api.VideoSubject, Access: api.User, Summary: "Get your rating of a video."}, a.getRating),
+		handle(api.Operation{
+			ID:      "listThreads",
+			Method:  "GET",
+			Path:    "/videos/{id}/comment-threads",
+			Subject: api.VideoSubject,
+			Summary: "List a video's comment threads, without replies.",
+		}, a.getThreads),
+		handle(api.Operation{
+			ID:      "createThread",
+			Method:  "POST",
+			Path:    "/videos/{id}/comment-threads",
+			Subject: api.VideoSubject,
+			Access:  api.User,
+			Status:  http.StatusOK,
+			Summary: "Comment on a video.",
+		}, a.postThread),
+		handle(api.Operation{
+			ID:      "getThread",
+			Method:  "GET",
+			Path:    "/videos/{id}/comment-threads/{comment}",
+			Subject: api.VideoSubject,
+			Summary: "Get a comment and its replies.",
+		}, a.getThread),
+		handle(api.Operation{
+			ID:      "answerComment",
+			Method:  "POST",
+			Path:    "/videos/{id}/comments/{comment}",
+			Subject: api.VideoSubject,
+			Access:  api.User,
+			Summary: "Reply to a comment.",
+		}, a.postReply),
+		handle(api.Operation{
+			ID:      "deleteComment",
+			Method:  "DELETE",
+			Path:    "/videos/{id}/comments/{comment}",
+			Subject: api.VideoSubject,
+			Access:  api.User,
+			Summary: "Delete your own comment, or a comment on one of your videos.",
+		}, a.deleteComment),
+		handle(api.Operation{
+			ID:      "approveComment",
+			Method:  "POST",
+			Path:    "/videos/{id}/comments/{comment}/approve",
+			Subject: api.VideoSubject,
+			Access:  api.User,
+			Summary: "Approve a comment that is held for review.",
+		}, a.postApprove),
+		handle(api.Operation{
+			ID:      "listComments",
+			Method:  "GET",
+			Path:    "/videos/comments",
+			Access:  api.Moderator,
+			Summary: "List comments on all videos.",
+		}, a.getComments),
+		handle(api.Operation{
+			ID:      "listMyComments",
+			Method:  "GET",
+			Path:    "/users/me/videos/comments",
+			Access:  api.User,
+			Summary: "List the comments on your videos.",
+		}, a.getMyComments),
+		handle(api.Operation{
+			ID:      "rateVideo",
+			Method:  "PUT",
+			Path:    "/videos/{id}/rate",
+			Subject: api.VideoSubject,
+			Access:  api.User,
+			Summary: "Like or dislike a video, or clear your rating.",
+		}, a.putRate),
+		handle(api.Operation{
+			ID:      "getMyRating",
+			Method:  "GET",
+			Path:    "/users/me/videos/{id}/rating",
+			Subject: api.VideoSubject,
+			Access:  api.User,
+			Summary: "Get your rating of a video.",
+		}, a.getRating),
 	}
 }
 
@@ -116,8 +183,18 @@ func (a *API) getThreads(c *call, q *threadsQuery, _ *None) (shape.Threads, erro
 // commentOf converts a comment on v.
 func (c *call) commentOf(comment *comments.Comment, v *catalog.Video) shape.Comment {
 	reply := shape.Comment{
-		ID: comment.ID, URL: comment.URL, Text: comment.Text, ThreadID: comment.Thread, VideoID: v.ID, CreatedAt: comment.Created, UpdatedAt: comment.Updated,
-		IsDeleted: comment.State == comments.Deleted, Held: comment.State == comments.Held, AuthorReplies: comment.OwnerReplies, Replies: comment.Replies, AutomaticTags: []string{},
+		ID:            comment.ID,
+		URL:           comment.URL,
+		Text:          comment.Text,
+		ThreadID:      comment.Thread,
+		VideoID:       v.ID,
+		CreatedAt:     comment.Created,
+		UpdatedAt:     comment.Updated,
+		IsDeleted:     comment.State == comments.Deleted,
+		Held:          comment.State == comments.Held,
+		AuthorReplies: comment.OwnerReplies,
+		Replies:       comment.Replies,
+		AutomaticTags: []string{},
 	}
 	if comment.ReplyTo != 0 {
 		reply.InReplyTo = &comment.ReplyTo
@@ -240,7 +317,11 @@ func (c *call) postComment(text string, parentID int64) (reply shape.CreatedComm
 		return reply, err
 	}
 	comment, err := c.api.Remarks.Put(c.Context(), comments.NewComment{
-		Video: c.Video.UUID, ReplyTo: parentID, Author: c.author(), Text: text, Held: c.Video.Comments == commentsApproval && !c.CanManage(&c.Video),
+		Video:   c.Video.UUID,
+		ReplyTo: parentID,
+		Author:  c.author(),
+		Text:    text,
+		Held:    c.Video.Comments == commentsApproval && !c.CanManage(&c.Video),
 	})
 	if err != nil {
 		return reply, err
@@ -306,7 +387,13 @@ func (a *API) getMyComments(c *call, q *commentsQuery, _ *None) (shape.Page[shap
 // "".
 func (c *call) listComments(q *commentsQuery, owner string) (shape.Page[shape.Comment], error) {
 	f := comments.Filter{
-		Owner: owner, Search: q.Search, Author: q.SearchAccount, Title: q.SearchVideo, LocalAuthor: q.IsLocal, LocalVideo: q.OnLocalVideo, Held: q.IsHeld,
+		Owner:       owner,
+		Search:      q.Search,
+		Author:      q.SearchAccount,
+		Title:       q.SearchVideo,
+		LocalAuthor: q.IsLocal,
+		LocalVideo:  q.OnLocalVideo,
+		Held:        q.IsHeld,
 		OldestFirst: !strings.HasPrefix(q.Sort, "-"),
 	}
 	f.Start, f.Count = q.bounds()

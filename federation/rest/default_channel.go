@@ -28,9 +28,13 @@ func (c *call) makeDefault(ch *catalog.Channel) error {
 // channelsOf lists a user's channels. The default channel comes first, and the others follow,
 // oldest first.
 func (c *call) channelsOf(u *catalog.User) ([]catalog.Channel, error) {
-	channels, _, err := c.api.catalog.Channels(c.Context(), catalog.ChannelFilter{Account: u.Account.Name, Count: maxChannels, Sort: "createdAt"})
-	if err != nil || len(channels) < 2 || c.api.SiteConfig == nil {
+	filter := catalog.ChannelFilter{Account: u.Account.Name, Count: maxChannels, Sort: "createdAt"}
+	channels, _, err := c.api.catalog.Channels(c.Context(), filter)
+	if err != nil {
 		return channels, err
+	}
+	if len(channels) < 2 || c.api.SiteConfig == nil {
+		return channels, nil
 	}
 	id, err := siteconfig.Get[int64](c.Context(), c.api.SiteConfig, setUpChannelSetting)
 	if i := slices.IndexFunc(channels, func(ch catalog.Channel) bool { return id != nil && ch.ID == *id }); i > 0 {

@@ -28,7 +28,8 @@ func (c *call) protectEarlierPart(newPrivacy *catalog.Privacy, open bool) error 
 	err := c.closeEarlierPart()
 	if errors.Is(err, broadcast.ErrUnconfirmed) {
 		return api.CodeErrorf(http.StatusServiceUnavailable, "broadcast_unconfirmed",
-			"The privacy was not changed, because the node that receives this stream has not confirmed whether it is still live. Try again in a moment.")
+			"The privacy was not changed, because the node that receives this stream has not confirmed whether it is still live. "+
+				"Try again in a moment.")
 	}
 	return err
 }
@@ -45,8 +46,11 @@ func (c *call) closeEarlierPart() error {
 		return nil
 	}
 	segment, isLive, err := c.api.awaitCut(ctx, v.LiveID())
-	if err != nil || !isLive {
+	if err != nil {
 		return err
+	}
+	if !isLive {
+		return nil
 	}
 	return c.api.catalog.CloseEarlierPart(ctx, v.UUID, segment)
 }

@@ -23,11 +23,45 @@ const releaseTimeout = 3 * time.Second
 // the rehearsal, which the code calls releasing the stream.
 func (a *API) eventOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "goLive", Method: "POST", Path: "/studio/{id}/release", Subject: api.LiveSubject, Access: api.Owner, Summary: "Go live: end the rehearsal and broadcast from the encoder's next keyframe, or as soon as it connects."}, a.postRelease),
-		handle(api.Operation{ID: "cancelGoLive", Method: "DELETE", Path: "/studio/{id}/release", Subject: api.LiveSubject, Access: api.Owner, Summary: "Return to rehearsal, unless the broadcast has started."}, a.deleteRelease),
-		handle(api.Operation{ID: "listUpcoming", Method: "GET", Path: "/upcoming", CORS: true, Summary: "List the streams that are waiting to start, the earliest first."}, a.getUpcoming),
-		handle(api.Operation{ID: "listCollections", Method: "GET", Path: "/collections", CORS: true, Summary: "List the local videos by event and series, the most recent first."}, a.getCollections),
-		handle(api.Operation{ID: "getCalendar", Method: "GET", Path: "/lives/{id}/calendar.ics", Subject: api.VideoSubject, CORS: true, ReplyType: typeCalendar, Summary: "Get a stream's start times as an iCalendar file."}, a.getCalendar),
+		handle(api.Operation{
+			ID:      "goLive",
+			Method:  "POST",
+			Path:    "/studio/{id}/release",
+			Subject: api.LiveSubject,
+			Access:  api.Owner,
+			Summary: "Go live: end the rehearsal and broadcast from the encoder's next keyframe, or as soon as it connects.",
+		}, a.postRelease),
+		handle(api.Operation{
+			ID:      "cancelGoLive",
+			Method:  "DELETE",
+			Path:    "/studio/{id}/release",
+			Subject: api.LiveSubject,
+			Access:  api.Owner,
+			Summary: "Return to rehearsal, unless the broadcast has started.",
+		}, a.deleteRelease),
+		handle(api.Operation{
+			ID:      "listUpcoming",
+			Method:  "GET",
+			Path:    "/upcoming",
+			CORS:    true,
+			Summary: "List the streams that are waiting to start, the earliest first.",
+		}, a.getUpcoming),
+		handle(api.Operation{
+			ID:      "listCollections",
+			Method:  "GET",
+			Path:    "/collections",
+			CORS:    true,
+			Summary: "List the local videos by event and series, the most recent first.",
+		}, a.getCollections),
+		handle(api.Operation{
+			ID:        "getCalendar",
+			Method:    "GET",
+			Path:      "/lives/{id}/calendar.ics",
+			Subject:   api.VideoSubject,
+			CORS:      true,
+			ReplyType: typeCalendar,
+			Summary:   "Get a stream's start times as an iCalendar file.",
+		}, a.getCalendar),
 	}
 }
 
@@ -45,7 +79,8 @@ func (a *API) postRelease(c *call, _, _ *None) (None, error) {
 // deleteRelease undoes Go live, provided that the broadcast has not started yet.
 func (a *API) deleteRelease(c *call, _, _ *None) (None, error) {
 	if c.onAir(&c.Video) {
-		return None{}, api.CodeErrorf(http.StatusConflict, codeAlreadyLive, "The broadcast has already started. End it to return to rehearsal.")
+		return None{}, api.CodeErrorf(http.StatusConflict, codeAlreadyLive,
+			"The broadcast has already started. End it to return to rehearsal.")
 	}
 	return None{}, c.setReleased(c.Context(), false)
 }
@@ -140,7 +175,12 @@ func (c *call) schedules(v *catalog.Video) ([]shape.LiveSchedule, error) {
 // quorum.
 func (c *call) eventSettings(v *catalog.Video) (shape.EventSettings, error) {
 	e, err := c.api.Offline.Event(c.Context(), v.UUID)
-	return shape.EventSettings{Rehearsal: e.Rehearsal, Rehearsing: e.Rehearsing(), AbsenceTimeout: seconds(e.Absence), Paused: e.Paused}, err
+	return shape.EventSettings{
+		Rehearsal:      e.Rehearsal,
+		Rehearsing:     e.Rehearsing(),
+		AbsenceTimeout: seconds(e.Absence),
+		Paused:         e.Paused,
+	}, err
 }
 
 // breakReporter is implemented by an Options.Lives that can ask other nodes whether a broadcast is

@@ -17,13 +17,57 @@ import (
 
 func (a *API) followOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "listFollowing", Method: "GET", Path: "/server/following", Summary: "List the actors this instance follows, excluding channels followed only for user subscriptions."}, a.getFollowing),
-		handle(api.Operation{ID: "followInstances", Method: "POST", Path: "/server/following", Access: api.Admin, Summary: "Follow instances, accounts or channels. If some fail, the rest are still followed."}, a.postFollowing),
-		handle(api.Operation{ID: "unfollowInstance", Method: "DELETE", Path: "/server/following/{id}", Subject: followSubject, Access: api.Admin, Summary: "Unfollow an instance and remove its videos from this one."}, a.deleteFollowing),
-		handle(api.Operation{ID: "listFollowers", Method: "GET", Path: "/server/followers", Summary: "List this instance's followers. Administrators also see followers of its accounts and channels."}, a.getFollowers),
-		handle(api.Operation{ID: "acceptFollower", Method: "POST", Path: "/server/followers/{id}/accept", Subject: followSubject, Access: api.Admin, Summary: "Accept a follower."}, a.postAccept),
-		handle(api.Operation{ID: "rejectFollower", Method: "POST", Path: "/server/followers/{id}/reject", Subject: followSubject, Access: api.Admin, Summary: "Reject a follower, including future requests."}, a.postReject),
-		handle(api.Operation{ID: "removeFollower", Method: "DELETE", Path: "/server/followers/{id}", Subject: followSubject, Access: api.Admin, Summary: "Remove a follower. They can send a new follow request."}, a.deleteFollower),
+		handle(api.Operation{
+			ID:      "listFollowing",
+			Method:  "GET",
+			Path:    "/server/following",
+			Summary: "List the actors this instance follows, excluding channels followed only for user subscriptions.",
+		}, a.getFollowing),
+		handle(api.Operation{
+			ID:      "followInstances",
+			Method:  "POST",
+			Path:    "/server/following",
+			Access:  api.Admin,
+			Summary: "Follow instances, accounts or channels. If some fail, the rest are still followed.",
+		}, a.postFollowing),
+		handle(api.Operation{
+			ID:      "unfollowInstance",
+			Method:  "DELETE",
+			Path:    "/server/following/{id}",
+			Subject: followSubject,
+			Access:  api.Admin,
+			Summary: "Unfollow an instance and remove its videos from this one.",
+		}, a.deleteFollowing),
+		handle(api.Operation{
+			ID:      "listFollowers",
+			Method:  "GET",
+			Path:    "/server/followers",
+			Summary: "List this instance's followers. Administrators also see followers of its accounts and channels.",
+		}, a.getFollowers),
+		handle(api.Operation{
+			ID:      "acceptFollower",
+			Method:  "POST",
+			Path:    "/server/followers/{id}/accept",
+			Subject: followSubject,
+			Access:  api.Admin,
+			Summary: "Accept a follower.",
+		}, a.postAccept),
+		handle(api.Operation{
+			ID:      "rejectFollower",
+			Method:  "POST",
+			Path:    "/server/followers/{id}/reject",
+			Subject: followSubject,
+			Access:  api.Admin,
+			Summary: "Reject a follower, including future requests.",
+		}, a.postReject),
+		handle(api.Operation{
+			ID:      "removeFollower",
+			Method:  "DELETE",
+			Path:    "/server/followers/{id}",
+			Subject: followSubject,
+			Access:  api.Admin,
+			Summary: "Remove a follower. They can send a new follow request.",
+		}, a.deleteFollower),
 	}
 }
 
@@ -95,12 +139,35 @@ const maxScore = 10_000
 // followOf converts a follow to its API form. outgoing is true if the follower is local.
 func (c *call) followOf(f *follows.Follow, outgoing bool) shape.Follow {
 	actor := f.Remote
-	remote := shape.FollowActor{ID: f.ID, URL: actor.URL, Name: actor.Name, Host: actor.Host, Avatars: []shape.Image{}, CreatedAt: f.Created, UpdatedAt: f.Created}
-	local := shape.FollowActor{URL: c.Origin.String() + "/accounts/" + f.Local, Name: f.Local, Host: c.Origin.Host, Avatars: []shape.Image{}, CreatedAt: f.Created, UpdatedAt: f.Created}
+	remote := shape.FollowActor{
+		ID:        f.ID,
+		URL:       actor.URL,
+		Name:      actor.Name,
+		Host:      actor.Host,
+		Avatars:   []shape.Image{},
+		CreatedAt: f.Created,
+		UpdatedAt: f.Created,
+	}
+	local := shape.FollowActor{
+		URL:       c.Origin.String() + "/accounts/" + f.Local,
+		Name:      f.Local,
+		Host:      c.Origin.Host,
+		Avatars:   []shape.Image{},
+		CreatedAt: f.Created,
+		UpdatedAt: f.Created,
+	}
 	if f.Local == activitypub.InstanceName {
 		local.Avatars, _ = c.instanceImages()
 	}
-	s := shape.Follow{ID: f.ID, Follower: remote, Following: local, Score: maxScore, State: followStates[f.State], CreatedAt: f.Created, UpdatedAt: f.Created}
+	s := shape.Follow{
+		ID:        f.ID,
+		Follower:  remote,
+		Following: local,
+		Score:     maxScore,
+		State:     followStates[f.State],
+		CreatedAt: f.Created,
+		UpdatedAt: f.Created,
+	}
 	if outgoing {
 		s.Follower, s.Following = local, remote
 	}

@@ -15,8 +15,18 @@ import (
 
 func (a *API) instanceOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "getConfig", Method: "GET", Path: "/config", Summary: "Get the instance's public configuration."}, a.getConfig),
-		handle(api.Operation{ID: "getAbout", Method: "GET", Path: "/config/about", Summary: "Get the instance's description and terms."}, a.getAbout),
+		handle(api.Operation{
+			ID:      "getConfig",
+			Method:  "GET",
+			Path:    "/config",
+			Summary: "Get the instance's public configuration.",
+		}, a.getConfig),
+		handle(api.Operation{
+			ID:      "getAbout",
+			Method:  "GET",
+			Path:    "/config/about",
+			Summary: "Get the instance's description and terms.",
+		}, a.getAbout),
 		handle(api.Operation{ID: "getStats", Method: "GET", Path: "/server/stats", Summary: "Get instance statistics."}, a.getStats),
 	}
 }
@@ -56,7 +66,8 @@ func (a *API) getConfig(c *call, _ *None, _ *None) (shape.Config, error) {
 		return config, err
 	}
 	config.Signup.Allowed.Allowed = rules.Registration != moderation.Closed && !atUserLimit
-	config.Signup.AllowedForCurrentIP, config.Signup.RequiresApproval = config.Signup.Allowed.Allowed, rules.Registration == moderation.Approval
+	config.Signup.AllowedForCurrentIP = config.Signup.Allowed.Allowed
+	config.Signup.RequiresApproval = rules.Registration == moderation.Approval
 	if config.Search.SearchIndex.URL, err = c.searchIndexURL(); err != nil {
 		return config, err
 	}
@@ -89,7 +100,10 @@ func (a *API) fixedConfig() (config shape.Config) {
 	config.Video.Image.Size.Max = api.MaxImageBytes
 	config.Video.File.Extensions = []string{}
 	if a.Uploads != nil {
-		config.Video.File.Extensions = []string{".mp4", ".m4v", ".mov", ".mkv", ".webm", ".avi", ".ts", ".mts", ".m2ts", ".flv", ".mp3", ".m4a", ".ogg", ".ogv", ".flac", ".wav", ".aac", ".aif", ".aiff", ".mp2", ".wma"}
+		config.Video.File.Extensions = []string{
+			".mp4", ".m4v", ".mov", ".mkv", ".webm", ".avi", ".ts", ".mts", ".m2ts", ".flv",
+			".mp3", ".m4a", ".ogg", ".ogv", ".flac", ".wav", ".aac", ".aif", ".aiff", ".mp2", ".wma",
+		}
 	}
 	config.Client.Videos.ResumableUpload.MaxChunkSize = uploadChunkSize
 	config.VideoCaption.File.Extensions = []string{".vtt", ".srt"}
@@ -106,7 +120,9 @@ func (a *API) fixedConfig() (config shape.Config) {
 }
 
 func (c *call) instanceImages() (avatar, banner []shape.Image) {
-	return c.imageSizes(avatars.Slot{Kind: avatars.Avatar}, "", time.Time{}), c.imageSizes(avatars.Slot{Kind: avatars.Banner}, "", time.Time{})
+	avatar = c.imageSizes(avatars.Slot{Kind: avatars.Avatar}, "", time.Time{})
+	banner = c.imageSizes(avatars.Slot{Kind: avatars.Banner}, "", time.Time{})
+	return avatar, banner
 }
 
 func noTranscoding() shape.Profiles {
@@ -119,7 +135,10 @@ func (a *API) getAbout(c *call, _ *None, _ *None) (s shape.About, err error) {
 		return s, err
 	}
 	instance := &s.Instance
-	instance.Name, instance.ShortDescription, instance.Description, instance.Terms = settings.Name, branding.Tagline(settings), settings.Description, settings.Terms
+	instance.Name = settings.Name
+	instance.ShortDescription = branding.Tagline(settings)
+	instance.Description = settings.Description
+	instance.Terms = settings.Terms
 	instance.Languages, instance.Categories = []string{}, []int64{}
 	if settings.Language != "" {
 		instance.Languages = append(instance.Languages, settings.Language)

@@ -19,10 +19,38 @@ import (
 // one broadcast of a stream a "session".
 func (a *API) liveOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "createLive", Method: "POST", Path: "/videos/live", Access: api.User, Images: true, Summary: "Create a live stream."}, a.postLive),
-		handle(api.Operation{ID: "getLive", Method: "GET", Path: "/videos/live/{id}", Subject: api.LiveSubject, Summary: "Get a stream's settings. Users who can manage it also get its RTMP URL; its owner and administrators get its stream key."}, a.getLive),
-		handle(api.Operation{ID: "updateLive", Method: "PUT", Path: "/videos/live/{id}", Subject: api.LiveSubject, Access: api.Owner, Summary: "Update a stream's settings. saveReplay and permanentLive cannot change during a broadcast."}, a.putLive),
-		handle(api.Operation{ID: "listLiveSessions", Method: "GET", Path: "/videos/live/{id}/sessions", Subject: api.LiveSubject, Access: api.Owner, Summary: "List a stream's broadcasts."}, a.getSessions),
+		handle(api.Operation{
+			ID:      "createLive",
+			Method:  "POST",
+			Path:    "/videos/live",
+			Access:  api.User,
+			Images:  true,
+			Summary: "Create a live stream.",
+		}, a.postLive),
+		handle(api.Operation{
+			ID:      "getLive",
+			Method:  "GET",
+			Path:    "/videos/live/{id}",
+			Subject: api.LiveSubject,
+			Summary: "Get a stream's settings. " +
+				"Users who can manage it also get its RTMP URL; its owner and administrators get its stream key.",
+		}, a.getLive),
+		handle(api.Operation{
+			ID:      "updateLive",
+			Method:  "PUT",
+			Path:    "/videos/live/{id}",
+			Subject: api.LiveSubject,
+			Access:  api.Owner,
+			Summary: "Update a stream's settings. saveReplay and permanentLive cannot change during a broadcast.",
+		}, a.putLive),
+		handle(api.Operation{
+			ID:      "listLiveSessions",
+			Method:  "GET",
+			Path:    "/videos/live/{id}/sessions",
+			Subject: api.LiveSubject,
+			Access:  api.Owner,
+			Summary: "List a stream's broadcasts.",
+		}, a.getSessions),
 	}
 }
 
@@ -131,13 +159,23 @@ func (a *API) getLive(c *call, _ *None, _ *None) (shape.LiveVideo, error) {
 	live := c.Video.Live
 	if live == nil { // a remote stream
 		return shape.LiveVideo{
-			PermanentLive: c.Video.Remote != nil && c.Video.Remote.Permanent, LatencyMode: int64(catalog.DefaultLatency), Shoal: shape.LiveExtra{RTMPURLs: []string{}},
-			Schedules: schedules,
+			PermanentLive: c.Video.Remote != nil && c.Video.Remote.Permanent,
+			LatencyMode:   int64(catalog.DefaultLatency),
+			Shoal:         shape.LiveExtra{RTMPURLs: []string{}},
+			Schedules:     schedules,
 		}, nil
 	}
 	reply := shape.LiveVideo{
-		PermanentLive: live.Permanent, SaveReplay: live.SaveReplay, LatencyMode: int64(live.Latency), Schedules: schedules,
-		Shoal: shape.LiveExtra{RTMPURLs: []string{}, Takeover: int64(live.Takeover), Declared: live.Declared, ReplayStatus: replayStatus(&c.Video)},
+		PermanentLive: live.Permanent,
+		SaveReplay:    live.SaveReplay,
+		LatencyMode:   int64(live.Latency),
+		Schedules:     schedules,
+		Shoal: shape.LiveExtra{
+			RTMPURLs:     []string{},
+			Takeover:     int64(live.Takeover),
+			Declared:     live.Declared,
+			ReplayStatus: replayStatus(&c.Video),
+		},
 	}
 	if live.SaveReplay {
 		reply.ReplaySettings = &shape.ReplaySettings{Privacy: int64(live.ReplayPrivacy)}

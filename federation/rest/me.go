@@ -14,9 +14,27 @@ import (
 func (a *API) meOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "getMe", Method: "GET", Path: "/users/me", Access: api.User, Summary: "Get the current user."}, a.getMe),
-		handle(api.Operation{ID: "updateMe", Method: "PUT", Path: "/users/me", Access: api.User, Summary: "Update your account. Changing the password logs out all other sessions."}, a.putMe),
-		handle(api.Operation{ID: "listMyVideos", Method: "GET", Path: "/users/me/videos", Access: api.User, Summary: "List your videos and live streams, regardless of privacy."}, a.getMyVideos),
-		handle(api.Operation{ID: "getMyQuota", Method: "GET", Path: "/users/me/video-quota-used", Access: api.User, Summary: "Get your video quota usage."}, a.getMyQuota),
+		handle(api.Operation{
+			ID:      "updateMe",
+			Method:  "PUT",
+			Path:    "/users/me",
+			Access:  api.User,
+			Summary: "Update your account. Changing the password logs out all other sessions.",
+		}, a.putMe),
+		handle(api.Operation{
+			ID:      "listMyVideos",
+			Method:  "GET",
+			Path:    "/users/me/videos",
+			Access:  api.User,
+			Summary: "List your videos and live streams, regardless of privacy.",
+		}, a.getMyVideos),
+		handle(api.Operation{
+			ID:      "getMyQuota",
+			Method:  "GET",
+			Path:    "/users/me/video-quota-used",
+			Access:  api.User,
+			Summary: "Get your video quota usage.",
+		}, a.getMyQuota),
 	}
 }
 
@@ -72,7 +90,8 @@ func wrongPasswordAs401(err error) error {
 // changePassword sets the caller's password and applies the other updates in change. The field
 // argument is the new password's field name in the request body, for error messages.
 func (c *call) changePassword(current, newPassword, field string, change catalog.UserChange) error {
-	_, err := c.api.auth.ChangePassword(c.Context(), auth.AccessTokenFromRequest(c.Request), current, newPassword, api.RemoteAddr(c.Request), change)
+	token := auth.AccessTokenFromRequest(c.Request)
+	_, err := c.api.auth.ChangePassword(c.Context(), token, current, newPassword, api.RemoteAddr(c.Request), change)
 	if errors.Is(err, auth.ErrPasswordLength) {
 		return api.Invalid(field, "must have 6 to 255 characters")
 	}
@@ -106,7 +125,13 @@ type myVideosQuery struct {
 
 func (a *API) getMyVideos(c *call, q *myVideosQuery, _ *None) (shape.Page[shape.Video], error) {
 	f := catalog.VideoFilter{
-		Viewer: c.Viewer(), OwnedBy: c.User.ID, States: allStates(), IsLive: q.IsLive, Search: q.Search, Sort: q.Sort, ExceptTracks: q.ExceptTracks,
+		Viewer:       c.Viewer(),
+		OwnedBy:      c.User.ID,
+		States:       allStates(),
+		IsLive:       q.IsLive,
+		Search:       q.Search,
+		Sort:         q.Sort,
+		ExceptTracks: q.ExceptTracks,
 	}
 	f.Start, f.Count = q.bounds()
 	for _, p := range q.PrivacyOneOf {

@@ -15,8 +15,21 @@ import (
 // calls "redundancy".
 func (a *API) redundancyOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "updateRedundancy", Method: "PUT", Path: "/server/redundancy/{id}", Subject: followSubject, Access: api.Admin, Summary: "Enable or disable mirroring of a followed instance's live streams and newest videos."}, a.putRedundancy),
-		handle(api.Operation{ID: "getMirroredVideos", Method: "GET", Path: "/server/redundancy/videos", Access: api.Admin, Summary: "List the local videos that other instances mirror, or the remote ones that this instance mirrors."}, a.getMirroredVideos),
+		handle(api.Operation{
+			ID:      "updateRedundancy",
+			Method:  "PUT",
+			Path:    "/server/redundancy/{id}",
+			Subject: followSubject,
+			Access:  api.Admin,
+			Summary: "Enable or disable mirroring of a followed instance's live streams and newest videos.",
+		}, a.putRedundancy),
+		handle(api.Operation{
+			ID:      "getMirroredVideos",
+			Method:  "GET",
+			Path:    "/server/redundancy/videos",
+			Access:  api.Admin,
+			Summary: "List the local videos that other instances mirror, or the remote ones that this instance mirrors.",
+		}, a.getMirroredVideos),
 	}
 }
 

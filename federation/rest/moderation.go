@@ -46,15 +46,74 @@ type ModerationService interface {
 
 func (a *API) moderationOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "passAbuse", Method: "POST", Path: "/abuses/{id}/pass", Subject: reportSubject, Access: api.Moderator, Summary: "Forward a report to the content's origin instance. The original reporter is not disclosed."}, a.postForward),
-		handle(api.Operation{ID: "purgeAccount", Method: "POST", Path: "/purge/{id}", Subject: blockedSubject, Access: api.Moderator, Summary: "Remove all of an account's content from this instance, and optionally block the account."}, a.postPurge),
-		handle(api.Operation{ID: "blockAndReport", Method: "POST", Path: "/users/{id}/block", Subject: api.UserSubject, Access: api.Admin, Summary: "Block a user, and list the grants that have ended and those that the user may still know."}, a.blockAndReport),
-		handle(api.Operation{ID: "getModerationRules", Method: "GET", Path: "/moderation/rules", Access: api.Moderator, Summary: "Get the registration and instance approval policies."}, a.getRules),
-		handle(api.Operation{ID: "setModerationRules", Method: "PUT", Path: "/moderation/rules", Access: api.Admin, Summary: "Set the registration and instance approval policies."}, a.putRules),
-		handle(api.Operation{ID: "listWaitingHosts", Method: "GET", Path: "/moderation/hosts", Access: api.Moderator, Summary: "List the instances awaiting approval."}, a.getWaitingHosts),
-		handle(api.Operation{ID: "acceptHost", Method: "POST", Path: "/moderation/hosts/{id}/accept", Subject: hostSubject, Access: api.Moderator, Summary: "Approve an instance and show its videos."}, decideHost(moderation.Accepted)),
-		handle(api.Operation{ID: "rejectHost", Method: "POST", Path: "/moderation/hosts/{id}/reject", Subject: hostSubject, Access: api.Moderator, Summary: "Reject an instance and keep its videos hidden."}, decideHost(moderation.Rejected)),
-		handle(api.Operation{ID: "listDeeds", Method: "GET", Path: "/moderation/log", Access: api.Moderator, Summary: "List the entries of the read-only audit log."}, a.getAuditLog),
+		handle(api.Operation{
+			ID:      "passAbuse",
+			Method:  "POST",
+			Path:    "/abuses/{id}/pass",
+			Subject: reportSubject,
+			Access:  api.Moderator,
+			Summary: "Forward a report to the content's origin instance. The original reporter is not disclosed.",
+		}, a.postForward),
+		handle(api.Operation{
+			ID:      "purgeAccount",
+			Method:  "POST",
+			Path:    "/purge/{id}",
+			Subject: blockedSubject,
+			Access:  api.Moderator,
+			Summary: "Remove all of an account's content from this instance, and optionally block the account.",
+		}, a.postPurge),
+		handle(api.Operation{
+			ID:      "blockAndReport",
+			Method:  "POST",
+			Path:    "/users/{id}/block",
+			Subject: api.UserSubject,
+			Access:  api.Admin,
+			Summary: "Block a user, and list the grants that have ended and those that the user may still know.",
+		}, a.blockAndReport),
+		handle(api.Operation{
+			ID:      "getModerationRules",
+			Method:  "GET",
+			Path:    "/moderation/rules",
+			Access:  api.Moderator,
+			Summary: "Get the registration and instance approval policies.",
+		}, a.getRules),
+		handle(api.Operation{
+			ID:      "setModerationRules",
+			Method:  "PUT",
+			Path:    "/moderation/rules",
+			Access:  api.Admin,
+			Summary: "Set the registration and instance approval policies.",
+		}, a.putRules),
+		handle(api.Operation{
+			ID:      "listWaitingHosts",
+			Method:  "GET",
+			Path:    "/moderation/hosts",
+			Access:  api.Moderator,
+			Summary: "List the instances awaiting approval.",
+		}, a.getWaitingHosts),
+		handle(api.Operation{
+			ID:      "acceptHost",
+			Method:  "POST",
+			Path:    "/moderation/hosts/{id}/accept",
+			Subject: hostSubject,
+			Access:  api.Moderator,
+			Summary: "Approve an instance and show its videos.",
+		}, decideHost(moderation.Accepted)),
+		handle(api.Operation{
+			ID:      "rejectHost",
+			Method:  "POST",
+			Path:    "/moderation/hosts/{id}/reject",
+			Subject: hostSubject,
+			Access:  api.Moderator,
+			Summary: "Reject an instance and keep its videos hidden.",
+		}, decideHost(moderation.Rejected)),
+		handle(api.Operation{
+			ID:      "listDeeds",
+			Method:  "GET",
+			Path:    "/moderation/log",
+			Access:  api.Moderator,
+			Summary: "List the entries of the read-only audit log.",
+		}, a.getAuditLog),
 	}
 }
 
@@ -71,7 +130,10 @@ func (c *call) audit() error {
 		if c.User.Crew.Contains(c.Video.Channel.ID) && c.Op.ID != "deleteVideo" {
 			return nil // running a stream is not moderation, and must work without quorum
 		}
-		if auth.Owns(*c.User, &c.Video) || c.Channel.ID != 0 && c.Channel.Account.UserID == c.User.ID || c.playlist.Account == c.User.Account.ID {
+		ownsVideo := auth.Owns(*c.User, &c.Video)
+		ownsChannel := c.Channel.ID != 0 && c.Channel.Account.UserID == c.User.ID
+		ownsPlaylist := c.playlist.Account == c.User.Account.ID
+		if ownsVideo || ownsChannel || ownsPlaylist {
 			return nil
 		}
 	default:
@@ -209,11 +271,19 @@ func (a *API) purgeLocalUser(c *call, ctx context.Context, account *catalog.Acco
 			return 0, err
 		}
 	}
-	f := catalog.VideoFilter{Viewer: catalog.Viewer{UserID: account.UserID, LoggedIn: true}, OwnedBy: account.UserID, States: allStates(), Count: 100}
+	f := catalog.VideoFilter{
+		Viewer:  catalog.Viewer{UserID: account.UserID, LoggedIn: true},
+		OwnedBy: account.UserID,
+		States:  allStates(),
+		Count:   100,
+	}
 	for {
 		page, _, err := a.catalog.Videos(ctx, f)
-		if err != nil || len(page) == 0 {
+		if err != nil {
 			return deletedCount, err
+		}
+		if len(page) == 0 {
+			return deletedCount, nil
 		}
 		for i := range page {
 			if page[i].Live != nil && page[i].Live.Declared {
@@ -245,7 +315,11 @@ func (a *API) putRules(c *call, _ *None, b *shape.ModerationRules) (None, error)
 		}
 	}
 	c.Audit("", "registration "+b.Registration+", new instances wait: "+strconv.FormatBool(b.NewHosts))
-	return None{}, m.SetRules(c.Context(), moderation.Rules{Registration: moderation.Registration(b.Registration), MostUsers: b.MostUsers, NewHosts: b.NewHosts})
+	return None{}, m.SetRules(c.Context(), moderation.Rules{
+		Registration: moderation.Registration(b.Registration),
+		MostUsers:    b.MostUsers,
+		NewHosts:     b.NewHosts,
+	})
 }
 
 // acceptFollowedHosts accepts the instances that are already followed, so that turning on the
@@ -260,8 +334,11 @@ func (c *call) acceptFollowedHosts() error {
 	}
 	for f := (follows.Filter{Count: 100}); ; f.Start += f.Count {
 		all, _, err := c.api.Follows.Following(c.Context(), f)
-		if err != nil || len(all) == 0 {
+		if err != nil {
 			return err
+		}
+		if len(all) == 0 {
+			return nil
 		}
 		for i := range all {
 			if slices.ContainsFunc(rejected, func(h moderation.Host) bool { return h.Host == all[i].Remote.Host }) {
@@ -290,8 +367,11 @@ func decideHost(s moderation.State) func(*call, *None, *None) (None, error) {
 		}
 		host := strings.ToLower(c.Request.PathValue("id"))
 		all, err := m.Moderation.Hosts(c.Context(), 0)
-		if err != nil || !slices.ContainsFunc(all, func(h moderation.Host) bool { return h.Host == host }) {
-			return None{}, cmp.Or[error](err, moderation.ErrNotFound)
+		if err != nil {
+			return None{}, err
+		}
+		if !slices.ContainsFunc(all, func(h moderation.Host) bool { return h.Host == host }) {
+			return None{}, moderation.ErrNotFound
 		}
 		return None{}, m.Office.Admit(c.Context(), host, s)
 	}

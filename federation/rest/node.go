@@ -17,8 +17,19 @@ import (
 
 func (a *API) nodeOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "getNode", Method: "GET", Path: "/node", Summary: "Get the server information used by the web UI."}, a.getNode),
-		handle(api.Operation{ID: "getOpenAPI", Method: "GET", Path: "/openapi.json", CORS: true, Summary: "Get this OpenAPI document."}, a.getOpenAPI),
+		handle(api.Operation{
+			ID:      "getNode",
+			Method:  "GET",
+			Path:    "/node",
+			Summary: "Get the server information used by the web UI.",
+		}, a.getNode),
+		handle(api.Operation{
+			ID:      "getOpenAPI",
+			Method:  "GET",
+			Path:    "/openapi.json",
+			CORS:    true,
+			Summary: "Get this OpenAPI document.",
+		}, a.getOpenAPI),
 	}
 }
 
@@ -57,10 +68,38 @@ func (a *API) getOpenAPI(*call, *None, *None) (api.Raw, error) {
 
 func (a *API) playbackOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "listShownLives", Method: "GET", Path: "/lives", CORS: true, Summary: "List the streams that are live or defined in the configuration file."}, a.getLives),
-		handle(api.Operation{ID: "getShownLive", Method: "GET", Path: "/lives/{id}", Subject: api.VideoSubject, CORS: true, Summary: "Get the playback details of a live stream or replay."}, a.getPlayback),
-		handle(api.Operation{ID: "unlockLive", Method: "POST", Path: "/lives/{id}/unlock", Subject: api.VideoSubject, SkipVideoCheck: true, CORS: true, Summary: "Exchange a video password for a media token."}, a.postUnlock),
-		handle(api.Operation{ID: "getAccessLink", Method: "GET", Path: "/lives/{id}/access-link", Subject: api.VideoSubject, Access: api.Owner, Summary: "Get the URL fragment that opens a password-protected video without the password."}, a.getAccessLink),
+		handle(api.Operation{
+			ID:      "listShownLives",
+			Method:  "GET",
+			Path:    "/lives",
+			CORS:    true,
+			Summary: "List the streams that are live or defined in the configuration file.",
+		}, a.getLives),
+		handle(api.Operation{
+			ID:      "getShownLive",
+			Method:  "GET",
+			Path:    "/lives/{id}",
+			Subject: api.VideoSubject,
+			CORS:    true,
+			Summary: "Get the playback details of a live stream or replay.",
+		}, a.getPlayback),
+		handle(api.Operation{
+			ID:             "unlockLive",
+			Method:         "POST",
+			Path:           "/lives/{id}/unlock",
+			Subject:        api.VideoSubject,
+			SkipVideoCheck: true,
+			CORS:           true,
+			Summary:        "Exchange a video password for a media token.",
+		}, a.postUnlock),
+		handle(api.Operation{
+			ID:      "getAccessLink",
+			Method:  "GET",
+			Path:    "/lives/{id}/access-link",
+			Subject: api.VideoSubject,
+			Access:  api.Owner,
+			Summary: "Get the URL fragment that opens a password-protected video without the password.",
+		}, a.getAccessLink),
 	}
 }
 
@@ -155,8 +194,11 @@ func (c *call) renderPlayback(preview bool) (shape.Live, error) {
 		_, uploadErr := a.catalog.Upload(c.Context(), c.Video.UUID)
 		reply.Uploaded, reply.Partial = uploadErr == nil, c.isPartial(&c.Video)
 	}
-	if err != nil || !reply.Permanent || links.OnAir(&c.Video) {
+	if err != nil {
 		return reply, err
+	}
+	if !reply.Permanent || links.OnAir(&c.Video) {
+		return reply, nil
 	}
 	reply.NextRef, err = c.lastReplay(&c.Video)
 	return reply, err
@@ -167,12 +209,18 @@ func (c *call) renderPlayback(preview bool) (shape.Live, error) {
 // not reveal the link to an unlisted replay.
 func (c *call) lastReplay(live *catalog.Video) (string, error) {
 	s, err := c.api.catalog.SessionOf(c.Context(), live.UUID)
-	if err != nil || s.Replay == "" {
+	if err != nil {
 		return "", catalog.IgnoreNotFound(err)
 	}
+	if s.Replay == "" {
+		return "", nil
+	}
 	v, err := c.api.catalog.Video(c.Context(), s.Replay)
-	if err != nil || !c.CanList(&v) && !c.CanManage(&v) {
+	if err != nil {
 		return "", catalog.IgnoreNotFound(err)
+	}
+	if !c.CanList(&v) && !c.CanManage(&v) {
+		return "", nil
 	}
 	return v.UUID, nil
 }

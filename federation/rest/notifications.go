@@ -19,10 +19,34 @@ import (
 
 func (a *API) notificationOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "listNotifications", Method: "GET", Path: "/users/me/notifications", Access: api.User, Summary: "List your notifications."}, a.getNotifications),
-		handle(api.Operation{ID: "readNotifications", Method: "POST", Path: "/users/me/notifications/read", Access: api.User, Summary: "Mark notifications as read."}, a.postRead),
-		handle(api.Operation{ID: "readAllNotifications", Method: "POST", Path: "/users/me/notifications/read-all", Access: api.User, Summary: "Mark all notifications as read."}, a.postReadAll),
-		handle(api.Operation{ID: "updateNotificationSettings", Method: "PUT", Path: "/users/me/notification-settings", Access: api.User, Summary: "Update your web notification settings. Email notifications are not supported."}, a.putNotificationSettings),
+		handle(api.Operation{
+			ID:      "listNotifications",
+			Method:  "GET",
+			Path:    "/users/me/notifications",
+			Access:  api.User,
+			Summary: "List your notifications.",
+		}, a.getNotifications),
+		handle(api.Operation{
+			ID:      "readNotifications",
+			Method:  "POST",
+			Path:    "/users/me/notifications/read",
+			Access:  api.User,
+			Summary: "Mark notifications as read.",
+		}, a.postRead),
+		handle(api.Operation{
+			ID:      "readAllNotifications",
+			Method:  "POST",
+			Path:    "/users/me/notifications/read-all",
+			Access:  api.User,
+			Summary: "Mark all notifications as read.",
+		}, a.postReadAll),
+		handle(api.Operation{
+			ID:      "updateNotificationSettings",
+			Method:  "PUT",
+			Path:    "/users/me/notification-settings",
+			Access:  api.User,
+			Summary: "Update your web notification settings. Email notifications are not supported.",
+		}, a.putNotificationSettings),
 	}
 }
 
@@ -68,8 +92,12 @@ func (c *call) notificationOf(n *notices.Notice) (reply shape.Notification, err 
 	reply = shape.Notification{ID: n.ID, Type: int64(n.Kind), Read: n.Read, CreatedAt: n.At, UpdatedAt: n.At}
 	var v *shape.NoticedVideo
 	if n.Video != "" && n.Kind != notices.Removed {
-		if v, err = c.notificationVideo(n.Video, false); err != nil || v == nil {
+		v, err = c.notificationVideo(n.Video, false)
+		if err != nil {
 			return reply, err
+		}
+		if v == nil {
+			return reply, nil
 		}
 	}
 	switch n.Kind {
@@ -124,7 +152,11 @@ func (c *call) notificationComment(n *notices.Notice, v *shape.NoticedVideo) (*s
 		return nil, nil // deleted since the list was read
 	}
 	return &shape.NoticedComment{
-		ID: comment.ID, ThreadID: comment.Thread, Account: c.accountActor(c.commentAuthor(&comment.Author)), Video: *v, Held: comment.State == comments.Held,
+		ID:       comment.ID,
+		ThreadID: comment.Thread,
+		Account:  c.accountActor(c.commentAuthor(&comment.Author)),
+		Video:    *v,
+		Held:     comment.State == comments.Held,
 	}, err
 }
 

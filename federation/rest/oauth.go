@@ -18,9 +18,27 @@ import (
 
 func (a *API) oauthOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "getOAuthClient", Method: "GET", Path: "/oauth-clients/local", Summary: "Get the OAuth client credentials needed to log in.", Cache: "no-store"}, a.getOAuthClient),
-		handle(api.Operation{ID: "createToken", Method: "POST", Path: "/users/token", SkipAuth: true, Summary: "Log in or refresh an access token."}, a.postToken),
-		handle(api.Operation{ID: "revokeToken", Method: "POST", Path: "/users/revoke-token", Access: api.User, Summary: "Log out."}, a.postRevoke),
+		handle(api.Operation{
+			ID:      "getOAuthClient",
+			Method:  "GET",
+			Path:    "/oauth-clients/local",
+			Summary: "Get the OAuth client credentials needed to log in.",
+			Cache:   "no-store",
+		}, a.getOAuthClient),
+		handle(api.Operation{
+			ID:       "createToken",
+			Method:   "POST",
+			Path:     "/users/token",
+			SkipAuth: true,
+			Summary:  "Log in or refresh an access token.",
+		}, a.postToken),
+		handle(api.Operation{
+			ID:      "revokeToken",
+			Method:  "POST",
+			Path:    "/users/revoke-token",
+			Access:  api.User,
+			Summary: "Log out.",
+		}, a.postRevoke),
 	}
 }
 
@@ -50,7 +68,8 @@ func (a *API) getOAuthClient(c *call, _ *None, _ *None) (shape.OAuthClient, erro
 // and 6).
 func (a *API) postToken(c *call, _ *None, b *shape.TokenGrant) (shape.OAuthToken, error) {
 	if b.ClientID == "" || b.ClientSecret == "" {
-		return shape.OAuthToken{}, api.CodeErrorf(http.StatusBadRequest, codeInvalidClient, "Invalid client: cannot retrieve client credentials")
+		return shape.OAuthToken{}, api.CodeErrorf(http.StatusBadRequest, codeInvalidClient,
+			"Invalid client: cannot retrieve client credentials")
 	}
 	client, err := OAuthClient(c.Context(), a.catalog)
 	if err != nil {

@@ -18,7 +18,10 @@ func (a *API) Origin(r *http.Request) (string, error) {
 // It checks the connection too, because any client can forge a Host header.
 func fromLoopback(r *http.Request) bool {
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil || !remote.Addr().Unmap().IsLoopback() {
+	if err != nil {
+		return false
+	}
+	if !remote.Addr().Unmap().IsLoopback() {
 		return false
 	}
 	return isLoopback(api.Origin{Host: r.Host}.Hostname())

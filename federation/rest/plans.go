@@ -70,7 +70,10 @@ func (c *call) endedAt(v *catalog.Video) *time.Time {
 		return nil
 	}
 	next, err := c.nextStart(v, e)
-	if err != nil || next != nil {
+	if err != nil {
+		return nil
+	}
+	if next != nil {
 		return nil
 	}
 	end, _ := c.sessionEnd(e.LastBroadcast)

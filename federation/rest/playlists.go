@@ -20,19 +20,106 @@ func (a *API) playlistOperations() []api.Operation {
 	const prefix = "/video-playlists"
 	return []api.Operation{
 		handle(api.Operation{ID: "listPlaylists", Method: "GET", Path: prefix, Summary: "List the public playlists."}, a.getPlaylists),
-		handle(api.Operation{ID: "listPlaylistPrivacies", Method: "GET", Path: prefix + "/privacies", Summary: "List playlist privacy levels.", Cache: cacheOneHour}, labelsHandler(shape.PlaylistPrivacies)),
-		handle(api.Operation{ID: "createPlaylist", Method: "POST", Path: prefix, Access: api.User, Status: http.StatusOK, Summary: "Create a playlist."}, a.postPlaylist),
-		handle(api.Operation{ID: "getPlaylist", Method: "GET", Path: prefix + "/{id}", Subject: playlistSubject, Summary: "Get a playlist."}, a.getPlaylist),
-		handle(api.Operation{ID: "updatePlaylist", Method: "PUT", Path: prefix + "/{id}", Subject: playlistSubject, Access: api.Owner, Summary: "Update a playlist."}, a.putPlaylist),
-		handle(api.Operation{ID: "deletePlaylist", Method: "DELETE", Path: prefix + "/{id}", Subject: playlistSubject, Access: api.Owner, Summary: "Delete a playlist without deleting its videos."}, a.deletePlaylist),
-		handle(api.Operation{ID: "listPlaylistVideos", Method: "GET", Path: prefix + "/{id}/videos", Subject: playlistSubject, Summary: "List a playlist's videos in order."}, a.getPlaylistVideos),
-		handle(api.Operation{ID: "addToPlaylist", Method: "POST", Path: prefix + "/{id}/videos", Subject: playlistSubject, Access: api.Owner, Status: http.StatusOK, Summary: "Append a video to a playlist."}, a.postPlaylistVideo),
-		handle(api.Operation{ID: "reorderPlaylist", Method: "POST", Path: prefix + "/{id}/videos/reorder", Subject: playlistSubject, Access: api.Owner, Status: http.StatusNoContent, Summary: "Reorder a playlist."}, a.postPlaylistOrder),
-		handle(api.Operation{ID: "updatePlaylistElement", Method: "PUT", Path: prefix + "/{id}/videos/{element}", Subject: playlistSubject, Access: api.Owner, Summary: "Set the start and stop times of a playlist element."}, a.putPlaylistVideo),
-		handle(api.Operation{ID: "removeFromPlaylist", Method: "DELETE", Path: prefix + "/{id}/videos/{element}", Subject: playlistSubject, Access: api.Owner, Summary: "Remove a video from a playlist."}, a.deletePlaylistVideo),
-		handle(api.Operation{ID: "listAccountPlaylists", Method: "GET", Path: "/accounts/{id}/video-playlists", Subject: api.AccountSubject, Summary: "List an account's playlists. The owner also sees non-public playlists."}, a.getAccountPlaylists),
-		handle(api.Operation{ID: "listChannelPlaylists", Method: "GET", Path: "/video-channels/{id}/video-playlists", Subject: api.ChannelSubject, Summary: "List a channel's playlists."}, a.getChannelPlaylists),
-		handle(api.Operation{ID: "knowsPlaylistVideos", Method: "GET", Path: "/users/me/video-playlists/videos-exist", Access: api.User, Summary: "Check which of your playlists contain the given videos."}, a.getPlaylistOccurrences),
+		handle(api.Operation{
+			ID:      "listPlaylistPrivacies",
+			Method:  "GET",
+			Path:    prefix + "/privacies",
+			Summary: "List playlist privacy levels.",
+			Cache:   cacheOneHour,
+		}, labelsHandler(shape.PlaylistPrivacies)),
+		handle(api.Operation{
+			ID:      "createPlaylist",
+			Method:  "POST",
+			Path:    prefix,
+			Access:  api.User,
+			Status:  http.StatusOK,
+			Summary: "Create a playlist.",
+		}, a.postPlaylist),
+		handle(api.Operation{
+			ID:      "getPlaylist",
+			Method:  "GET",
+			Path:    prefix + "/{id}",
+			Subject: playlistSubject,
+			Summary: "Get a playlist.",
+		}, a.getPlaylist),
+		handle(api.Operation{
+			ID:      "updatePlaylist",
+			Method:  "PUT",
+			Path:    prefix + "/{id}",
+			Subject: playlistSubject,
+			Access:  api.Owner,
+			Summary: "Update a playlist.",
+		}, a.putPlaylist),
+		handle(api.Operation{
+			ID:      "deletePlaylist",
+			Method:  "DELETE",
+			Path:    prefix + "/{id}",
+			Subject: playlistSubject,
+			Access:  api.Owner,
+			Summary: "Delete a playlist without deleting its videos.",
+		}, a.deletePlaylist),
+		handle(api.Operation{
+			ID:      "listPlaylistVideos",
+			Method:  "GET",
+			Path:    prefix + "/{id}/videos",
+			Subject: playlistSubject,
+			Summary: "List a playlist's videos in order.",
+		}, a.getPlaylistVideos),
+		handle(api.Operation{
+			ID:      "addToPlaylist",
+			Method:  "POST",
+			Path:    prefix + "/{id}/videos",
+			Subject: playlistSubject,
+			Access:  api.Owner,
+			Status:  http.StatusOK,
+			Summary: "Append a video to a playlist.",
+		}, a.postPlaylistVideo),
+		handle(api.Operation{
+			ID:      "reorderPlaylist",
+			Method:  "POST",
+			Path:    prefix + "/{id}/videos/reorder",
+			Subject: playlistSubject,
+			Access:  api.Owner,
+			Status:  http.StatusNoContent,
+			Summary: "Reorder a playlist.",
+		}, a.postPlaylistOrder),
+		handle(api.Operation{
+			ID:      "updatePlaylistElement",
+			Method:  "PUT",
+			Path:    prefix + "/{id}/videos/{element}",
+			Subject: playlistSubject,
+			Access:  api.Owner,
+			Summary: "Set the start and stop times of a playlist element.",
+		}, a.putPlaylistVideo),
+		handle(api.Operation{
+			ID:      "removeFromPlaylist",
+			Method:  "DELETE",
+			Path:    prefix + "/{id}/videos/{element}",
+			Subject: playlistSubject,
+			Access:  api.Owner,
+			Summary: "Remove a video from a playlist.",
+		}, a.deletePlaylistVideo),
+		handle(api.Operation{
+			ID:      "listAccountPlaylists",
+			Method:  "GET",
+			Path:    "/accounts/{id}/video-playlists",
+			Subject: api.AccountSubject,
+			Summary: "List an account's playlists. The owner also sees non-public playlists.",
+		}, a.getAccountPlaylists),
+		handle(api.Operation{
+			ID:      "listChannelPlaylists",
+			Method:  "GET",
+			Path:    "/video-channels/{id}/video-playlists",
+			Subject: api.ChannelSubject,
+			Summary: "List a channel's playlists.",
+		}, a.getChannelPlaylists),
+		handle(api.Operation{
+			ID:      "knowsPlaylistVideos",
+			Method:  "GET",
+			Path:    "/users/me/video-playlists/videos-exist",
+			Access:  api.User,
+			Summary: "Check which of your playlists contain the given videos.",
+		}, a.getPlaylistOccurrences),
 	}
 }
 
@@ -119,9 +206,20 @@ func (c *call) playlistOf(p *playlists.Playlist) (reply shape.Playlist, err erro
 		return reply, err
 	}
 	reply = shape.Playlist{
-		ID: p.ID, UUID: p.UUID, ShortUUID: catalog.ShortUUID(p.UUID), URL: c.absolute("/video-playlists/" + p.UUID), DisplayName: p.Name, Description: shape.Text(p.Description),
-		Privacy: shape.Named(shape.PlaylistPrivacies, int64(p.Privacy)), Type: shape.Named(shape.PlaylistKinds, 1), VideosLength: p.Videos,
-		EmbedPath: "/video-playlists/embed/" + p.UUID, OwnerAccount: c.accountActor(&account), IsLocal: true, CreatedAt: p.Created, UpdatedAt: p.Updated,
+		ID:           p.ID,
+		UUID:         p.UUID,
+		ShortUUID:    catalog.ShortUUID(p.UUID),
+		URL:          c.absolute("/video-playlists/" + p.UUID),
+		DisplayName:  p.Name,
+		Description:  shape.Text(p.Description),
+		Privacy:      shape.Named(shape.PlaylistPrivacies, int64(p.Privacy)),
+		Type:         shape.Named(shape.PlaylistKinds, 1),
+		VideosLength: p.Videos,
+		EmbedPath:    "/video-playlists/embed/" + p.UUID,
+		OwnerAccount: c.accountActor(&account),
+		IsLocal:      true,
+		CreatedAt:    p.Created,
+		UpdatedAt:    p.Updated,
 	}
 	if p.URL != "" {
 		reply.URL, reply.IsLocal, reply.Privacy = p.URL, false, shape.Named(shape.PlaylistPrivacies, int64(catalog.Public))
@@ -136,7 +234,8 @@ func (c *call) playlistOf(p *playlists.Playlist) (reply shape.Playlist, err erro
 		}
 		reply.VideoChannel = new(c.channelActor(&ch))
 	}
-	if v, err := c.api.catalog.Video(c.Context(), strconv.FormatInt(p.First, 10)); err == nil && auth.CanWatch(c.Caller(), &v) == auth.Open {
+	v, err := c.api.catalog.Video(c.Context(), strconv.FormatInt(p.First, 10))
+	if err == nil && auth.CanWatch(c.Caller(), &v) == auth.Open {
 		path := links.Thumbnail(&v, false)
 		url := c.absolute(path)
 		reply.ThumbnailPath, reply.ThumbnailURL = &path, &url
@@ -148,7 +247,12 @@ func (a *API) postPlaylist(c *call, _ *None, b *newPlaylist) (reply shape.Create
 	if err := a.createLimiter.allow(c.User.ID, c.Now); err != nil {
 		return reply, err
 	}
-	n := playlists.Playlist{Account: c.User.Account.ID, Name: b.DisplayName, Description: b.Description, Privacy: catalog.Privacy(b.Privacy)}
+	n := playlists.Playlist{
+		Account:     c.User.Account.ID,
+		Name:        b.DisplayName,
+		Description: b.Description,
+		Privacy:     catalog.Privacy(b.Privacy),
+	}
 	n.Channel = valueOr(b.ChannelID, 0)
 	p, err := a.Playlists.Create(c.Context(), n)
 	reply.VideoPlaylist.ID, reply.VideoPlaylist.UUID, reply.VideoPlaylist.ShortUUID = p.ID, p.UUID, catalog.ShortUUID(p.UUID)
@@ -187,13 +291,16 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 	kinds := make([]int, len(elements))
 	for i := range elements {
 		v, err := a.catalog.Video(c.Context(), strconv.FormatInt(elements[i].Video, 10))
-		switch {
-		case err != nil && !errors.Is(err, catalog.ErrNotFound):
+		isDeleted := errors.Is(err, catalog.ErrNotFound) // since the elements were read
+		if err != nil && !isDeleted {
 			return empty, err
-		case err != nil || auth.CanWatch(c.Caller(), &v) != auth.Open:
-			// A video that is not found has just been deleted.
+		}
+		isAccountMuted := slices.Contains(muted.Accounts, v.Channel.Account.Name)
+		isHostMuted := v.Remote != nil && slices.Contains(muted.Hosts, strings.ToLower(v.Remote.Host))
+		switch {
+		case isDeleted || auth.CanWatch(c.Caller(), &v) != auth.Open:
 			kinds[i] = elementPrivate
-		case slices.Contains(muted.Accounts, v.Channel.Account.Name) || v.Remote != nil && slices.Contains(muted.Hosts, strings.ToLower(v.Remote.Host)):
+		case isAccountMuted || isHostMuted:
 			kinds[i] = elementUnavailable
 		default:
 			videos[i] = v
@@ -257,7 +364,12 @@ func (a *API) getPlaylistOccurrences(c *call, q *playlistPlacesQuery, _ *None) (
 		shown := make([]shape.PlaylistPlace, len(occurrences))
 		for i, p := range occurrences {
 			shown[i] = shape.PlaylistPlace{
-				PlaylistID: p.Playlist.ID, ElementID: p.Element, DisplayName: p.Playlist.Name, ShortUUID: catalog.ShortUUID(p.Playlist.UUID), Start: p.Start, Stop: p.Stop,
+				PlaylistID:  p.Playlist.ID,
+				ElementID:   p.Element,
+				DisplayName: p.Playlist.Name,
+				ShortUUID:   catalog.ShortUUID(p.Playlist.UUID),
+				Start:       p.Start,
+				Stop:        p.Stop,
 			}
 		}
 		reply[strconv.FormatInt(id, 10)] = shown

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"net/netip"
@@ -17,12 +18,49 @@ import (
 
 func (a *API) registrationOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "register", Method: "POST", Path: "/users/register", Summary: "Register an account when registration is open."}, a.postRegister),
-		handle(api.Operation{ID: "requestRegistration", Method: "POST", Path: "/users/registrations/request", Summary: "Request an account when registration requires approval."}, a.postRequest),
-		handle(api.Operation{ID: "listRegistrations", Method: "GET", Path: "/users/registrations", Access: api.Moderator, Summary: "List registration requests."}, a.getRegistrations),
-		handle(api.Operation{ID: "acceptRegistration", Method: "POST", Path: "/users/registrations/{id}/accept", Subject: registrationSubject, Access: api.Moderator, Summary: "Accept a registration request and create the account."}, a.acceptRegistration),
-		handle(api.Operation{ID: "rejectRegistration", Method: "POST", Path: "/users/registrations/{id}/reject", Subject: registrationSubject, Access: api.Moderator, Summary: "Reject a registration request."}, a.rejectRegistration),
-		handle(api.Operation{ID: "deleteRegistration", Method: "DELETE", Path: "/users/registrations/{id}", Subject: registrationSubject, Access: api.Moderator, Summary: "Delete a registration request."}, a.deleteRegistration),
+		handle(api.Operation{
+			ID:      "register",
+			Method:  "POST",
+			Path:    "/users/register",
+			Summary: "Register an account when registration is open.",
+		}, a.postRegister),
+		handle(api.Operation{
+			ID:      "requestRegistration",
+			Method:  "POST",
+			Path:    "/users/registrations/request",
+			Summary: "Request an account when registration requires approval.",
+		}, a.postRequest),
+		handle(api.Operation{
+			ID:      "listRegistrations",
+			Method:  "GET",
+			Path:    "/users/registrations",
+			Access:  api.Moderator,
+			Summary: "List registration requests.",
+		}, a.getRegistrations),
+		handle(api.Operation{
+			ID:      "acceptRegistration",
+			Method:  "POST",
+			Path:    "/users/registrations/{id}/accept",
+			Subject: registrationSubject,
+			Access:  api.Moderator,
+			Summary: "Accept a registration request and create the account.",
+		}, a.acceptRegistration),
+		handle(api.Operation{
+			ID:      "rejectRegistration",
+			Method:  "POST",
+			Path:    "/users/registrations/{id}/reject",
+			Subject: registrationSubject,
+			Access:  api.Moderator,
+			Summary: "Reject a registration request.",
+		}, a.rejectRegistration),
+		handle(api.Operation{
+			ID:      "deleteRegistration",
+			Method:  "DELETE",
+			Path:    "/users/registrations/{id}",
+			Subject: registrationSubject,
+			Access:  api.Moderator,
+			Summary: "Delete a registration request.",
+		}, a.deleteRegistration),
 	}
 }
 
@@ -42,7 +80,8 @@ func (c *call) checkCanRegister(mode moderation.Registration) error {
 	case rules.Registration == moderation.Closed || atUserLimit:
 		return api.CodeErrorf(http.StatusForbidden, codeSignupClosed, "Registration is closed on this instance.")
 	case rules.Registration != mode && mode == moderation.Open:
-		return api.CodeErrorf(http.StatusForbidden, codeSignupClosed, "Registration requires approval. Submit a registration request instead.")
+		return api.CodeErrorf(http.StatusForbidden, codeSignupClosed,
+			"Registration requires approval. Submit a registration request instead.")
 	case rules.Registration != mode:
 		return api.CodeErrorf(http.StatusForbidden, codeSignupClosed, "Registration does not require approval. Register directly instead.")
 	}
@@ -66,16 +105,27 @@ func (c *call) validateSignup(b *shape.Register) (user catalog.NewUser, err erro
 		return user, err
 	}
 	user = catalog.NewUser{
-		Name: b.Username, Email: b.Email, Display: b.DisplayName, Role: catalog.RegularUser, Quota: settings.Users.Quota, DailyQuota: settings.Users.DailyQuota,
+		Name:       b.Username,
+		Email:      b.Email,
+		Display:    b.DisplayName,
+		Role:       catalog.RegularUser,
+		Quota:      settings.Users.Quota,
+		DailyQuota: settings.Users.DailyQuota,
 	}
 	if err := user.Check(); err != nil {
 		return user, err
 	}
-	if err := errors.Join(c.checkNameAvailable(user.Name), c.checkNameNotDeleted(user.Name), c.checkNameNotDeleted(user.Name+"_channel")); err != nil {
+	err = errors.Join(c.checkNameAvailable(user.Name), c.checkNameNotDeleted(user.Name), c.checkNameNotDeleted(user.Name+"_channel"))
+	if err != nil {
 		return user, err
 	}
 	if !c.api.signupLimiter.allow(api.RemoteAddr(c.Request), c.Now) {
-		return user, &api.Error{Status: http.StatusTooManyRequests, Code: api.CodeTooManyRequests, RetryAfter: signupWindow, Detail: "Too many registrations from this IP address. Try again in an hour."}
+		return user, &api.Error{
+			Status:     http.StatusTooManyRequests,
+			Code:       api.CodeTooManyRequests,
+			RetryAfter: signupWindow,
+			Detail:     "Too many registrations from this IP address. Try again in an hour.",
+		}
 	}
 	user.PasswordHash, err = c.api.auth.Hash(c.Context(), b.Password)
 	return user, err
@@ -160,9 +210,7 @@ func (a *API) acceptRegistration(c *call, _ *None, b *shape.Decision) (None, err
 	}
 	ctx, cancel := c.detachedContext()
 	defer cancel()
-	// An earlier attempt may have created the user and then failed. Such a user has the request's
-	// salted password hash, and must not be created again.
-	if _, hash, err := a.catalog.UserByName(ctx, request.Name); err != nil || hash != request.Password {
+	if !a.isCreatedFrom(ctx, request) {
 		if _, err := a.catalog.CreateUser(ctx, catalog.NewUser{
 			Name: request.Name, Email: request.Email, Display: request.Display, PasswordHash: request.Password, Role: catalog.RegularUser,
 			Quota: settings.Users.Quota, DailyQuota: settings.Users.DailyQuota,
@@ -172,6 +220,16 @@ func (a *API) acceptRegistration(c *call, _ *None, b *shape.Decision) (None, err
 	}
 	_, err = a.Moderator.Moderation.Decide(ctx, request.ID, moderation.Accepted, b.ModerationResponse)
 	return None{}, err
+}
+
+// isCreatedFrom reports whether an earlier attempt to accept the request created its user and then
+// failed. Such a user has the request's salted password hash, and must not be created again.
+func (a *API) isCreatedFrom(ctx context.Context, request *moderation.Request) bool {
+	_, hash, err := a.catalog.UserByName(ctx, request.Name)
+	if err != nil {
+		return false // CreateUser refuses the name if the user exists
+	}
+	return hash == request.Password
 }
 
 func (a *API) rejectRegistration(c *call, _ *None, b *shape.Decision) (None, error) {

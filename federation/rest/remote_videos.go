@@ -38,11 +38,23 @@ func (c *call) viewers(v *catalog.Video) (count int) {
 func (c *call) renderRemote(v *catalog.Video) shape.Live {
 	remote := v.Remote
 	reply := shape.Live{
-		UUID: v.UUID, ShortUUID: catalog.ShortUUID(v.UUID), Name: v.Name, Description: v.Description,
-		Channel: c.channelRef(&v.Channel),
-		Privacy: int64(catalog.Public), Tags: api.EmptyIfNil(v.Tags), NSFW: v.NSFW, IsLive: v.IsLive, Permanent: remote.Permanent,
-		Viewers: c.viewers(v), Views: v.Views, Host: remote.Host, URL: remote.Page, Poster: c.thumbnailPath(v, true), Duration: v.Duration.Seconds(),
-		StartedAt: shape.Time(v.Published),
+		UUID:        v.UUID,
+		ShortUUID:   catalog.ShortUUID(v.UUID),
+		Name:        v.Name,
+		Description: v.Description,
+		Channel:     c.channelRef(&v.Channel),
+		Privacy:     int64(catalog.Public),
+		Tags:        api.EmptyIfNil(v.Tags),
+		NSFW:        v.NSFW,
+		IsLive:      v.IsLive,
+		Permanent:   remote.Permanent,
+		Viewers:     c.viewers(v),
+		Views:       v.Views,
+		Host:        remote.Host,
+		URL:         remote.Page,
+		Poster:      c.thumbnailPath(v, true),
+		Duration:    v.Duration.Seconds(),
+		StartedAt:   shape.Time(v.Published),
 	}
 	playlist := remote.Playlist
 	if c.api.Carried != nil {

@@ -77,7 +77,9 @@ func (c *call) actor(id int64, name, display, remoteURL, localPrefix string) sha
 // channelRef converts a channel to the summary that the web UI shows with a video.
 func (c *call) channelRef(ch *catalog.Channel) shape.ChannelRef {
 	return shape.ChannelRef{
-		Name: ch.Name, DisplayName: ch.DisplayName, Avatar: c.imagePath(avatars.Slot{OwnerType: avatars.Channel, Owner: ch.ID, Kind: avatars.Avatar}, ch.Avatar),
+		Name:        ch.Name,
+		DisplayName: ch.DisplayName,
+		Avatar:      c.imagePath(avatars.Slot{OwnerType: avatars.Channel, Owner: ch.ID, Kind: avatars.Avatar}, ch.Avatar),
 	}
 }
 
@@ -206,7 +208,12 @@ func (c *call) videoDetails(v *catalog.Video) (shape.VideoDetails, error) {
 	if err != nil {
 		return details, err
 	}
-	details.Shoal = shape.VideoExtra{Alias: v.Alias, Unmade: details.Shoal.Unmade, DVRURL: c.absolute(live.DVRURL), AudioURL: c.absolute(live.AudioURL)}
+	details.Shoal = shape.VideoExtra{
+		Alias:    v.Alias,
+		Unmade:   details.Shoal.Unmade,
+		DVRURL:   c.absolute(live.DVRURL),
+		AudioURL: c.absolute(live.AudioURL),
+	}
 	if links.OnAir(v) {
 		details.Shoal.LowLatencyURL = c.absolute(live.LowLatencyURL)
 	}
@@ -217,8 +224,11 @@ func (c *call) videoDetails(v *catalog.Video) (shape.VideoDetails, error) {
 // allowed, the tracker.
 func (c *call) addSharing(v *catalog.Video, d *shape.VideoDetails) error {
 	settings, err := c.api.catalog.Settings(c.Context())
-	if err != nil || len(d.StreamingPlaylists) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(d.StreamingPlaylists) == 0 {
+		return nil
 	}
 	shared := links.Shared(v, &settings)
 	if shared {
@@ -249,7 +259,13 @@ func (c *call) streamingPlaylists(v *catalog.Video) []shape.StreamingPlaylist {
 	if playlistURL == "" {
 		return []shape.StreamingPlaylist{}
 	}
-	p := shape.StreamingPlaylist{ID: v.ID, Type: 1, PlaylistURL: playlistURL, Redundancies: []shape.Redundancy{}, Files: []shape.VideoFile{}}
+	p := shape.StreamingPlaylist{
+		ID:           v.ID,
+		Type:         1,
+		PlaylistURL:  playlistURL,
+		Redundancies: []shape.Redundancy{},
+		Files:        []shape.VideoFile{},
+	}
 	if !v.IsLive && v.Remote == nil {
 		p.Files = append(p.Files, c.videoFile(v, c.api.Downloads.Size(v)))
 		for _, q := range c.qualities(v) {

@@ -90,7 +90,8 @@ func (c *call) addBroadcastDetails(reply *shape.Live, status *broadcast.Status, 
 	// Rewind needs a recording. Only the ingest node knows whether recording works, so other nodes
 	// assume that it does if recording is enabled. Any node can serve the recording.
 	ingestedElsewhere := c.api.shortNodeID() != "" && status.Node != "" && !strings.HasPrefix(status.Node, c.api.shortNodeID())
-	if (status.Recording.On || status.Record && ingestedElsewhere) && (status.State == broadcast.Running || status.State == broadcast.Interrupted) {
+	isRecording := status.Recording.On || status.Record && ingestedElsewhere
+	if isRecording && (status.State == broadcast.Running || status.State == broadcast.Interrupted) {
 		settings, err := c.api.catalog.Settings(c.Context())
 		if err != nil {
 			return err

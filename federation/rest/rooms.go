@@ -36,8 +36,11 @@ func (c *call) addRoomDetails(reply *shape.Live, v *catalog.Video) error {
 		return nil
 	}
 	lineup, err := c.api.talks.Lineup(c.Context(), v.ID)
-	if err != nil || lineup == nil {
+	if err != nil {
 		return err
+	}
+	if lineup == nil {
+		return nil
 	}
 	if reply.State != broadcast.Running.String() && reply.State != broadcast.Interrupted.String() {
 		lineup.Now = nil

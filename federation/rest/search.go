@@ -31,9 +31,24 @@ const (
 
 func (a *API) searchOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "searchVideos", Method: "GET", Path: "/search/videos", Summary: "Search videos. Logged-in users can fetch a remote video by searching for its URL."}, a.searchAllVideos),
-		handle(api.Operation{ID: "searchChannels", Method: "GET", Path: "/search/video-channels", Summary: "Search local and remote channels. Logged-in users can fetch a remote channel by searching for its URL or name@host."}, a.searchAllChannels),
-		handle(api.Operation{ID: "searchPlaylists", Method: "GET", Path: "/search/video-playlists", Summary: "Search public playlists. Logged-in users can fetch a remote playlist by searching for its URL."}, a.searchAllPlaylists),
+		handle(api.Operation{
+			ID:      "searchVideos",
+			Method:  "GET",
+			Path:    "/search/videos",
+			Summary: "Search videos. Logged-in users can fetch a remote video by searching for its URL.",
+		}, a.searchAllVideos),
+		handle(api.Operation{
+			ID:      "searchChannels",
+			Method:  "GET",
+			Path:    "/search/video-channels",
+			Summary: "Search local and remote channels. Logged-in users can fetch a remote channel by searching for its URL or name@host.",
+		}, a.searchAllChannels),
+		handle(api.Operation{
+			ID:      "searchPlaylists",
+			Method:  "GET",
+			Path:    "/search/video-playlists",
+			Summary: "Search public playlists. Logged-in users can fetch a remote playlist by searching for its URL.",
+		}, a.searchAllPlaylists),
 	}
 }
 
@@ -98,7 +113,8 @@ func (c *call) findVideoByURL(text string) (string, error) {
 		return orNilUUID(v.UUID, err)
 	}
 	// VideoElsewhere looks up a remote video that is already in the catalog.
-	if v, err := c.api.catalog.VideoElsewhere(c.Context(), text); c.User == nil || c.api.Finder == nil || !errors.Is(err, catalog.ErrNotFound) {
+	v, err := c.api.catalog.VideoElsewhere(c.Context(), text)
+	if c.User == nil || c.api.Finder == nil || !errors.Is(err, catalog.ErrNotFound) {
 		return orNilUUID(v.UUID, err)
 	}
 	if err := c.api.lookupLimiter.allow(c.User.ID, c.Now); err != nil {

@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -83,8 +82,11 @@ func searchIndexOrLocal[T any](c *call, target searchTarget, kind sepia.Kind, q 
 // the caller has blocked. The returned signer builds the proxy paths of their images.
 func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (signer imageSigner, items []sepia.Item, total int, err error) {
 	indexURL, err := c.searchIndexURL()
-	if err != nil || indexURL == "" {
-		return nil, nil, 0, cmp.Or(err, errNoSearchIndex)
+	if err != nil {
+		return nil, nil, 0, err
+	}
+	if indexURL == "" {
+		return nil, nil, 0, errNoSearchIndex
 	}
 	accounts, hosts, err := c.api.Moderator.Moderation.InstanceBlocks(c.Context())
 	if err != nil {
@@ -103,8 +105,11 @@ func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (signer imageSigner,
 	}
 	for _, data := range page.Data {
 		item, err := sepia.Parse(kind, data)
-		if err != nil || slices.Contains(hosts, item.Owner().Host) ||
-			slices.ContainsFunc(accounts, func(a string) bool { return strings.EqualFold(a, item.Owner().Handle()) }) {
+		if err != nil {
+			continue
+		}
+		isOwner := func(account string) bool { return strings.EqualFold(account, item.Owner().Handle()) }
+		if slices.Contains(hosts, item.Owner().Host) || slices.ContainsFunc(accounts, isOwner) {
 			continue
 		}
 		if v, ok := item.(*sepia.Video); !ok || !v.NSFW || q.NSFW != "false" {
@@ -168,7 +173,10 @@ func (a *API) searchImageOperations() []api.Operation {
 func (a *API) getSearchImage(c *call, _, _ *None) (api.Raw, error) {
 	file := c.Request.PathValue("file")
 	signed, err := base64.RawURLEncoding.DecodeString(file)
-	if indexURL, _ := c.searchIndexURL(); indexURL == "" || err != nil || len(signed) <= imageMACSize {
+	if err != nil {
+		return api.Raw{}, errNoImage
+	}
+	if indexURL, _ := c.searchIndexURL(); indexURL == "" || len(signed) <= imageMACSize {
 		return api.Raw{}, errNoImage
 	}
 	key, err := c.imageSigner()

@@ -34,7 +34,10 @@ func (a *API) searchCatalogPlaylists(c *call, q *playlistsQuery, _ *None) (page 
 // remote and the caller is logged in, the playlist is first imported or refreshed.
 func (c *call) playlistByURL(text string) (p playlists.Playlist, err error) {
 	u, err := url.Parse(strings.TrimSpace(text))
-	if err != nil || !playlistPath.MatchString(u.Path) {
+	if err != nil {
+		return p, playlists.ErrNotFound
+	}
+	if !playlistPath.MatchString(u.Path) {
 		return p, playlists.ErrNotFound
 	}
 	uuid := playlistPath.FindStringSubmatch(u.Path)[1]

@@ -83,7 +83,12 @@ func (c *call) indexedActor(signer imageSigner, a *sepia.Actor) shape.Actor {
 	for _, image := range a.Avatars {
 		path := signer.path(image.URL)
 		// Avatars are square.
-		out.Avatars = append(out.Avatars, shape.Image{Path: path, FileURL: c.Origin.String() + path, Width: image.Width, Height: image.Width})
+		out.Avatars = append(out.Avatars, shape.Image{
+			Path:    path,
+			FileURL: c.Origin.String() + path,
+			Width:   image.Width,
+			Height:  image.Width,
+		})
 	}
 	return out
 }

@@ -14,7 +14,11 @@ import (
 func (c *call) sectionsInUse() (names []string) {
 	add := func(name string, hasContent func() (bool, error)) {
 		found, err := hasContent()
-		if found || err != nil {
+		if err != nil {
+			names = append(names, name)
+			return
+		}
+		if found {
 			names = append(names, name)
 		}
 	}

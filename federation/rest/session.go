@@ -19,11 +19,35 @@ import (
 // cookies.
 func (a *API) sessionOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "logIn", Method: "POST", Path: "/session", SkipAuth: true, Summary: "Log in from a browser. Tokens are returned as HttpOnly cookies."}, a.postSession),
-		handle(api.Operation{ID: "refreshSession", Method: "POST", Path: "/session/refresh", SkipAuth: true, Summary: "Refresh a browser session using its cookie."}, a.postRefresh),
-		handle(api.Operation{ID: "getSession", Method: "GET", Path: "/session", Access: api.User, Summary: "Get the current user."}, a.getSession),
+		handle(api.Operation{
+			ID:       "logIn",
+			Method:   "POST",
+			Path:     "/session",
+			SkipAuth: true,
+			Summary:  "Log in from a browser. Tokens are returned as HttpOnly cookies.",
+		}, a.postSession),
+		handle(api.Operation{
+			ID:       "refreshSession",
+			Method:   "POST",
+			Path:     "/session/refresh",
+			SkipAuth: true,
+			Summary:  "Refresh a browser session using its cookie.",
+		}, a.postRefresh),
+		handle(api.Operation{
+			ID:      "getSession",
+			Method:  "GET",
+			Path:    "/session",
+			Access:  api.User,
+			Summary: "Get the current user.",
+		}, a.getSession),
 		handle(api.Operation{ID: "logOut", Method: "DELETE", Path: "/session", SkipAuth: true, Summary: "Log out."}, a.deleteSession),
-		handle(api.Operation{ID: "changePassword", Method: "PUT", Path: "/password", Access: api.User, Summary: "Change your password and log out all other sessions."}, a.putPassword),
+		handle(api.Operation{
+			ID:      "changePassword",
+			Method:  "PUT",
+			Path:    "/password",
+			Access:  api.User,
+			Summary: "Change your password and log out all other sessions.",
+		}, a.putPassword),
 	}
 }
 
@@ -61,7 +85,11 @@ func (c *call) me() (shape.Me, error) {
 	m := shape.Me{
 		ID: u.ID, Username: u.Name, Role: int64(u.Role), MustChange: u.MustChange,
 		Account: shape.MyAccount{
-			ChannelRef:  shape.ChannelRef{Name: u.Account.Name, DisplayName: u.Account.DisplayName, Avatar: c.imagePath(avatars.Slot{OwnerType: avatars.Account, Owner: u.Account.ID, Kind: avatars.Avatar}, "")},
+			ChannelRef: shape.ChannelRef{
+				Name:        u.Account.Name,
+				DisplayName: u.Account.DisplayName,
+				Avatar:      c.imagePath(avatars.Slot{OwnerType: avatars.Account, Owner: u.Account.ID, Kind: avatars.Avatar}, ""),
+			},
 			Description: u.Account.Description,
 		},
 		Channels: []shape.MyChannel{}, Quota: u.Quota, DailyQuota: u.DailyQuota,

@@ -16,16 +16,22 @@ func (a *API) getStats(c *call, _ *None, _ *None) (shape.Stats, error) {
 		return shape.Stats{}, err
 	}
 	stats := shape.Stats{
-		TotalUsers: counts.Users, TotalAdmins: counts.Admins, TotalModerators: counts.Moderators,
-		TotalLocalVideos: counts.Videos, TotalVideos: counts.Videos + counts.RemoteVideos, TotalLocalVideoViews: counts.Views, TotalLocalVideoFilesSize: counts.Bytes,
-		TotalLocalVideoChannels: counts.Channels,
+		TotalUsers:               counts.Users,
+		TotalAdmins:              counts.Admins,
+		TotalModerators:          counts.Moderators,
+		TotalLocalVideos:         counts.Videos,
+		TotalVideos:              counts.Videos + counts.RemoteVideos,
+		TotalLocalVideoViews:     counts.Views,
+		TotalLocalVideoFilesSize: counts.Bytes,
+		TotalLocalVideoChannels:  counts.Channels,
 	}
 	moderationCounts, err := a.Moderator.Moderation.Stats(c.Context())
 	if err != nil {
 		return stats, err
 	}
 	stats.TotalAbuses, stats.TotalAbusesProcessed = moderationCounts.Reports, moderationCounts.ReportsProcessed
-	stats.TotalRegistrationRequests, stats.TotalRegistrationRequestsProcessed = moderationCounts.Requests, moderationCounts.RequestsProcessed
+	stats.TotalRegistrationRequests = moderationCounts.Requests
+	stats.TotalRegistrationRequestsProcessed = moderationCounts.RequestsProcessed
 	if a.InboxStats != nil {
 		addInboxStats(&stats, a.InboxStats())
 	}
@@ -35,8 +41,12 @@ func (a *API) getStats(c *call, _ *None, _ *None) (shape.Stats, error) {
 	if stats.TotalVideoComments, stats.TotalLocalVideoComments, err = a.Remarks.Count(c.Context()); err != nil {
 		return stats, err
 	}
-	if _, stats.TotalLocalPlaylists, err = a.Playlists.List(c.Context(), playlists.Filter{LocalOnly: true, Count: 1}); err != nil || a.Follows == nil {
+	_, stats.TotalLocalPlaylists, err = a.Playlists.List(c.Context(), playlists.Filter{LocalOnly: true, Count: 1})
+	if err != nil {
 		return stats, err
+	}
+	if a.Follows == nil {
+		return stats, nil
 	}
 	stats.TotalInstanceFollowers, stats.TotalInstanceFollowing, err = a.Follows.Count(c.Context(), activitypub.InstanceName)
 	return stats, err

@@ -21,11 +21,46 @@ const codeLiveNotRunning = "live_not_running"
 // stream.
 func (a *API) studioOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "listStreamStatuses", Method: "GET", Path: "/studio", Access: api.User, Summary: "Get the status of each broadcast and rehearsal that the user can manage."}, a.getStatuses),
-		handle(api.Operation{ID: "getStudio", Method: "GET", Path: "/studio/{id}", Subject: api.LiveSubject, Access: api.Owner, Summary: "Get a stream's status, health and settings for the studio."}, a.getStudio),
-		handle(api.Operation{ID: "endLive", Method: "POST", Path: "/studio/{id}/end", Subject: api.LiveSubject, Access: api.Owner, Summary: "End the current broadcast and disconnect its encoder."}, a.postEnd),
-		handle(api.Operation{ID: "rotateKey", Method: "POST", Path: "/studio/{id}/key", Subject: api.LiveSubject, Access: api.Owner, Summary: "Reset the stream key and disconnect any encoder that uses the old one."}, a.postKey),
-		handle(api.Operation{ID: "putPoster", Method: "PUT", Path: "/videos/{id}/poster", Subject: api.VideoSubject, Access: api.Owner, Images: true, Summary: "Set a video's thumbnail."}, a.putPoster),
+		handle(api.Operation{
+			ID:      "listStreamStatuses",
+			Method:  "GET",
+			Path:    "/studio",
+			Access:  api.User,
+			Summary: "Get the status of each broadcast and rehearsal that the user can manage.",
+		}, a.getStatuses),
+		handle(api.Operation{
+			ID:      "getStudio",
+			Method:  "GET",
+			Path:    "/studio/{id}",
+			Subject: api.LiveSubject,
+			Access:  api.Owner,
+			Summary: "Get a stream's status, health and settings for the studio.",
+		}, a.getStudio),
+		handle(api.Operation{
+			ID:      "endLive",
+			Method:  "POST",
+			Path:    "/studio/{id}/end",
+			Subject: api.LiveSubject,
+			Access:  api.Owner,
+			Summary: "End the current broadcast and disconnect its encoder.",
+		}, a.postEnd),
+		handle(api.Operation{
+			ID:      "rotateKey",
+			Method:  "POST",
+			Path:    "/studio/{id}/key",
+			Subject: api.LiveSubject,
+			Access:  api.Owner,
+			Summary: "Reset the stream key and disconnect any encoder that uses the old one.",
+		}, a.postKey),
+		handle(api.Operation{
+			ID:      "putPoster",
+			Method:  "PUT",
+			Path:    "/videos/{id}/poster",
+			Subject: api.VideoSubject,
+			Access:  api.Owner,
+			Images:  true,
+			Summary: "Set a video's thumbnail.",
+		}, a.putPoster),
 	}
 }
 
@@ -102,7 +137,11 @@ func (c *call) addBroadcastHealth(studio *shape.Studio, status *broadcast.Status
 		}
 		studio.Session = &shape.StudioSession{Start: status.Started, Seconds: max(0, end.Sub(status.Started).Seconds())}
 	}
-	studio.Recording = shape.StudioRecording{On: status.Recording.On, Bytes: status.Recording.Bytes, Seconds: status.Recording.Duration.Seconds()}
+	studio.Recording = shape.StudioRecording{
+		On:      status.Recording.On,
+		Bytes:   status.Recording.Bytes,
+		Seconds: status.Recording.Duration.Seconds(),
+	}
 	studio.Recording.RewindOnly, studio.Recording.FreeBytes = status.Recording.On && status.Keep > 0, status.DiskFree
 	if status.Recording.Err != nil {
 		studio.Recording.Error = status.Recording.Err.Error()
@@ -143,7 +182,8 @@ func (a *API) postEnd(c *call, _ *None, _ *None) (None, error) {
 
 func (a *API) postKey(c *call, _ *None, _ *None) (shape.StreamKey, error) {
 	if !c.CanHoldKey(&c.Video) {
-		return shape.StreamKey{}, api.Errorf(http.StatusForbidden, "Only the stream's owner, its crew or an administrator can change its stream key.")
+		return shape.StreamKey{}, api.Errorf(http.StatusForbidden,
+			"Only the stream's owner, its crew or an administrator can change its stream key.")
 	}
 	v, err := a.catalog.RotateKey(c.Context(), c.Video.UUID)
 	if err != nil {

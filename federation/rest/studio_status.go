@@ -36,7 +36,10 @@ func (a *API) getStatuses(c *call, _ *None, _ *None) (streamStatuses, error) {
 		if catalog.IgnoreNotFound(err) != nil {
 			return reply, err
 		}
-		if err != nil || !c.CanManage(&v) {
+		if err != nil {
+			continue // the stream was deleted
+		}
+		if !c.CanManage(&v) {
 			continue
 		}
 		s, _ := a.inspect(ctx, id)

@@ -19,14 +19,65 @@ import (
 func (a *API) subscriptionOperations() []api.Operation {
 	const prefix = "/users/me/subscriptions"
 	return []api.Operation{
-		handle(api.Operation{ID: "listSubscriptions", Method: "GET", Path: prefix, Access: api.User, Summary: "List your subscriptions."}, a.getSubscriptions),
-		handle(api.Operation{ID: "subscribe", Method: "POST", Path: prefix, Access: api.User, Summary: "Subscribe to a local or remote channel."}, a.postSubscription),
-		handle(api.Operation{ID: "knowsSubscriptions", Method: "GET", Path: prefix + "/exist", Access: api.User, Summary: "Check whether you are subscribed to the given channels."}, a.getSubscribed),
-		handle(api.Operation{ID: "listSubscriptionVideos", Method: "GET", Path: prefix + "/videos", Access: api.User, Summary: "List videos from your subscriptions."}, a.getSubscriptionVideos),
-		handle(api.Operation{ID: "getSubscription", Method: "GET", Path: prefix + "/{id}", Subject: subscriptionSubject, Access: api.User, Summary: "Get a subscription."}, a.getSubscription),
-		handle(api.Operation{ID: "unsubscribe", Method: "DELETE", Path: prefix + "/{id}", Subject: subscriptionSubject, Access: api.User, Summary: "Unsubscribe from a channel."}, a.deleteSubscription),
-		handle(api.Operation{ID: "getFeedToken", Method: "GET", Path: "/users/me/scoped-tokens", Access: api.User, Summary: "Get the token for /feeds/subscriptions.xml, .atom and .json."}, a.getFeedToken),
-		handle(api.Operation{ID: "renewFeedToken", Method: "POST", Path: "/users/me/scoped-tokens", Access: api.User, Status: http.StatusOK, Summary: "Generate a new feed token and revoke the previous one."}, a.postFeedToken),
+		handle(api.Operation{
+			ID:      "listSubscriptions",
+			Method:  "GET",
+			Path:    prefix,
+			Access:  api.User,
+			Summary: "List your subscriptions.",
+		}, a.getSubscriptions),
+		handle(api.Operation{
+			ID:      "subscribe",
+			Method:  "POST",
+			Path:    prefix,
+			Access:  api.User,
+			Summary: "Subscribe to a local or remote channel.",
+		}, a.postSubscription),
+		handle(api.Operation{
+			ID:      "knowsSubscriptions",
+			Method:  "GET",
+			Path:    prefix + "/exist",
+			Access:  api.User,
+			Summary: "Check whether you are subscribed to the given channels.",
+		}, a.getSubscribed),
+		handle(api.Operation{
+			ID:      "listSubscriptionVideos",
+			Method:  "GET",
+			Path:    prefix + "/videos",
+			Access:  api.User,
+			Summary: "List videos from your subscriptions.",
+		}, a.getSubscriptionVideos),
+		handle(api.Operation{
+			ID:      "getSubscription",
+			Method:  "GET",
+			Path:    prefix + "/{id}",
+			Subject: subscriptionSubject,
+			Access:  api.User,
+			Summary: "Get a subscription.",
+		}, a.getSubscription),
+		handle(api.Operation{
+			ID:      "unsubscribe",
+			Method:  "DELETE",
+			Path:    prefix + "/{id}",
+			Subject: subscriptionSubject,
+			Access:  api.User,
+			Summary: "Unsubscribe from a channel.",
+		}, a.deleteSubscription),
+		handle(api.Operation{
+			ID:      "getFeedToken",
+			Method:  "GET",
+			Path:    "/users/me/scoped-tokens",
+			Access:  api.User,
+			Summary: "Get the token for /feeds/subscriptions.xml, .atom and .json.",
+		}, a.getFeedToken),
+		handle(api.Operation{
+			ID:      "renewFeedToken",
+			Method:  "POST",
+			Path:    "/users/me/scoped-tokens",
+			Access:  api.User,
+			Status:  http.StatusOK,
+			Summary: "Generate a new feed token and revoke the previous one.",
+		}, a.postFeedToken),
 	}
 }
 
@@ -175,7 +226,8 @@ func (c *call) checkChannelAllowed(host, channel string) error {
 	}
 	ok, err := moderation.Admits(c.Context(), host, channel)
 	if err == nil && !ok {
-		err = api.CodeErrorf(http.StatusForbidden, codeInstancePending, "%s is awaiting moderator approval. Try again once it has been approved.", host)
+		err = api.CodeErrorf(http.StatusForbidden, codeInstancePending,
+			"%s is awaiting moderator approval. Try again once it has been approved.", host)
 	}
 	return err
 }

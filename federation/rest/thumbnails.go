@@ -19,8 +19,22 @@ import (
 
 func (a *API) thumbnailOperations() []api.Operation {
 	return []api.Operation{
-		handle(api.Operation{ID: "getThumbnail", Method: "GET", Path: links.Thumbnails + "{file}", CORS: true, ReplyType: api.TypeJPEG, Summary: "Get a video's thumbnail (280 x 157)."}, a.thumbnailHandler(false)),
-		handle(api.Operation{ID: "getPreview", Method: "GET", Path: links.Previews + "{file}", CORS: true, ReplyType: api.TypeJPEG, Summary: "Get a video's preview image (850 x 480)."}, a.thumbnailHandler(true)),
+		handle(api.Operation{
+			ID:        "getThumbnail",
+			Method:    "GET",
+			Path:      links.Thumbnails + "{file}",
+			CORS:      true,
+			ReplyType: api.TypeJPEG,
+			Summary:   "Get a video's thumbnail (280 x 157).",
+		}, a.thumbnailHandler(false)),
+		handle(api.Operation{
+			ID:        "getPreview",
+			Method:    "GET",
+			Path:      links.Previews + "{file}",
+			CORS:      true,
+			ReplyType: api.TypeJPEG,
+			Summary:   "Get a video's preview image (850 x 480).",
+		}, a.thumbnailHandler(true)),
 	}
 }
 

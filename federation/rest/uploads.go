@@ -38,7 +38,21 @@ const (
 // request, because its handler limits the size.
 func IsUpload(r *http.Request) bool {
 	path := strings.TrimSuffix(r.URL.Path, "/")
-	return (path == ResumablePath || path == appliance.BundlePath) && r.Method == http.MethodPut || path == multipartUploadPath && r.Method == http.MethodPost
+	isPutUpload := (path == ResumablePath || path == appliance.BundlePath) && r.Method == http.MethodPut
+	isFormUpload := path == multipartUploadPath && r.Method == http.MethodPost
+	return isPutUpload || isFormUpload
+}
+
+// multipartBoundary returns the boundary of a multipart form, or "" if the body is not such a form.
+func multipartBoundary(r *http.Request) string {
+	mediaType, params, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if err != nil {
+		return ""
+	}
+	if mediaType != api.TypeMultipart {
+		return ""
+	}
+	return params["boundary"]
 }
 
 // Uploads receives files and processes them into videos. uploads.Uploads implements it, and
@@ -59,23 +73,62 @@ func (a *API) uploadOperations() []api.Operation {
 	created := api.TypeOf[shape.CreatedVideo]()
 	return []api.Operation{
 		handle(api.Operation{
-			ID: "beginUpload", Method: "POST", Path: "/videos/upload-resumable", Access: api.User, Status: http.StatusCreated,
-			Summary: "Start a resumable upload. Set X-Upload-Content-Length to the file size. The Location response header is the upload URL.",
+			ID:     "beginUpload",
+			Method: "POST",
+			Path:   "/videos/upload-resumable",
+			Access: api.User,
+			Status: http.StatusCreated,
+			Summary: "Start a resumable upload. Set X-Upload-Content-Length to the file size. " +
+				"The Location response header is the upload URL.",
 		}, a.postUpload),
 		{
-			ID: "continueUpload", Method: "PUT", Path: "/videos/upload-resumable", Access: api.User, Query: api.TypeOf[uploadQuery](), Reply: created, ReplyType: api.TypeJSON, Status: http.StatusOK, AltStatus: http.StatusPermanentRedirect,
+			ID:        "continueUpload",
+			Method:    "PUT",
+			Path:      "/videos/upload-resumable",
+			Access:    api.User,
+			Query:     api.TypeOf[uploadQuery](),
+			Reply:     created,
+			ReplyType: api.TypeJSON,
+			Status:    http.StatusOK,
+			AltStatus: http.StatusPermanentRedirect,
 			Summary: "Upload the chunk specified by Content-Range, or query progress with bytes */SIZE. " +
 				"An incomplete upload returns 308 with the received bytes in the Range header.",
 			Run: rawHandler(a.putUpload),
 		},
-		handle(api.Operation{ID: "cancelUpload", Method: "DELETE", Path: "/videos/upload-resumable", Access: api.User, Summary: "Cancel an upload."}, a.cancelUpload),
+		handle(api.Operation{
+			ID:      "cancelUpload",
+			Method:  "DELETE",
+			Path:    "/videos/upload-resumable",
+			Access:  api.User,
+			Summary: "Cancel an upload.",
+		}, a.cancelUpload),
 		{
-			ID: "uploadVideo", Method: "POST", Path: "/videos/upload", Access: api.User, Reply: created, ReplyType: api.TypeJSON, Status: http.StatusOK,
-			Summary: "Upload a video in one request: a multipart form with the fields of beginUpload and the file in videofile.",
-			Run:     rawHandler(a.postMultipartUpload),
+			ID:        "uploadVideo",
+			Method:    "POST",
+			Path:      "/videos/upload",
+			Access:    api.User,
+			Reply:     created,
+			ReplyType: api.TypeJSON,
+			Status:    http.StatusOK,
+			Summary:   "Upload a video in one request: a multipart form with the fields of beginUpload and the file in videofile.",
+			Run:       rawHandler(a.postMultipartUpload),
 		},
-		handle(api.Operation{ID: "getTranscoding", Method: "GET", Path: "/videos/{id}/transcoding", Subject: api.VideoSubject, Access: api.Owner, Summary: "Get an upload's processing stage, progress, estimated time remaining and node."}, a.getTranscoding),
-		handle(api.Operation{ID: "createTranscoding", Method: "POST", Path: "/videos/{id}/transcoding", Subject: api.VideoSubject, Access: api.Owner, Summary: "Retry processing a failed upload. The source file is kept for one day if disk space allows."}, a.postTranscoding),
+		handle(api.Operation{
+			ID:      "getTranscoding",
+			Method:  "GET",
+			Path:    "/videos/{id}/transcoding",
+			Subject: api.VideoSubject,
+			Access:  api.Owner,
+			Summary: "Get an upload's processing stage, progress, estimated time remaining and node.",
+		}, a.getTranscoding),
+		handle(api.Operation{
+			ID:      "createTranscoding",
+			Method:  "POST",
+			Path:    "/videos/{id}/transcoding",
+			Subject: api.VideoSubject,
+			Access:  api.Owner,
+			Summary: "Retry processing a failed upload. The source file is kept for one day if disk space allows.",
+		}, a.postTranscoding),
 	}
 }
 
@@ -94,11 +147,17 @@ func (a *API) checkUploadsEnabled() error {
 
 // uploadStatuses maps the refusal codes of uploads to HTTP statuses.
 var uploadStatuses = map[string]int{
-	catalog.ErrQuota.Code: http.StatusRequestEntityTooLarge, uploads.ErrTooLarge.Code: http.StatusRequestEntityTooLarge,
-	uploads.ErrNoDisk.Code:  http.StatusInsufficientStorage,
-	uploads.ErrNoSpace.Code: http.StatusInsufficientStorage, uploads.ErrTooMany.Code: http.StatusTooManyRequests, uploads.ErrNotFound.Code: http.StatusNotFound,
-	uploads.ErrOffset.Code: http.StatusConflict, uploads.ErrSuperseded.Code: http.StatusConflict, uploads.ErrFormat.Code: http.StatusUnsupportedMediaType,
-	uploads.ErrNoFFmpeg.Code: http.StatusServiceUnavailable, uploads.ErrProcessing.Code: http.StatusConflict,
+	catalog.ErrQuota.Code:      http.StatusRequestEntityTooLarge,
+	uploads.ErrTooLarge.Code:   http.StatusRequestEntityTooLarge,
+	uploads.ErrNoDisk.Code:     http.StatusInsufficientStorage,
+	uploads.ErrNoSpace.Code:    http.StatusInsufficientStorage,
+	uploads.ErrTooMany.Code:    http.StatusTooManyRequests,
+	uploads.ErrNotFound.Code:   http.StatusNotFound,
+	uploads.ErrOffset.Code:     http.StatusConflict,
+	uploads.ErrSuperseded.Code: http.StatusConflict,
+	uploads.ErrFormat.Code:     http.StatusUnsupportedMediaType,
+	uploads.ErrNoFFmpeg.Code:   http.StatusServiceUnavailable,
+	uploads.ErrProcessing.Code: http.StatusConflict,
 }
 
 // uploadError converts an error listed in uploadStatuses to an API error. Other errors are returned
@@ -120,9 +179,13 @@ func (a *API) postUpload(c *call, _ *None, b *shape.NewUpload) (None, error) {
 	if err := a.checkUploadsEnabled(); err != nil {
 		return None{}, err
 	}
+	invalidSize := api.Errorf(http.StatusBadRequest, "The X-Upload-Content-Length header must specify the file size in bytes.")
 	size, err := strconv.ParseInt(c.Request.Header.Get("X-Upload-Content-Length"), 10, 64)
-	if err != nil || size < 1 {
-		return None{}, api.Errorf(http.StatusBadRequest, "The X-Upload-Content-Length header must specify the file size in bytes.")
+	if err != nil {
+		return None{}, invalidSize
+	}
+	if size < 1 {
+		return None{}, invalidSize
 	}
 	n, err := c.newUpload(b)
 	if err != nil {
@@ -183,7 +246,8 @@ func (a *API) putUpload(c *call) error {
 	if text := c.Request.Header.Get("Content-Range"); text != "" {
 		m := contentRange.FindStringSubmatch(text)
 		if m == nil {
-			return api.Errorf(http.StatusBadRequest, "Invalid Content-Range header. Use the form bytes 0-1023/4096, or bytes */4096 to query progress.")
+			return api.Errorf(http.StatusBadRequest,
+				"Invalid Content-Range header. Use the form bytes 0-1023/4096, or bytes */4096 to query progress.")
 		}
 		statusOnly = m[1] == ""
 		offset, _ = strconv.ParseInt(m[1], 10, 64) // digits or empty
@@ -251,8 +315,8 @@ func (a *API) postMultipartUpload(c *call) error {
 	if err := a.checkUploadsEnabled(); err != nil {
 		return err
 	}
-	mediaType, params, err := mime.ParseMediaType(c.Request.Header.Get("Content-Type"))
-	if err != nil || mediaType != api.TypeMultipart || params["boundary"] == "" {
+	boundary := multipartBoundary(c.Request)
+	if boundary == "" {
 		return api.Errorf(http.StatusUnsupportedMediaType, "Content-Type must be %s.", api.TypeMultipart)
 	}
 	size := c.Request.ContentLength
@@ -269,7 +333,7 @@ func (a *API) postMultipartUpload(c *call) error {
 	values, hasFile := url.Values{}, false
 	var thumbnail []byte
 	textBytes := int64(0)
-	for form, partCount := multipart.NewReader(c.Request.Body, params["boundary"]), 0; ; partCount++ {
+	for form, partCount := multipart.NewReader(c.Request.Body, boundary), 0; ; partCount++ {
 		part, err := form.NextRawPart()
 		// A bare io.EOF marks the end of the form, whereas a wrapped EOF means a truncated body.
 		if err == io.EOF { //nolint:errorlint // bare at the last boundary; wrapped where a body ends before it
@@ -369,7 +433,13 @@ func (a *API) getTranscoding(c *call, _, _ *None) (s shape.UploadProgress, err e
 	if err != nil {
 		return s, uploadError(err)
 	}
-	s = shape.UploadProgress{Stage: string(p.Stage), Percent: int(100 * p.Done), SecondsLeft: int64(p.Left.Seconds()), Node: p.Node, Reason: c.uploadFailure(&c.Video)}
+	s = shape.UploadProgress{
+		Stage:       string(p.Stage),
+		Percent:     int(100 * p.Done),
+		SecondsLeft: int64(p.Left.Seconds()),
+		Node:        p.Node,
+		Reason:      c.uploadFailure(&c.Video),
+	}
 	if !p.Until.IsZero() {
 		s.RetryUntil = &p.Until
 	}

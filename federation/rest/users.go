@@ -17,12 +17,53 @@ import (
 func (a *API) userOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "listUsers", Method: "GET", Path: "/users", Access: api.Moderator, Summary: "List users."}, a.getUsers),
-		handle(api.Operation{ID: "createUser", Method: "POST", Path: "/users", Access: api.Moderator, Summary: "Create a user with a temporary password."}, a.postUser),
-		handle(api.Operation{ID: "getUser", Method: "GET", Path: "/users/{id}", Subject: api.UserSubject, Access: api.Moderator, Summary: "Get a user."}, a.getUser),
-		handle(api.Operation{ID: "updateUser", Method: "PUT", Path: "/users/{id}", Subject: api.UserSubject, Access: api.Moderator, Summary: "Update a user. Changing the password or role logs out the user's sessions."}, a.putUser),
-		handle(api.Operation{ID: "deleteUser", Method: "DELETE", Path: "/users/{id}", Subject: api.UserSubject, Access: api.Moderator, Summary: "Delete a user and all their channels and videos."}, a.deleteUser),
-		handle(api.Operation{ID: "blockUser", Method: "POST", Path: "/users/{id}/block", Subject: api.UserSubject, Access: api.Moderator, Summary: "Block a user and end their broadcasts."}, a.blockUser),
-		handle(api.Operation{ID: "unblockUser", Method: "POST", Path: "/users/{id}/unblock", Subject: api.UserSubject, Access: api.Moderator, Summary: "Unblock a user."}, a.unblockUser),
+		handle(api.Operation{
+			ID:      "createUser",
+			Method:  "POST",
+			Path:    "/users",
+			Access:  api.Moderator,
+			Summary: "Create a user with a temporary password.",
+		}, a.postUser),
+		handle(api.Operation{
+			ID:      "getUser",
+			Method:  "GET",
+			Path:    "/users/{id}",
+			Subject: api.UserSubject,
+			Access:  api.Moderator,
+			Summary: "Get a user.",
+		}, a.getUser),
+		handle(api.Operation{
+			ID:      "updateUser",
+			Method:  "PUT",
+			Path:    "/users/{id}",
+			Subject: api.UserSubject,
+			Access:  api.Moderator,
+			Summary: "Update a user. Changing the password or role logs out the user's sessions.",
+		}, a.putUser),
+		handle(api.Operation{
+			ID:      "deleteUser",
+			Method:  "DELETE",
+			Path:    "/users/{id}",
+			Subject: api.UserSubject,
+			Access:  api.Moderator,
+			Summary: "Delete a user and all their channels and videos.",
+		}, a.deleteUser),
+		handle(api.Operation{
+			ID:      "blockUser",
+			Method:  "POST",
+			Path:    "/users/{id}/block",
+			Subject: api.UserSubject,
+			Access:  api.Moderator,
+			Summary: "Block a user and end their broadcasts.",
+		}, a.blockUser),
+		handle(api.Operation{
+			ID:      "unblockUser",
+			Method:  "POST",
+			Path:    "/users/{id}/unblock",
+			Subject: api.UserSubject,
+			Access:  api.Moderator,
+			Summary: "Unblock a user.",
+		}, a.unblockUser),
 	}
 }
 
@@ -67,7 +108,8 @@ func (c *call) fullUser(u *catalog.User) (shape.User, error) {
 		reply.VideoChannels = append(reply.VideoChannels, c.channelOf(&channels[i]))
 	}
 	watchLater := true
-	special, _, err := c.api.Playlists.List(c.Context(), playlists.Filter{Account: u.Account.ID, Hidden: true, Later: &watchLater, Count: 1})
+	filter := playlists.Filter{Account: u.Account.ID, Hidden: true, Later: &watchLater, Count: 1}
+	special, _, err := c.api.Playlists.List(c.Context(), filter)
 	if err != nil {
 		return reply, err
 	}
@@ -150,8 +192,11 @@ func (a *API) putUser(c *call, _ *None, b *shape.UserChange) (None, error) {
 	ctx, cancel := c.detachedContext()
 	defer cancel()
 	updated, err := a.catalog.UpdateUser(ctx, c.TargetUser.ID, change)
-	if err != nil || change.Role == nil || updated.Role == catalog.Admin {
+	if err != nil {
 		return None{}, err
+	}
+	if change.Role == nil || updated.Role == catalog.Admin {
+		return None{}, nil
 	}
 	updated.Crew = c.TargetUser.Crew // a command's result does not include it
 	_, err = a.grants.Depart(ctx, updated, c.TargetUser.Role, nil)
@@ -160,7 +205,8 @@ func (a *API) putUser(c *call, _ *None, b *shape.UserChange) (None, error) {
 
 func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
 	if c.TargetUser.ID == c.User.ID {
-		return None{}, api.CodeErrorf(http.StatusBadRequest, codeDeleteSelf, "You cannot delete your own account. Ask another administrator.")
+		return None{}, api.CodeErrorf(http.StatusBadRequest, codeDeleteSelf,
+			"You cannot delete your own account. Ask another administrator.")
 	}
 	ctx, cancel := c.detachedContext()
 	defer cancel()

@@ -20,19 +20,101 @@ const cacheOneHour = "public, max-age=3600"
 func (a *API) videoOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "listVideos", Method: "GET", Path: "/videos", Summary: "List videos."}, a.getVideos),
-		handle(api.Operation{ID: "listCategories", Method: "GET", Path: "/videos/categories", Summary: "List video categories.", Cache: cacheOneHour}, labelsHandler(shape.Categories)),
-		handle(api.Operation{ID: "listLicences", Method: "GET", Path: "/videos/licences", Summary: "List video licences.", Cache: cacheOneHour}, labelsHandler(shape.Licences)),
-		handle(api.Operation{ID: "listPrivacies", Method: "GET", Path: "/videos/privacies", Summary: "List video privacy levels.", Cache: cacheOneHour}, labelsHandler(shape.Privacies)),
-		handle(api.Operation{ID: "listLanguages", Method: "GET", Path: "/videos/languages", Summary: "List video languages.", Cache: cacheOneHour}, a.getLanguages),
-		handle(api.Operation{ID: "getVideo", Method: "GET", Path: "/videos/{id}", Subject: api.VideoSubject, Summary: "Get a video, live stream or replay."}, a.getVideo),
-		handle(api.Operation{ID: "updateVideo", Method: "PUT", Path: "/videos/{id}", Subject: api.VideoSubject, Access: api.Owner, Images: true, Summary: "Update a video."}, a.putVideo),
-		handle(api.Operation{ID: "deleteVideo", Method: "DELETE", Path: "/videos/{id}", Subject: api.VideoSubject, Access: api.Owner, Summary: "Delete a video, ending its broadcast if it is live."}, a.deleteVideo),
-		handle(api.Operation{ID: "getVideoDescription", Method: "GET", Path: "/videos/{id}/description", Subject: api.VideoSubject, Summary: "Get a video's full description."}, a.getDescription),
-		handle(api.Operation{ID: "listChapters", Method: "GET", Path: "/videos/{id}/chapters", Subject: api.VideoSubject, Summary: "List the chapters defined in a video's description."}, a.getChapters),
-		handle(api.Operation{ID: "listStoryboards", Method: "GET", Path: "/videos/{id}/storyboards", Subject: api.VideoSubject, Summary: "List a video's storyboards (always empty)."}, a.getStoryboards),
-		handle(api.Operation{ID: "createVideoToken", Method: "POST", Path: "/videos/{id}/token", Subject: api.VideoSubject, SkipVideoCheck: true, Summary: "Get a token that grants access to a video's media."}, a.postVideoToken),
-		handle(api.Operation{ID: "addView", Method: "POST", Path: "/videos/{id}/views", Subject: api.VideoSubject, Summary: "Report that a viewer is watching. Send every 5 seconds."}, a.postView),
-		handle(api.Operation{ID: "getReplaySession", Method: "GET", Path: "/videos/{id}/live-session", Subject: api.VideoSubject, Summary: "Get the live session that a replay was recorded from."}, a.getLiveSession),
+		handle(api.Operation{
+			ID:      "listCategories",
+			Method:  "GET",
+			Path:    "/videos/categories",
+			Summary: "List video categories.",
+			Cache:   cacheOneHour,
+		}, labelsHandler(shape.Categories)),
+		handle(api.Operation{
+			ID:      "listLicences",
+			Method:  "GET",
+			Path:    "/videos/licences",
+			Summary: "List video licences.",
+			Cache:   cacheOneHour,
+		}, labelsHandler(shape.Licences)),
+		handle(api.Operation{
+			ID:      "listPrivacies",
+			Method:  "GET",
+			Path:    "/videos/privacies",
+			Summary: "List video privacy levels.",
+			Cache:   cacheOneHour,
+		}, labelsHandler(shape.Privacies)),
+		handle(api.Operation{
+			ID:      "listLanguages",
+			Method:  "GET",
+			Path:    "/videos/languages",
+			Summary: "List video languages.",
+			Cache:   cacheOneHour,
+		}, a.getLanguages),
+		handle(api.Operation{
+			ID:      "getVideo",
+			Method:  "GET",
+			Path:    "/videos/{id}",
+			Subject: api.VideoSubject,
+			Summary: "Get a video, live stream or replay.",
+		}, a.getVideo),
+		handle(api.Operation{
+			ID:      "updateVideo",
+			Method:  "PUT",
+			Path:    "/videos/{id}",
+			Subject: api.VideoSubject,
+			Access:  api.Owner,
+			Images:  true,
+			Summary: "Update a video.",
+		}, a.putVideo),
+		handle(api.Operation{
+			ID:      "deleteVideo",
+			Method:  "DELETE",
+			Path:    "/videos/{id}",
+			Subject: api.VideoSubject,
+			Access:  api.Owner,
+			Summary: "Delete a video, ending its broadcast if it is live.",
+		}, a.deleteVideo),
+		handle(api.Operation{
+			ID:      "getVideoDescription",
+			Method:  "GET",
+			Path:    "/videos/{id}/description",
+			Subject: api.VideoSubject,
+			Summary: "Get a video's full description.",
+		}, a.getDescription),
+		handle(api.Operation{
+			ID:      "listChapters",
+			Method:  "GET",
+			Path:    "/videos/{id}/chapters",
+			Subject: api.VideoSubject,
+			Summary: "List the chapters defined in a video's description.",
+		}, a.getChapters),
+		handle(api.Operation{
+			ID:      "listStoryboards",
+			Method:  "GET",
+			Path:    "/videos/{id}/storyboards",
+			Subject: api.VideoSubject,
+			Summary: "List a video's storyboards (always empty).",
+		}, a.getStoryboards),
+		handle(api.Operation{
+			ID:             "createVideoToken",
+			Method:         "POST",
+			Path:           "/videos/{id}/token",
+			Subject:        api.VideoSubject,
+			SkipVideoCheck: true,
+			Summary:        "Get a token that grants access to a video's media.",
+		}, a.postVideoToken),
+		handle(api.Operation{
+			ID:      "addView",
+			Method:  "POST",
+			Path:    "/videos/{id}/views",
+			Subject: api.VideoSubject,
+			Summary: "Report that a viewer is watching. Send every 5 seconds.",
+		}, a.postView),
+		handle(api.Operation{
+			ID:      "getReplaySession",
+			Method:  "GET",
+			Path:    "/videos/{id}/live-session",
+			Subject: api.VideoSubject,
+			Summary: "Get the live session that a replay was recorded from.",
+		}, a.getLiveSession),
 	}
 }
 
@@ -120,8 +202,15 @@ func omitUnchanged(text *string, current string) *string {
 // videoChange converts a request's metadata, except for passwords and images.
 func videoChange(metadata *shape.VideoText) catalog.VideoChange {
 	change := catalog.VideoChange{
-		Description: metadata.Description.Pointer(), Support: metadata.Support.Pointer(), Category: metadata.Category.Pointer(), Licence: metadata.Licence.Pointer(),
-		Language: metadata.Language.Pointer(), Tags: metadata.Tags.Pointer(), NSFW: metadata.NSFW, Download: metadata.DownloadEnabled, Original: metadata.OriginallyAt.Pointer(),
+		Description: metadata.Description.Pointer(),
+		Support:     metadata.Support.Pointer(),
+		Category:    metadata.Category.Pointer(),
+		Licence:     metadata.Licence.Pointer(),
+		Language:    metadata.Language.Pointer(),
+		Tags:        metadata.Tags.Pointer(),
+		NSFW:        metadata.NSFW,
+		Download:    metadata.DownloadEnabled,
+		Original:    metadata.OriginallyAt.Pointer(),
 	}
 	change.Privacy = optionalEnum[catalog.Privacy](metadata.Privacy)
 	if policy := commentPolicyOf(metadata); policy != 0 {

@@ -38,7 +38,13 @@ var Licences = map[int64]string{
 var Privacies = map[int64]string{1: "Public", 2: "Unlisted", 3: "Private", 4: "Internal", 5: "Password protected"}
 
 // States are the PeerTube video states that Shoal uses, by ID.
-var States = map[int64]string{1: "Published", 2: "To transcode", 4: "Waiting for livestream", 5: "Livestream ended", 7: "Transcoding failed"}
+var States = map[int64]string{
+	1: "Published",
+	2: "To transcode",
+	4: "Waiting for livestream",
+	5: "Livestream ended",
+	7: "Transcoding failed",
+}
 
 // Roles are PeerTube's user roles, by ID.
 var Roles = map[int64]string{0: "Administrator", 1: "Moderator", 2: "User"}
