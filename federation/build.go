@@ -37,7 +37,8 @@ func (s *Service) buildIdentity(ctx context.Context) (err error) {
 		s.suspendedReason = err.Error()
 		opts.Log.Error("federation is suspended", "error", err)
 	}
-	clientOptions := fetch.Options{UserAgent: "Shoal/" + opts.Version + " (+" + opts.BaseURL + ")", Roots: opts.Roots, Private: opts.Private}
+	userAgent := "Shoal/" + opts.Version + " (+" + opts.BaseURL + ")"
+	clientOptions := fetch.Options{UserAgent: userAgent, Roots: opts.Roots, Private: opts.Private}
 	s.client, s.edgeClient = fetch.New(clientOptions), fetch.New(clientOptions)
 	s.rules = activitypub.Rules{Local: len(opts.Private) > 0}
 	s.publisher = publish.New(s.addrs, opts.Catalog, opts.Faces, s.playlists, opts.State.Now)
@@ -55,8 +56,12 @@ func (s *Service) recordDomain(ctx context.Context, isProvisional bool) error {
 	ctx, cancel := context.WithTimeout(ctx, setDomainTimeout)
 	defer cancel()
 	if isProvisional {
-		if canChange, err := s.follows.CanChangeDomain(ctx); canChange || err != nil {
+		canChange, err := s.follows.CanChangeDomain(ctx)
+		if err != nil {
 			return err
+		}
+		if canChange {
+			return nil
 		}
 	}
 	return s.follows.RecordDomain(ctx, s.addrs.Host())
@@ -88,7 +93,10 @@ func (s *Service) buildOutbound() (err error) {
 	publisher.Description = partial.New(opts.State, opts.State).Description
 	publisher.SafetyDelay = opts.SafetyDelay
 	publisher.ListedSegments = opts.ListedSegments
-	publisher.Copied, publisher.FileSizes, publisher.Qualities, publisher.IsMP3 = mirrorStore.Wanted, opts.FileSizes, opts.Qualities, opts.IsMP3
+	publisher.Copied = mirrorStore.Wanted
+	publisher.FileSizes = opts.FileSizes
+	publisher.Qualities = opts.Qualities
+	publisher.IsMP3 = opts.IsMP3
 	s.mirrors = mirrors.NewExchange(mirrors.Options{
 		At: s.addrs, Rules: s.rules, Mirrors: mirrorStore, Videos: opts.Catalog, Actors: s.actors, Teller: s.discussion, Log: opts.Log,
 		Publisher: publisher,
@@ -102,10 +110,23 @@ func (s *Service) buildOutbound() (err error) {
 		Add: opts.AddViews, Muted: blockChecker(s.moderation), Now: time.Now, Sane: s.clockIsSet, Log: opts.Log,
 	})
 	s.delivery, err = delivery.New(delivery.Options{
-		Proposer: opts.State, Facts: opts.State, Leader: opts.State, Catalog: opts.Catalog,
-		Follows: unblockedFollows{Follows: s.follows, moderation: s.moderation}, Teller: s.mirrors, Client: s.client, Sign: publisher.Sign, Actor: publisher.Actor,
-		Now: opts.State.Now, Sane: s.clockIsSet, Random: rand.Float64, Viewers: opts.Viewers, Busy: opts.Busy,
-		At: s.addrs, Log: opts.Log, Metrics: opts.Metrics,
+		Proposer: opts.State,
+		Facts:    opts.State,
+		Leader:   opts.State,
+		Catalog:  opts.Catalog,
+		Follows:  unblockedFollows{Follows: s.follows, moderation: s.moderation},
+		Teller:   s.mirrors,
+		Client:   s.client,
+		Sign:     publisher.Sign,
+		Actor:    publisher.Actor,
+		Now:      opts.State.Now,
+		Sane:     s.clockIsSet,
+		Random:   rand.Float64,
+		Viewers:  opts.Viewers,
+		Busy:     opts.Busy,
+		At:       s.addrs,
+		Log:      opts.Log,
+		Metrics:  opts.Metrics,
 	})
 	if err != nil {
 		return err
@@ -133,10 +154,27 @@ func (s *Service) buildInbound() {
 		Importer: s.intake, Stored: s.playlists.Get, Admits: s.moderation.Admits,
 	})
 	s.flows = flows.New(flows.Options{
-		At: s.addrs, Rules: s.rules, Actors: s.actors, Playlists: s.selections, Follows: sources, Letters: urgentOutbox{outbox{s}},
-		Videos: s.intake, Remarks: s.discussion, Mirrors: s.mirrors, Views: s.views, Names: opts.Catalog,
-		Reports: &moderation.Flags{At: s.addrs, Moderation: s.moderation, Facts: opts.Catalog, Comments: commentAdapter{s.comments, s.addrs}},
-		Muted:   s.moderation.Muted, Policy: followPolicy(opts.Catalog), Now: time.Now, Log: opts.Log,
+		At:        s.addrs,
+		Rules:     s.rules,
+		Actors:    s.actors,
+		Playlists: s.selections,
+		Follows:   sources,
+		Letters:   urgentOutbox{outbox{s}},
+		Videos:    s.intake,
+		Remarks:   s.discussion,
+		Mirrors:   s.mirrors,
+		Views:     s.views,
+		Names:     opts.Catalog,
+		Reports: &moderation.Flags{
+			At:         s.addrs,
+			Moderation: s.moderation,
+			Facts:      opts.Catalog,
+			Comments:   commentAdapter{s.comments, s.addrs},
+		},
+		Muted:  s.moderation.Muted,
+		Policy: followPolicy(opts.Catalog),
+		Now:    time.Now,
+		Log:    opts.Log,
 	})
 	s.interest = interest.New(interest.Options{
 		Subscriptions: s.subscriptions, Follows: s.follows, Flows: s.flows, Leader: opts.State,

@@ -25,8 +25,12 @@ type followSources struct {
 // Follows reports whether the instance follows the host or one of the actors, or whether a user
 // subscribes to one of the actors. It implements intake.Follows.
 func (f followSources) Follows(ctx context.Context, host string, actors ...string) (bool, error) {
-	if ok, err := f.followStore.Follows(ctx, host, actors...); ok || err != nil {
+	ok, err := f.followStore.Follows(ctx, host, actors...)
+	if err != nil {
 		return ok, err
+	}
+	if ok {
+		return true, nil
 	}
 	return f.subscriptions.HasSubscriber(ctx, actors...)
 }
@@ -35,8 +39,11 @@ func (f followSources) Follows(ctx context.Context, host string, actors ...strin
 // is followed. It implements intake.Follows.
 func (f followSources) Actors(ctx context.Context, host string) ([]string, bool, error) {
 	ids, followsInstance, err := f.followStore.Actors(ctx, host)
-	if err != nil || followsInstance {
+	if err != nil {
 		return ids, followsInstance, err
+	}
+	if followsInstance {
+		return ids, true, nil
 	}
 	subscribed, err := f.subscriptions.Elsewhere(ctx) // all subscribed remote channels
 	for _, c := range subscribed {
@@ -64,8 +71,11 @@ func (s *Service) crawlTargets(node delivery.Leader) func(context.Context) ([]st
 		for total := 1; node.Leads() && len(ids) < total; {
 			var page []follows.Follow
 			page, total, err = s.follows.Following(ctx, follows.Filter{State: &accepted, Start: len(ids), Count: 100, Old: true})
-			if err != nil || len(page) == 0 {
+			if err != nil {
 				return ids, err
+			}
+			if len(page) == 0 {
+				return ids, nil
 			}
 			for i := range page {
 				ids = append(ids, page[i].Remote.URL)

@@ -59,9 +59,20 @@ func (s *Service) Mount(mux Mux, api *rest.API, pages http.Handler) http.Handler
 		mediaMissing = func(v *catalog.Video) bool { return d.MediaMissing(v) || d.awaitsSplit(v) }
 	}
 	mux.Handle(feeds.Pattern, feeds.New(feeds.Options{
-		Facts: s.o.Catalog, Subscriptions: s.subscriptions, Faces: s.o.Faces.All,
-		FaceFile: s.o.Faces.File, Podcast: api.Podcasts.Get, PodcastExclusions: s.o.PodcastExclusions, Icon: s.Icon, Accent: s.Accent,
-		Origin: api.Origin, Size: api.Downloads.Size, Sizes: s.o.FileSizes, MP3Size: s.o.MP3Size, MediaMissing: mediaMissing, Version: s.o.Version,
+		Facts:             s.o.Catalog,
+		Subscriptions:     s.subscriptions,
+		Faces:             s.o.Faces.All,
+		FaceFile:          s.o.Faces.File,
+		Podcast:           api.Podcasts.Get,
+		PodcastExclusions: s.o.PodcastExclusions,
+		Icon:              s.Icon,
+		Accent:            s.Accent,
+		Origin:            api.Origin,
+		Size:              api.Downloads.Size,
+		Sizes:             s.o.FileSizes,
+		MP3Size:           s.o.MP3Size,
+		MediaMissing:      mediaMissing,
+		Version:           s.o.Version,
 		Mutes: func(ctx context.Context, user int64) (catalog.Muted, error) {
 			accounts, hosts, err := s.moderation.Mutes(ctx, user)
 			return catalog.Muted{Accounts: accounts, Hosts: hosts}, err

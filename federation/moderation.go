@@ -45,7 +45,8 @@ func (ca commentAdapter) Comment(ctx context.Context, number int64, id string) (
 	var c comments.Comment
 	var err error
 	// The ActivityPub ID of a local comment ends in "/comments/" and the numeric ID.
-	if localURL, isLocal := ca.addrs.Place(id); isLocal && localURL.Kind == activitypub.VideoPlace && localURL.At(0) == "comments" && len(localURL.Below) == 2 {
+	localURL, isLocal := ca.addrs.Place(id)
+	if isLocal && localURL.Kind == activitypub.VideoPlace && localURL.At(0) == "comments" && len(localURL.Below) == 2 {
 		if number, err = strconv.ParseInt(localURL.At(1), 10, 64); err != nil {
 			return moderation.Comment{}, catalog.ErrNotFound
 		}

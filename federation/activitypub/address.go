@@ -23,10 +23,15 @@ type Addresses struct {
 
 // NewAddresses parses an instance's base URL, which must be http or https and have no path.
 func NewAddresses(base string) (Addresses, error) {
+	invalid := fmt.Errorf("invalid instance URL %q: expected a URL such as https://example.org", base)
 	u, err := url.Parse(base)
-	if err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Host == "" || u.User != nil ||
-		strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
-		return Addresses{}, fmt.Errorf("invalid instance URL %q: expected a URL such as https://example.org", base)
+	if err != nil {
+		return Addresses{}, invalid
+	}
+	isWebURL := (u.Scheme == "https" || u.Scheme == "http") && u.Host != "" && u.User == nil
+	isRoot := strings.Trim(u.Path, "/") == "" && u.RawQuery == "" && u.Fragment == ""
+	if !isWebURL || !isRoot {
+		return Addresses{}, invalid
 	}
 	host := strings.ToLower(u.Host)
 	return Addresses{base: u.Scheme + "://" + host, host: host}, nil

@@ -36,7 +36,13 @@ func (b Builder) Undo(undone *Activity) *Activity {
 	embedded := *undone
 	embedded.Context = nil
 	return &Activity{
-		Context: undone.Context, To: undone.To, Cc: undone.Cc, Type: TypeUndo, ID: UndoID(undone.ID), Actor: undone.Actor, Object: Whole(&embedded),
+		Context: undone.Context,
+		To:      undone.To,
+		Cc:      undone.Cc,
+		Type:    TypeUndo,
+		ID:      UndoID(undone.ID),
+		Actor:   undone.Actor,
+		Object:  Whole(&embedded),
 	}
 }
 
@@ -137,8 +143,13 @@ func (b Builder) rating(kind, id, account, video, owner string) *Activity {
 // owner. For a local video, the recipients are Public and the followers.
 func (b Builder) ViewCount(video, id, viewer string, recipients ...string) *Activity {
 	return &Activity{
-		Context: contextView, To: append([]string{}, recipients...), Cc: []string{}, ID: ViewID(b.At.Instance(), id, viewer), Type: TypeView,
-		Actor: b.At.Instance(), Object: URL(video),
+		Context: contextView,
+		To:      append([]string{}, recipients...),
+		Cc:      []string{},
+		ID:      ViewID(b.At.Instance(), id, viewer),
+		Type:    TypeView,
+		Actor:   b.At.Instance(),
+		Object:  URL(video),
 	}
 }
 

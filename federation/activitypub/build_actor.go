@@ -26,11 +26,26 @@ func (b Builder) Group(input ActorFacts) *Actor {
 
 func (b Builder) actor(kind, id string, input ActorFacts) *Actor {
 	return &Actor{
-		Context: contextActor, Type: kind, ID: id, Following: Following(id), Followers: Followers(id), Playlists: Playlists(id),
-		Inbox: Inbox(id), Outbox: Outbox(id), PreferredUsername: input.Name, URL: id, Name: input.DisplayName,
-		Endpoints: &Endpoints{SharedInbox: b.At.SharedInbox()}, PublicKey: PublicKey{ID: KeyID(id), Owner: id, PEM: input.PublicKey},
-		Published: toTime(input.Created), Summary: input.Description, Support: omitIfShort(input.Support), Icon: withImageType(input.Avatar), Image: withImageType(input.Banner),
-		Discoverable: kind != TypeApplication, Indexable: kind != TypeApplication,
+		Context:           contextActor,
+		Type:              kind,
+		ID:                id,
+		Following:         Following(id),
+		Followers:         Followers(id),
+		Playlists:         Playlists(id),
+		Inbox:             Inbox(id),
+		Outbox:            Outbox(id),
+		PreferredUsername: input.Name,
+		URL:               id,
+		Name:              input.DisplayName,
+		Endpoints:         &Endpoints{SharedInbox: b.At.SharedInbox()},
+		PublicKey:         PublicKey{ID: KeyID(id), Owner: id, PEM: input.PublicKey},
+		Published:         toTime(input.Created),
+		Summary:           input.Description,
+		Support:           omitIfShort(input.Support),
+		Icon:              withImageType(input.Avatar),
+		Image:             withImageType(input.Banner),
+		Discoverable:      kind != TypeApplication,
+		Indexable:         kind != TypeApplication,
 	}
 }
 

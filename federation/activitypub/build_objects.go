@@ -8,9 +8,19 @@ import (
 // Comment builds the Note for a comment.
 func (b Builder) Comment(input CommentFacts) *Note {
 	n := &Note{
-		Context: contextNote, To: append([]string{Public}, input.To...), Cc: append([]string{}, input.Cc...), Type: TypeNote, ID: input.ID,
-		Content: input.Content, InReplyTo: input.InReplyTo, Updated: toTime(input.Updated), Published: toTime(input.Published), URL: input.ID,
-		AttributedTo: input.Account, ReplyApproval: input.Approval, Tag: []Tag{},
+		Context:       contextNote,
+		To:            append([]string{Public}, input.To...),
+		Cc:            append([]string{}, input.Cc...),
+		Type:          TypeNote,
+		ID:            input.ID,
+		Content:       input.Content,
+		InReplyTo:     input.InReplyTo,
+		Updated:       toTime(input.Updated),
+		Published:     toTime(input.Published),
+		URL:           input.ID,
+		AttributedTo:  input.Account,
+		ReplyApproval: input.Approval,
+		Tag:           []Tag{},
 	}
 	if input.Markdown {
 		n.MediaType = Markdown
@@ -40,10 +50,11 @@ func (b Builder) LivePost(channel, videoUUID, id, line, page string, at time.Tim
 	actor := b.At.Channel(channel)
 	// Mastodon caches a URL's card for two weeks, so each broadcast needs its own URL.
 	link := page + "?broadcast=" + id
+	anchor := `<a href="` + html.EscapeString(link) + `">` + html.EscapeString(page) + "</a>"
 	n := &Note{
 		Context: contextNote, To: []string{Public}, Cc: []string{Followers(actor)}, Type: TypeNote, ID: b.At.Post(videoUUID, id),
 		Published: toTime(at), URL: page, AttributedTo: actor, Tag: []Tag{},
-		Content: "<p>" + html.EscapeString(line) + `</p><p><a href="` + html.EscapeString(link) + `">` + html.EscapeString(page) + "</a></p>",
+		Content: "<p>" + html.EscapeString(line) + "</p><p>" + anchor + "</p>",
 	}
 	for _, t := range tags {
 		n.Tag = append(n.Tag, Tag{Type: TypeHashtag, Name: "#" + t})
@@ -83,8 +94,17 @@ func (b Builder) WatchAction(uuid, video, owner string, start, end time.Time, se
 func (b Builder) Playlist(input PlaylistFacts) *Playlist {
 	id := b.At.Playlist(input.UUID)
 	p := &Playlist{
-		Context: contextPlaylist, ID: id, Type: TypePlaylist, TotalItems: input.Total, Name: input.Name, Content: omitIfShort(input.Description),
-		MediaType: Markdown, UUID: input.UUID, Published: toTime(input.Published), Updated: toTime(input.Updated), AttributedTo: []Attribution{},
+		Context:      contextPlaylist,
+		ID:           id,
+		Type:         TypePlaylist,
+		TotalItems:   input.Total,
+		Name:         input.Name,
+		Content:      omitIfShort(input.Description),
+		MediaType:    Markdown,
+		UUID:         input.UUID,
+		Published:    toTime(input.Published),
+		Updated:      toTime(input.Updated),
+		AttributedTo: []Attribution{},
 	}
 	p.To, p.Cc = audience(input.Unlisted, Followers(b.At.Account(input.Account)))
 	if input.Total > 0 {

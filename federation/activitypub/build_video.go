@@ -15,13 +15,39 @@ func (b Builder) Video(input VideoFacts) (*Video, error) {
 	account, channel := b.At.Account(input.Account), b.At.Channel(input.Channel)
 	commentsEnabled := input.Comments != CommentsOff
 	v := &Video{
-		Context: contextVideo, Type: TypeVideo, ID: id, Name: padName(input.Name), Duration: Seconds(input.Seconds), UUID: input.UUID, Views: &input.Views,
-		Sensitive: input.Sensitive, State: StatePublished, CommentsEnabled: &commentsEnabled, CommentsPolicy: input.Comments,
-		DownloadEnabled: &input.Downloads, Published: toTime(input.Published), OriginallyPublishedAt: toTime(input.Originally), Updated: toTime(input.Updated),
-		Category: input.Category, Licence: input.Licence, Language: input.Language, Tag: []Tag{}, MediaType: Markdown, Content: omitIfShort(input.Description),
-		Support: omitIfShort(input.Support), EmbedURL: input.Embed, Audience: channel, SubtitleLanguage: append([]Subtitle{}, input.Captions...), Icon: withImageType(input.Pictures), AspectRatio: input.Aspect,
-		Likes: Likes(id), Dislikes: Dislikes(id), Shares: Announces(id), Comments: Comments(id), HasParts: Chapters(id),
-		AttributedTo: []Attribution{{Type: TypePerson, ID: account}, {Type: TypeGroup, ID: channel}},
+		Context:               contextVideo,
+		Type:                  TypeVideo,
+		ID:                    id,
+		Name:                  padName(input.Name),
+		Duration:              Seconds(input.Seconds),
+		UUID:                  input.UUID,
+		Views:                 &input.Views,
+		Sensitive:             input.Sensitive,
+		State:                 StatePublished,
+		CommentsEnabled:       &commentsEnabled,
+		CommentsPolicy:        input.Comments,
+		DownloadEnabled:       &input.Downloads,
+		Published:             toTime(input.Published),
+		OriginallyPublishedAt: toTime(input.Originally),
+		Updated:               toTime(input.Updated),
+		Category:              input.Category,
+		Licence:               input.Licence,
+		Language:              input.Language,
+		Tag:                   []Tag{},
+		MediaType:             Markdown,
+		Content:               omitIfShort(input.Description),
+		Support:               omitIfShort(input.Support),
+		EmbedURL:              input.Embed,
+		Audience:              channel,
+		SubtitleLanguage:      append([]Subtitle{}, input.Captions...),
+		Icon:                  withImageType(input.Pictures),
+		AspectRatio:           input.Aspect,
+		Likes:                 Likes(id),
+		Dislikes:              Dislikes(id),
+		Shares:                Announces(id),
+		Comments:              Comments(id),
+		HasParts:              Chapters(id),
+		AttributedTo:          []Attribution{{Type: TypePerson, ID: account}, {Type: TypeGroup, ID: channel}},
 	}
 	v.To, v.Cc = audience(input.Unlisted, Followers(account))
 	for i := range v.Icon {
@@ -63,7 +89,10 @@ func (b Builder) Video(input VideoFacts) (*Video, error) {
 		// Shoal has only a WebSocket tracker. Without this link, PeerTube would assume that there
 		// is an HTTP tracker as well.
 		v.URL = append(v.URL, Link{
-			Type: TypeLink, Name: linkSocket, Rel: []string{relTracker, relSocket}, Href: "ws" + strings.TrimPrefix(b.At.Base(), "http") + "/tracker/socket",
+			Type: TypeLink,
+			Name: linkSocket,
+			Rel:  []string{relTracker, relSocket},
+			Href: "ws" + strings.TrimPrefix(b.At.Base(), "http") + "/tracker/socket",
 		})
 	}
 	return v, nil

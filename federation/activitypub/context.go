@@ -8,10 +8,10 @@ var (
 	contextPlain = ldsig.Context()
 	contextActor = ldsig.Context("playlists", "support", "lemmy", "postingRestrictedToMods", "icons", "toot", "discoverable", "indexable")
 	contextVideo = ldsig.Context("Hashtag", "category", "licence", "subtitleLanguage", "automaticallyGenerated", "sensitive", "language",
-		"identifier", "isLiveBroadcast", "liveSaveReplay", "permanentLive", "latencyMode", "dvrWindow", "Infohash", "tileWidth", "tileHeight",
-		"tileDuration", "aspectRatio", "uuid", "originallyPublishedAt", "schedules", "startDate", "uploadDate", "embedUrl", "hasParts", "views", "state", "size", "fps",
-		"commentsEnabled", "canReply", "commentsPolicy", "downloadEnabled", "waitTranscoding", "support", "likes", "dislikes",
-		"shares", "comments", "PropertyValue", "value")
+		"identifier", "isLiveBroadcast", "liveSaveReplay", "permanentLive", "latencyMode", "dvrWindow", "Infohash",
+		"tileWidth", "tileHeight", "tileDuration", "aspectRatio", "uuid", "originallyPublishedAt", "schedules", "startDate",
+		"uploadDate", "embedUrl", "hasParts", "views", "state", "size", "fps", "commentsEnabled", "canReply", "commentsPolicy",
+		"downloadEnabled", "waitTranscoding", "support", "likes", "dislikes", "shares", "comments", "PropertyValue", "value")
 	contextNote        = ldsig.Context("Hashtag", "sensitive", "replyApproval")
 	contextCache       = ldsig.Context("expires", "CacheFile", "size", "fps")
 	contextView        = ldsig.Context("WatchAction", "InteractionCounter", "interactionType", "userInteractionCount")

@@ -25,7 +25,11 @@ func (n jsonObject) images(key string) []Image {
 		case map[string]any:
 			o := jsonObject(v)
 			img := Image{
-				Type: o.kind(), URL: o.href("url"), MediaType: o.text("mediaType"), Width: o.positiveInt("width"), Height: o.positiveInt("height"),
+				Type:      o.kind(),
+				URL:       o.href("url"),
+				MediaType: o.text("mediaType"),
+				Width:     o.positiveInt("width"),
+				Height:    o.positiveInt("height"),
 			}
 			if img.URL == "" {
 				img.URL = o.id("href")

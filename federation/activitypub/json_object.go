@@ -38,7 +38,11 @@ func parse(text []byte) (jsonObject, error) {
 	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.UseNumber()
 	var n jsonObject
-	if err := dec.Decode(&n); err != nil || n == nil {
+	err := dec.Decode(&n)
+	if err != nil {
+		return nil, fmt.Errorf("%w: not a JSON object", ErrMalformed)
+	}
+	if n == nil {
 		return nil, fmt.Errorf("%w: not a JSON object", ErrMalformed)
 	}
 	if _, err := dec.Token(); err != io.EOF {
@@ -163,7 +167,10 @@ func (n jsonObject) positiveInt(key string) int {
 // float returns a finite number, or nil.
 func (n jsonObject) float(key string) *float64 {
 	f, err := strconv.ParseFloat(n.numberText(key), 64)
-	if err != nil || math.IsNaN(f) || math.IsInf(f, 0) {
+	if err != nil {
+		return nil
+	}
+	if math.IsNaN(f) || math.IsInf(f, 0) {
 		return nil
 	}
 	return &f

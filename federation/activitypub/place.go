@@ -103,7 +103,10 @@ func isPlainSegment(s string) bool {
 // HostOf returns u's lower-case host, including any port, or "" if u is not an http(s) URL.
 func HostOf(u string) string {
 	parsed, err := url.Parse(u)
-	if err != nil || parsed.User != nil || (parsed.Scheme != "https" && parsed.Scheme != "http") {
+	if err != nil {
+		return ""
+	}
+	if parsed.User != nil || (parsed.Scheme != "https" && parsed.Scheme != "http") {
 		return ""
 	}
 	return strings.ToLower(parsed.Host)

@@ -47,7 +47,10 @@ func (r Rules) validURL(s string) bool {
 		return false
 	}
 	u, err := url.Parse(s)
-	if err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.User != nil {
+	if err != nil {
+		return false
+	}
+	if (u.Scheme != "https" && u.Scheme != "http") || u.User != nil {
 		return false
 	}
 	return r.validHost(u.Hostname())

@@ -41,8 +41,11 @@ func (r Rules) Activity(a *Activity) error {
 	case TypeView:
 		// A View may have a counter. The counter is either a total number of viewers, which needs
 		// an expiry time, or a positive weight (see Activity.Together).
-		counter := a.Result
-		v.require(counter == nil || counter.Type == typeCounter && (counter.InteractionType == interactionWatch && counter.Count >= 0 && a.Expires != nil || counter.InteractionType == interactionView && counter.Count > 0), "result")
+		if counter := a.Result; counter != nil {
+			isTotal := counter.InteractionType == interactionWatch && counter.Count >= 0 && a.Expires != nil
+			isWeight := counter.InteractionType == interactionView && counter.Count > 0
+			v.require(counter.Type == typeCounter && (isTotal || isWeight), "result")
+		}
 	case TypeFlag:
 		v.require(len(a.Object.IDs) > 0, "object")
 		// The content may be empty, because Mastodon does not require a reason.

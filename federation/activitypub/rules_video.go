@@ -59,7 +59,8 @@ func (r Rules) hasChannel(o *Video) bool {
 // (videos.ts, setRemoteVideoContent and related functions).
 func (r Rules) normalize(o *Video) {
 	o.URL = slices.DeleteFunc(o.URL, func(l Link) bool { return !r.validLink(l) })
-	if o.Tag = slices.DeleteFunc(o.Tag, func(t Tag) bool { return t.Type != TypeHashtag || !lengthWithin(t.Name, 2, 30) }); len(o.Tag) > maxTags {
+	o.Tag = slices.DeleteFunc(o.Tag, func(t Tag) bool { return t.Type != TypeHashtag || !lengthWithin(t.Name, 2, 30) })
+	if len(o.Tag) > maxTags {
 		o.Tag = o.Tag[:maxTags]
 	}
 	o.SubtitleLanguage = slices.DeleteFunc(o.SubtitleLanguage, func(s Subtitle) bool { return s.ID == "" || !r.validOptionalURL(s.URL) })

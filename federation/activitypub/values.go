@@ -26,7 +26,10 @@ func (t Time) MarshalJSON() ([]byte, error) { return []byte(`"` + t.String() + `
 // parseTime parses an RFC 3339 time with an optional fraction. It returns zero if s is invalid.
 func parseTime(s string) Time {
 	t, err := time.Parse(time.RFC3339, s)
-	if err != nil || t.Year() < 1 || t.Year() > 9999 {
+	if err != nil {
+		return Time{}
+	}
+	if t.Year() < 1 || t.Year() > 9999 {
 		return Time{}
 	}
 	return Time{t.UTC()}

@@ -25,8 +25,11 @@ func (a *Actors) Object(ctx context.Context, id string) (activitypub.Object, err
 func (a *Actors) fetchObject(ctx context.Context, id string, limit int64) (activitypub.Object, int, error) {
 	id, _, _ = strings.Cut(id, "#")
 	o, sizeBytes, err := a.fetchDocument(ctx, id, limit)
-	if err != nil || o.ObjectID() == id {
+	if err != nil {
 		return o, sizeBytes, err
+	}
+	if o.ObjectID() == id {
+		return o, sizeBytes, nil
 	}
 	claimedID := o.ObjectID()
 	if !activitypub.SameHost(claimedID, id) {
@@ -49,11 +52,15 @@ func (a *Actors) doConfirming404(ctx context.Context, host string, r fetch.Reque
 	if s := (*fetch.StatusError)(nil); !errors.As(err, &s) || s.Status != http.StatusNotFound {
 		return resp, err
 	}
+	// The error is formatted with %v instead of %w, so that callers do not treat the object as
+	// deleted.
+	inconclusive := fmt.Errorf("instance discovery failed for %.200s: %v", host, err)
 	links, linksErr := a.fetchJRD(ctx, host, a.baseURL(host)+"/.well-known/nodeinfo", "application/json")
-	if linksErr != nil || links.Link(activitypub.RelApplication) == r.URL {
-		// The error is formatted with %v instead of %w, so that callers do not treat the object as
-		// deleted.
-		return nil, fmt.Errorf("instance discovery failed for %.200s: %v", host, err)
+	if linksErr != nil {
+		return nil, inconclusive
+	}
+	if links.Link(activitypub.RelApplication) == r.URL {
+		return nil, inconclusive
 	}
 	return a.o.Client.Do(ctx, r)
 }

@@ -61,7 +61,10 @@ func isViewable(v *catalog.Video, ref string) bool {
 // returns "" if the video is unknown or not visible.
 func (c *Cards) Video(r *http.Request, ref string) string {
 	v, err := c.catalog.Video(r.Context(), ref)
-	if err != nil || !isViewable(&v, ref) {
+	if err != nil {
+		return ""
+	}
+	if !isViewable(&v, ref) {
 		return ""
 	}
 	v.Channel.DisplayName = displayname.Channel(v.Channel, c.siteName(r.Context()))

@@ -142,10 +142,18 @@ func newVideoObject(v *catalog.Video, h *head, page, embed, preview string) vide
 		published = v.Created
 	}
 	o := videoObject{
-		Context: "https://schema.org", Type: "VideoObject", Name: v.Name, Description: h.description,
-		Thumbnail: []string{preview, h.origin + links.Thumbnail(v, false)}, Uploaded: published.Format(time.RFC3339), URL: page, Embed: embed,
-		Language: v.Language, Keywords: v.Tags, Family: !v.NSFW,
-		Author: author{"Person", v.Channel.DisplayName, h.origin + "/c/" + url.PathEscape(v.Channel.Name)},
+		Context:     "https://schema.org",
+		Type:        "VideoObject",
+		Name:        v.Name,
+		Description: h.description,
+		Thumbnail:   []string{preview, h.origin + links.Thumbnail(v, false)},
+		Uploaded:    published.Format(time.RFC3339),
+		URL:         page,
+		Embed:       embed,
+		Language:    v.Language,
+		Keywords:    v.Tags,
+		Family:      !v.NSFW,
+		Author:      author{"Person", v.Channel.DisplayName, h.origin + "/c/" + url.PathEscape(v.Channel.Name)},
 	}
 	if v.Duration > 0 {
 		o.Duration = "PT" + strings.ToUpper(v.Duration.Round(time.Second).String())

@@ -101,7 +101,11 @@ func parseMaxSize(maxWidth, maxHeight string) (w, h int, err error) {
 		if text == "" {
 			continue
 		}
-		if *result, err = strconv.Atoi(text); err != nil || *result <= 0 {
+		*result, err = strconv.Atoi(text)
+		if err != nil {
+			return 0, 0, errSize
+		}
+		if *result <= 0 {
 			return 0, 0, errSize
 		}
 	}
@@ -111,7 +115,10 @@ func parseMaxSize(maxWidth, maxHeight string) (w, h int, err error) {
 // localPath returns the path of a URL on this instance without a trailing slash, or "".
 func localPath(origin, rawURL string) string {
 	u, err := url.Parse(rawURL)
-	if err != nil || !strings.EqualFold(u.Scheme+"://"+u.Host, origin) || u.User != nil {
+	if err != nil {
+		return ""
+	}
+	if !strings.EqualFold(u.Scheme+"://"+u.Host, origin) || u.User != nil {
 		return ""
 	}
 	return strings.TrimSuffix(u.Path, "/")
@@ -142,10 +149,20 @@ func (c *Cards) buildOEmbed(r *http.Request, origin, ref string) (*oEmbed, error
 	}
 	settings, err := c.catalog.Settings(r.Context())
 	return &oEmbed{
-		Type: "video", Version: "1.0", Width: playerWidth, Height: playerHeight, Title: v.Name,
-		HTML:   origin + links.Embed(&v), // scaleToFit wraps it in an iframe
-		Author: displayname.Channel(v.Channel, settings.Name), AuthorURL: origin + "/c/" + url.PathEscape(v.Channel.Name), Provider: settings.Name, ProviderURL: origin,
-		Thumbnail: origin + links.Thumbnail(&v, true), ThumbnailWidth: 850, ThumbnailHeight: 480, CacheAge: 600,
+		Type:            "video",
+		Version:         "1.0",
+		Width:           playerWidth,
+		Height:          playerHeight,
+		Title:           v.Name,
+		HTML:            origin + links.Embed(&v), // scaleToFit wraps it in an iframe
+		Author:          displayname.Channel(v.Channel, settings.Name),
+		AuthorURL:       origin + "/c/" + url.PathEscape(v.Channel.Name),
+		Provider:        settings.Name,
+		ProviderURL:     origin,
+		Thumbnail:       origin + links.Thumbnail(&v, true),
+		ThumbnailWidth:  850,
+		ThumbnailHeight: 480,
+		CacheAge:        600,
 	}, err
 }
 
@@ -162,6 +179,8 @@ func (e *oEmbed) scaleToFit(maxWidth, maxHeight int) {
 	if maxWidth != 0 && maxWidth < e.ThumbnailWidth || maxHeight != 0 && maxHeight < e.ThumbnailHeight {
 		e.Thumbnail, e.ThumbnailWidth, e.ThumbnailHeight = "", 0, 0
 	}
-	e.HTML = fmt.Sprintf(`<iframe width="%d" height="%d" src="%s" title="%s" style="border: 0" allow="autoplay; fullscreen; picture-in-picture" allowfullscreen sandbox="allow-same-origin allow-scripts allow-popups allow-forms"></iframe>`,
+	e.HTML = fmt.Sprintf(`<iframe width="%d" height="%d" src="%s" title="%s" style="border: 0" `+
+		`allow="autoplay; fullscreen; picture-in-picture" allowfullscreen `+
+		`sandbox="allow-same-origin allow-scripts allow-popups allow-forms"></iframe>`,
 		e.Width, e.Height, html.EscapeString(e.HTML), html.EscapeString(e.Title))
 }

@@ -25,8 +25,20 @@ type Routes struct {
 // Operations implements api.Routes.
 func (r Routes) Operations() []api.Operation {
 	return []api.Operation{
-		api.Handle(api.Operation{ID: "getFederation", Method: "GET", Path: "/federation", Access: api.Admin, Summary: "Get the federation status and the list of unreachable inboxes."}, r.getFederation),
-		api.Handle(api.Operation{ID: "retryDeliveries", Method: "POST", Path: "/federation/retry", Access: api.Admin, Summary: "Try the unreachable inboxes again now."}, r.postRetry),
+		api.Handle(api.Operation{
+			ID:      "getFederation",
+			Method:  "GET",
+			Path:    "/federation",
+			Access:  api.Admin,
+			Summary: "Get the federation status and the list of unreachable inboxes.",
+		}, r.getFederation),
+		api.Handle(api.Operation{
+			ID:      "retryDeliveries",
+			Method:  "POST",
+			Path:    "/federation/retry",
+			Access:  api.Admin,
+			Summary: "Try the unreachable inboxes again now.",
+		}, r.postRetry),
 	}
 }
 
@@ -48,7 +60,13 @@ func (r Routes) getFederation(c *api.Call, _ *api.None, _ *api.None) (shape.Fede
 	all = slices.DeleteFunc(slices.Clone(all), func(in Inbox) bool { return in.Failures == 0 })
 	slices.SortStableFunc(all, func(x, y Inbox) int { return cmp.Compare(x.Host, y.Host) })
 	for _, in := range all[:min(len(all), maxListedInboxes)] {
-		status.Inboxes = append(status.Inboxes, shape.Inbox{Host: in.Host, Failures: in.Failures, Since: shape.Time(in.Since), Next: shape.Time(in.Next), Error: in.Error})
+		status.Inboxes = append(status.Inboxes, shape.Inbox{
+			Host:     in.Host,
+			Failures: in.Failures,
+			Since:    shape.Time(in.Since),
+			Next:     shape.Time(in.Next),
+			Error:    in.Error,
+		})
 	}
 	return status, nil
 }

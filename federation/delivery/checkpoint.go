@@ -57,7 +57,11 @@ func (cp *checkpoint) addFailure(subject string, failure *failureState, urgent b
 		cp.Well = append(cp.Well, subject) // the host or inbox has recovered
 	default:
 		cp.Failing = append(cp.Failing, failureRecord{
-			subject, failure.failures, now.Sub(failure.failingSince).Milliseconds(), max(failure.nextAttempt(urgent).Sub(now), 0).Milliseconds(), failure.error,
+			Subject:  subject,
+			Failures: failure.failures,
+			Lasted:   now.Sub(failure.failingSince).Milliseconds(),
+			Wait:     max(failure.nextAttempt(urgent).Sub(now), 0).Milliseconds(),
+			Error:    failure.error,
 		})
 	}
 	failure.dirty = false

@@ -15,8 +15,11 @@ const (
 
 // Errors returned by Post.
 var (
-	ErrInvalid = &state.Refusal{Code: "letter_invalid", Text: "The activity cannot be sent because it is too large or its inbox URL is invalid."}
-	ErrFull    = &state.Refusal{Code: "letter_full", Text: "The delivery queue for this instance is full. Try again later."}
+	ErrInvalid = &state.Refusal{
+		Code: "letter_invalid",
+		Text: "The activity cannot be sent because it is too large or its inbox URL is invalid.",
+	}
+	ErrFull = &state.Refusal{Code: "letter_full", Text: "The delivery queue for this instance is full. Try again later."}
 )
 
 // Register adds the tables and commands of delivery.
@@ -63,7 +66,8 @@ func (d queueDirect) Apply(tx *state.Tx) (any, error) {
 		return nil, ErrInvalid
 	}
 	var hostCount, total int
-	err := tx.QueryRow(`SELECT (SELECT count(*) FROM delivery_letter WHERE host = ?), (SELECT count(*) FROM delivery_letter)`, d.Host).Scan(&hostCount, &total)
+	query := `SELECT (SELECT count(*) FROM delivery_letter WHERE host = ?), (SELECT count(*) FROM delivery_letter)`
+	err := tx.QueryRow(query, d.Host).Scan(&hostCount, &total)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("count queued activities: %w", err)
@@ -80,7 +84,8 @@ func (d queueDirect) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = tx.Exec(`INSERT INTO delivery_letter (id, host, inbox, actor, body) VALUES (?, ?, ?, ?, ?)`, id, d.Host, d.Inbox, d.Actor, d.Body)
+	_, err = tx.Exec(`INSERT INTO delivery_letter (id, host, inbox, actor, body) VALUES (?, ?, ?, ?, ?)`,
+		id, d.Host, d.Inbox, d.Actor, d.Body)
 	return nil, err
 }
 
@@ -123,7 +128,8 @@ func (cp checkpoint) Apply(tx *state.Tx) (any, error) {
 	}
 	for _, c := range cp.Seen {
 		if _, err := tx.Exec(`INSERT INTO delivery_inbox (url, seen, even) VALUES (?, ?, ?)
-			ON CONFLICT (url) DO UPDATE SET seen = max(seen, excluded.seen), even = max(even, excluded.even)`, c.URL, c.Seen, c.Even); err != nil {
+			ON CONFLICT (url) DO UPDATE SET seen = max(seen, excluded.seen), even = max(even, excluded.even)`,
+			c.URL, c.Seen, c.Even); err != nil {
 			return nil, err
 		}
 	}
@@ -140,7 +146,8 @@ func (cp checkpoint) Apply(tx *state.Tx) (any, error) {
 	}
 	for _, f := range cp.Failing {
 		if _, err := tx.Exec(`INSERT INTO delivery_trouble (subject, failures, since, next, error) VALUES (?, ?, ?, ?, ?)
-			ON CONFLICT (subject) DO UPDATE SET failures = excluded.failures, since = excluded.since, next = excluded.next, error = excluded.error`,
+			ON CONFLICT (subject) DO UPDATE SET failures = excluded.failures,
+			since = excluded.since, next = excluded.next, error = excluded.error`,
 			f.Subject, f.Failures, now-f.Lasted, now+f.Wait, f.Error); err != nil {
 			return nil, err
 		}

@@ -70,8 +70,12 @@ type leader struct {
 func (d *Delivery) lead(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	l := &leader{
-		Delivery: d, scheduler: newScheduler(d.o.Now(), d.o.Random), renderer: newRenderer(d.o), wake: make(chan struct{}, 1), signLock: make(chan struct{}, 1),
-		secrets: catalog.New(d.o.Proposer, d.o.Facts),
+		Delivery:  d,
+		scheduler: newScheduler(d.o.Now(), d.o.Random),
+		renderer:  newRenderer(d.o),
+		wake:      make(chan struct{}, 1),
+		signLock:  make(chan struct{}, 1),
+		secrets:   catalog.New(d.o.Proposer, d.o.Facts),
 	}
 	defer l.finishTerm(ctx)
 	defer l.tasks.Wait()
@@ -83,7 +87,10 @@ func (d *Delivery) lead(ctx context.Context) {
 	tick, stateChanges := retry.NewTicker(pollInterval), state.Changes(ctx, d.o.Facts)
 	for ticked := true; ; {
 		changed := d.o.Leader.Changed()
-		if ctx.Err() != nil || !d.o.Leader.Leads() {
+		if ctx.Err() != nil {
+			return
+		}
+		if !d.o.Leader.Leads() {
 			return
 		}
 		if ticked {
@@ -245,7 +252,8 @@ func (l *leader) deliverToHost(ctx context.Context, h *host) {
 		}
 		lost, deleted := l.scheduler.recordResult(h, work, r, l.o.Now())
 		if lost {
-			l.o.Log.Info("deliveries to remote instance have failed for a week; retrying daily", "host", h.name, "error", failureText.Replace(r.error))
+			l.o.Log.Info("deliveries to remote instance have failed for a week; retrying daily",
+				"host", h.name, "error", failureText.Replace(r.error))
 		}
 		if deleted {
 			if err := l.removeFollowers(ctx, work.inbox); err != nil && ctx.Err() == nil {
@@ -259,8 +267,11 @@ func (l *leader) deliverToHost(ctx context.Context, h *host) {
 func (l *leader) removeFollowers(ctx context.Context, inbox string) error {
 	for skipped := 0; ; {
 		page, _, err := l.o.Follows.Followers(ctx, follows.Filter{Host: activitypub.HostOf(inbox), Start: skipped, Count: 100, Old: true})
-		if err != nil || len(page) == 0 {
+		if err != nil {
 			return err
+		}
+		if len(page) == 0 {
+			return nil
 		}
 		for _, f := range page {
 			if cmp.Or(f.Remote.SharedInbox, f.Remote.Inbox) != inbox {
@@ -280,7 +291,10 @@ func (l *leader) maybeCheckpoint(ctx context.Context) {
 	since, urgent := l.scheduler.uncommittedSince()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if since.IsZero() || l.checkpointing || now.Sub(l.lastCheckpoint) < checkpointInterval || !urgent && l.o.Now().Sub(since) < checkpointInterval {
+	if since.IsZero() || l.checkpointing || now.Sub(l.lastCheckpoint) < checkpointInterval {
+		return
+	}
+	if !urgent && l.o.Now().Sub(since) < checkpointInterval {
 		return
 	}
 	l.checkpointing, l.lastCheckpoint = true, now

@@ -16,7 +16,8 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	f := obs.Try(reg)
 	m := &metrics{
 		messages: f.CounterVec("shoal_delivery_messages_total",
-			"Activity deliveries to remote instances, by result: taken (accepted), refused (permanently rejected) or failed (will be retried).", "result"),
+			"Activity deliveries to remote instances, by result: "+
+				"taken (accepted), refused (permanently rejected) or failed (will be retried).", "result"),
 		requestSeconds: f.Histogram("shoal_delivery_request_seconds", "Duration of activity delivery requests in seconds.",
 			[]float64{.01, .03, .1, .3, 1, 3, 10}),
 		waiting: f.Gauge("shoal_delivery_waiting_inboxes", "Number of remote inboxes with pending activities. Reported by the leader."),

@@ -31,7 +31,8 @@ func scanEach(ctx context.Context, q state.Querier, onRow func(), dst []any, que
 
 func readCursors(ctx context.Context, q state.Querier) (all []cursor, err error) {
 	var c cursor
-	err = scanEach(ctx, q, func() { all = append(all, c) }, []any{&c.URL, &c.Seen, &c.Even}, `SELECT url, seen, even FROM delivery_inbox ORDER BY url`)
+	query := `SELECT url, seen, even FROM delivery_inbox ORDER BY url`
+	err = scanEach(ctx, q, func() { all = append(all, c) }, []any{&c.URL, &c.Seen, &c.Even}, query)
 	return all, err
 }
 
@@ -42,17 +43,19 @@ func readFailures(ctx context.Context, q state.Querier, dueByMillis int64) (map[
 	var subject string
 	var since, next int64
 	var failure failureState
+	query := `SELECT subject, failures, since, next, error FROM delivery_trouble WHERE next <= ? ORDER BY subject`
 	err := scanEach(ctx, q, func() {
 		failure.failingSince, failure.nextAt = time.UnixMilli(since), time.UnixMilli(next)
 		all[subject] = failure
-	}, []any{&subject, &failure.failures, &since, &next, &failure.error}, `SELECT subject, failures, since, next, error FROM delivery_trouble WHERE next <= ? ORDER BY subject`, dueByMillis)
+	}, []any{&subject, &failure.failures, &since, &next, &failure.error}, query, dueByMillis)
 	return all, err
 }
 
 // readDirect returns the queued direct activities whose ID is greater than the given ID, in order.
 func readDirect(ctx context.Context, q state.Querier, after int64) (all []directActivity, err error) {
 	var activity directActivity
-	err = scanEach(ctx, q, func() { all = append(all, activity) }, []any{&activity.id, &activity.inbox}, `SELECT id, inbox FROM delivery_letter WHERE id > ? ORDER BY id`, after)
+	query := `SELECT id, inbox FROM delivery_letter WHERE id > ? ORDER BY id`
+	err = scanEach(ctx, q, func() { all = append(all, activity) }, []any{&activity.id, &activity.inbox}, query, after)
 	return all, err
 }
 
@@ -120,7 +123,11 @@ func (d *Delivery) Health(ctx context.Context) ([]Inbox, error) {
 			failure, failing = failures[in.URL]
 		}
 		if failing {
-			in.Failures, in.Since, in.Next, in.Error, in.Lost = failure.failures, failure.failingSince, failure.nextAt, failureText.Replace(failure.error), now.Sub(failure.failingSince) >= lostAfter
+			in.Failures = failure.failures
+			in.Since = failure.failingSince
+			in.Next = failure.nextAt
+			in.Error = failureText.Replace(failure.error)
+			in.Lost = now.Sub(failure.failingSince) >= lostAfter
 		}
 		all = append(all, *in)
 	}

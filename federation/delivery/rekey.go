@@ -115,7 +115,8 @@ func (l *leader) confirmKey(ctx context.Context, work *item) (refusal result, do
 	if progress.failedRounds < maxKeyRejections || !refusal.unauthorized && progress.failedRounds < maxRefusals {
 		return refusal, false
 	}
-	l.o.Log.Warn("remote instance does not accept the new signing key", "inbox", work.inbox, "actors", len(progress.actors), "error", refusal.error)
+	l.o.Log.Warn("remote instance does not accept the new signing key",
+		"inbox", work.inbox, "actors", len(progress.actors), "error", refusal.error)
 	progress.actors = nil
 	return result{}, true
 }
@@ -148,14 +149,15 @@ func (l *leader) knownActors(ctx context.Context, follows []string) ([]string, e
 	err := l.o.Facts.Read(ctx, func(q state.Querier) error {
 		var account, channel string
 		var hasCommented bool
+		query := `SELECT a.name, coalesce(c.name, a.name), EXISTS (SELECT 1 FROM remark WHERE who = a.name)
+			FROM account a LEFT JOIN channel c ON c.account_id = a.id WHERE instr(a.name, '@') = 0`
 		return scanEach(ctx, q, func() {
 			if followsAny([]string{activitypub.InstanceName, account, channel}, follows) {
 				names = append(names, account, channel)
 			} else if hasCommented {
 				names = append(names, account)
 			}
-		}, []any{&account, &channel, &hasCommented}, `SELECT a.name, coalesce(c.name, a.name), EXISTS (SELECT 1 FROM remark WHERE who = a.name)
-			FROM account a LEFT JOIN channel c ON c.account_id = a.id WHERE instr(a.name, '@') = 0`)
+		}, []any{&account, &channel, &hasCommented}, query)
 	})
 	slices.Sort(names)
 	return slices.Compact(names), err
@@ -179,8 +181,11 @@ func (l *leader) runKeyCleanup(ctx context.Context) {
 
 func (l *leader) deleteUnusedKeys(ctx context.Context) error {
 	retired, err := l.secrets.RetiredKeys(ctx)
-	if err != nil || len(retired) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(retired) == 0 {
+		return nil
 	}
 	var slowest int64
 	err = l.o.Facts.Read(ctx, func(q state.Querier) error {

@@ -56,7 +56,8 @@ func (d *Delivery) Retry(ctx context.Context, host string) error {
 // retry is like Retry, and also reports whether the host or one of its inboxes was in backoff.
 func (d *Delivery) retry(ctx context.Context, host string) (inBackoff bool, err error) {
 	err = d.o.Facts.Read(ctx, func(q state.Querier) error {
-		return q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM delivery_trouble WHERE `+pausedCondition+`)`, host, d.o.Now().UnixMilli()).Scan(&inBackoff)
+		query := `SELECT EXISTS (SELECT 1 FROM delivery_trouble WHERE ` + pausedCondition + `)`
+		return q.QueryRowContext(ctx, query, host, d.o.Now().UnixMilli()).Scan(&inBackoff)
 	})
 	if err != nil {
 		return false, fmt.Errorf("read delivery state: %w", err)
@@ -92,7 +93,8 @@ func (l *leader) readRetries(ctx context.Context, q state.Querier, now time.Time
 	for subject, stored := range due {
 		// A due record is a retry request only if it has the current failure count and became due
 		// after the last attempt. Any other due record comes from an outdated checkpoint.
-		if failure := l.scheduler.failureOf(subject); failure != nil && failure.failures == stored.failures && stored.nextAt.After(failure.lastAttempt) {
+		failure := l.scheduler.failureOf(subject)
+		if failure != nil && failure.failures == stored.failures && stored.nextAt.After(failure.lastAttempt) {
 			failure.retryRequested = true
 		}
 	}
@@ -148,7 +150,9 @@ func (s *scheduler) oldestFailingCursor() (seen int64, ok bool) {
 	defer s.mu.Unlock()
 	for _, in := range s.inboxes {
 		inboxFailure, hostFailure := &in.failure, &in.host.failure
-		if in.subscribed && inboxFailure.failures+hostFailure.failures > 0 && !inboxFailure.lost && !hostFailure.lost && (!ok || in.seen < seen) {
+		isFailing := inboxFailure.failures+hostFailure.failures > 0
+		isLost := inboxFailure.lost || hostFailure.lost
+		if in.subscribed && isFailing && !isLost && (!ok || in.seen < seen) {
 			seen, ok = in.seen, true
 		}
 	}

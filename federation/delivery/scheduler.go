@@ -311,7 +311,14 @@ func (s *scheduler) nextItem(h *host, now time.Time) (item, bool) {
 	}
 	s.turns++
 	in.lastTurn = s.turns
-	work := item{inbox: in.url, follows: in.follows, cursor: in.seen, caughtUpSeq: in.caughtUpSeq, logPosition: s.logPosition, skipForwarded: now.Before(in.skipForwardedUntil)}
+	work := item{
+		inbox:         in.url,
+		follows:       in.follows,
+		cursor:        in.seen,
+		caughtUpSeq:   in.caughtUpSeq,
+		logPosition:   s.logPosition,
+		skipForwarded: now.Before(in.skipForwardedUntil),
+	}
 	work.rekeying = &in.rekeying
 	if len(in.direct) > 0 {
 		work.directID = in.direct[0]
@@ -424,7 +431,8 @@ func (s *scheduler) recordResponse(now time.Time) {
 		return
 	}
 	for _, h := range s.hosts {
-		if failure := &h.failure; failure.failures > 0 && failure.failingSince.After(previousResponse) && now.Sub(failure.failingSince) >= minBackoff {
+		failure := &h.failure
+		if failure.failures > 0 && failure.failingSince.After(previousResponse) && now.Sub(failure.failingSince) >= minBackoff {
 			failure.nextAt = now
 		}
 	}

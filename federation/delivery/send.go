@@ -113,8 +113,12 @@ func (l *leader) messages(ctx context.Context, work *item, change catalog.News) 
 	if change.Since > work.caughtUpSeq && !change.Gone {
 		// If the entry's Seq equals its First, the subject has not changed since its first
 		// publication.
-		if all, err = l.renderer.render(ctx, change, true); err != nil || change.Seq == change.First {
+		all, err = l.renderer.render(ctx, change, true)
+		if err != nil {
 			return all, err
+		}
+		if change.Seq == change.First {
+			return all, nil
 		}
 	}
 	updates, err := l.renderer.render(ctx, change, false)
@@ -193,7 +197,8 @@ func (l *leader) sendSigned(ctx context.Context, inbox string, m publish.Message
 	}
 	l.renderFailed.Store(false)
 	r := classify(err)
-	if timedOut || forwarded && r.responded && err != nil {
+	refused := forwarded && r.responded && err != nil
+	if timedOut || refused {
 		r = result{} // count a failed forward as done; see the doc comment
 	}
 	r.elapsed, r.forwarded = time.Since(start), forwarded

@@ -77,7 +77,12 @@ func (l *leader) sendViewerCounts(ctx context.Context, sent map[string]countedSt
 		case time.Since(last.sentAt) < countInterval-countPollInterval/2:
 			current[v.UUID] = last
 		default:
-			current[v.UUID] = countedStream{v.ID, v.Channel.Name, []string{activitypub.InstanceName, v.Channel.Name, v.Channel.Account.Name}, time.Now()}
+			current[v.UUID] = countedStream{
+				id:      v.ID,
+				channel: v.Channel.Name,
+				follows: []string{activitypub.InstanceName, v.Channel.Name, v.Channel.Account.Name},
+				sentAt:  time.Now(),
+			}
 			posts = append(posts, l.viewerCountSenders(ctx, v.UUID, current[v.UUID], viewers)...)
 		}
 	}
@@ -111,8 +116,11 @@ func (l *leader) viewerCountSenders(ctx context.Context, uuid string, stream cou
 		return nil
 	}
 	instance := l.o.At.Instance()
-	body, err := activitypub.Encode(activitypub.Builder{At: l.o.At}.ViewCounter(l.o.At.Video(uuid), strconv.FormatInt(stream.id, 10), uuid, int64(viewers),
-		l.o.Now().Add(countLifetime), activitypub.Public, activitypub.Followers(instance), activitypub.Followers(l.o.At.Channel(stream.channel))))
+	recipients := []string{activitypub.Public, activitypub.Followers(instance), activitypub.Followers(l.o.At.Channel(stream.channel))}
+	builder := activitypub.Builder{At: l.o.At}
+	expires := l.o.Now().Add(countLifetime)
+	counter := builder.ViewCounter(l.o.At.Video(uuid), strconv.FormatInt(stream.id, 10), uuid, int64(viewers), expires, recipients...)
+	body, err := activitypub.Encode(counter)
 	if err != nil {
 		return nil
 	}

@@ -37,7 +37,8 @@ func (d *Discussion) buildNote(ctx context.Context, v *catalog.Video, c *comment
 	}
 	note := d.build.Comment(input)
 	if remoteParent != nil { // Microblogging software notifies users through mentions.
-		note.Tag = append(note.Tag, activitypub.Tag{Type: activitypub.TypeMention, Name: "@" + remoteParent.Author.Name, Href: remoteParent.Author.URL})
+		mention := activitypub.Tag{Type: activitypub.TypeMention, Name: "@" + remoteParent.Author.Name, Href: remoteParent.Author.URL}
+		note.Tag = append(note.Tag, mention)
 	}
 	return note, nil
 }
@@ -73,8 +74,11 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 		return nil, nil
 	}
 	v, err := d.o.Videos.Video(ctx, uuid)
-	if err != nil || !change.Gone && v.Privacy != catalog.Public {
-		return nil, catalog.IgnoreNotFound(err) // comments must not reveal a non-public video
+	if err != nil {
+		return nil, catalog.IgnoreNotFound(err)
+	}
+	if !change.Gone && v.Privacy != catalog.Public {
+		return nil, nil // comments must not reveal a non-public video
 	}
 	var a *activitypub.Activity
 	switch {
@@ -82,8 +86,12 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 		return d.buildDeletes(ctx, &change, &c, message.Locals)
 	case c.URL != "": // a remote comment, which is forwarded unchanged
 		// Letter returns the original activity.
-		if message.Body, err = d.Letter(ctx, id); err != nil || message.Body == nil {
+		message.Body, err = d.Letter(ctx, id)
+		if err != nil {
 			return nil, err
+		}
+		if message.Body == nil {
+			return nil, nil
 		}
 		message.Actor, message.Except = d.o.At.Instance(), activitypub.HostOf(c.URL)
 		return []publish.Message{message}, nil
@@ -99,7 +107,12 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 
 // buildDeletes builds the Deletes of a comment. Mastodon accepts one only from the author. PeerTube also
 // accepts it from the account that it knows as the video's owner, and it may have missed a move.
-func (d *Discussion) buildDeletes(ctx context.Context, change *catalog.News, c *comments.Comment, locals []string) (all []publish.Message, err error) {
+func (d *Discussion) buildDeletes(
+	ctx context.Context,
+	change *catalog.News,
+	c *comments.Comment,
+	locals []string,
+) (all []publish.Message, err error) {
 	author, err := d.FormerAuthor(ctx, c.ID)
 	if err != nil {
 		return nil, err

@@ -69,7 +69,11 @@ type Discussion struct {
 // New returns a Discussion.
 func New(o Options) *Discussion {
 	return &Discussion{
-		Remarks: o.Remarks, o: o, build: activitypub.Builder{At: o.At}, writeLimiter: hostLimiter{perHost: maxWritesPerHost}, forwardLimiter: hostLimiter{perHost: maxForwardsPerHost, maxTotal: maxForwardsTotal},
+		Remarks:        o.Remarks,
+		o:              o,
+		build:          activitypub.Builder{At: o.At},
+		writeLimiter:   hostLimiter{perHost: maxWritesPerHost},
+		forwardLimiter: hostLimiter{perHost: maxForwardsPerHost, maxTotal: maxForwardsTotal},
 	}
 }
 

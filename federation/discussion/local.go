@@ -93,8 +93,11 @@ func (d *Discussion) Approve(ctx context.Context, id int64, approval string) (co
 		return c, err
 	}
 	v, err := d.o.Videos.Video(ctx, c.Video)
-	if err != nil || v.Remote != nil {
+	if err != nil {
 		return c, err
+	}
+	if v.Remote != nil {
+		return c, nil
 	}
 	if c.Author.URL == "" {
 		d.notifyParentAuthor(ctx, &v, &c)
@@ -106,7 +109,12 @@ func (d *Discussion) Approve(ctx context.Context, id int64, approval string) (co
 
 // notifyDecision notifies a remote author that a held comment was approved or rejected. The build
 // function is Builder.ApproveReply or Builder.RejectReply.
-func (d *Discussion) notifyDecision(ctx context.Context, v *catalog.Video, c *comments.Comment, build func(account, comment, inReplyTo, id string) *activitypub.Activity) {
+func (d *Discussion) notifyDecision(
+	ctx context.Context,
+	v *catalog.Video,
+	c *comments.Comment,
+	build func(account, comment, inReplyTo, id string) *activitypub.Activity,
+) {
 	video, owner := d.videoIDs(v)
 	inReplyTo := video
 	if parent, err := d.Comment(ctx, c.ReplyTo); c.ReplyTo != 0 && err == nil {
@@ -118,8 +126,11 @@ func (d *Discussion) notifyDecision(ctx context.Context, v *catalog.Video, c *co
 // Delete erases a comment's content and notifies the remote actors concerned.
 func (d *Discussion) Delete(ctx context.Context, id int64) (comments.Comment, error) {
 	previous, err := d.Comment(ctx, id)
-	if err != nil || previous.State == comments.Deleted {
+	if err != nil {
 		return previous, err
+	}
+	if previous.State == comments.Deleted {
+		return previous, nil
 	}
 	v, err := d.o.Videos.Video(ctx, previous.Video)
 	if err != nil {
@@ -127,8 +138,11 @@ func (d *Discussion) Delete(ctx context.Context, id int64) (comments.Comment, er
 	}
 	parentAuthor := d.parentActor(ctx, &previous)
 	c, err := d.Remarks.Delete(ctx, id)
-	if err != nil || !isFederated(&v) {
+	if err != nil {
 		return c, err
+	}
+	if !isFederated(&v) {
+		return c, nil
 	}
 	_, owner := d.videoIDs(&v)
 	author := previous.Author.URL
@@ -152,7 +166,12 @@ func (d *Discussion) Delete(ctx context.Context, id int64) (comments.Comment, er
 }
 
 // Rate stores a local account's rating and sends it to the origin of a remote video.
-func (d *Discussion) Rate(ctx context.Context, video string, author comments.Author, value comments.RatingValue) (comments.RatingChange, error) {
+func (d *Discussion) Rate(
+	ctx context.Context,
+	video string,
+	author comments.Author,
+	value comments.RatingValue,
+) (comments.RatingChange, error) {
 	v, err := d.o.Videos.Video(ctx, video)
 	if err != nil {
 		return comments.RatingChange{}, err
@@ -162,8 +181,11 @@ func (d *Discussion) Rate(ctx context.Context, video string, author comments.Aut
 		return comments.RatingChange{}, err
 	}
 	change, err := d.Remarks.Rate(ctx, video, author, value)
-	if err != nil || inbox == "" || change.Before == change.After {
+	if err != nil {
 		return change, err
+	}
+	if inbox == "" || change.Before == change.After {
+		return change, nil
 	}
 	if previous := d.buildRating(&v, author, change.Before); previous != nil {
 		if err := d.signAndQueue(ctx, inbox, d.build.Undo(previous)); err != nil {

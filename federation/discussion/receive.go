@@ -145,13 +145,14 @@ func (d *Discussion) handleComment(ctx context.Context, sender string, a *activi
 		c.Origin = v.Remote.Host
 	}
 	existing, err := d.CommentByURL(ctx, note.ID)
-	if err != nil && !errors.Is(err, comments.ErrNotFound) {
+	isUnknown := errors.Is(err, comments.ErrNotFound)
+	if err != nil && !isUnknown {
 		return err
 	}
 	// A comment on a local video is forwarded to followers only if its author signed it. It is
 	// forwarded again when it is edited or carries the approval. Storing the raw activity causes
 	// the forwarding.
-	isNew := err != nil || note.ReplyApproval != "" || existing.Text != text
+	isNew := isUnknown || note.ReplyApproval != "" || existing.Text != text
 	if isNew && a.Creator != "" && v.Remote == nil && d.forwardLimiter.allow(activitypub.HostOf(sender), d.o.Now()) == nil {
 		c.Activity = a.Text
 	}
@@ -217,8 +218,11 @@ func (d *Discussion) handleDelete(ctx context.Context, sender string, a *activit
 	if errors.Is(err, comments.ErrNotFound) {
 		return false, d.recordEarlyRemoval(ctx, sender, a.Actor, a.Object.ID())
 	}
-	if err != nil || c.State == comments.Deleted {
+	if err != nil {
 		return true, err
+	}
+	if c.State == comments.Deleted {
+		return true, nil
 	}
 	v, err := d.o.Videos.Video(ctx, c.Video)
 	if err != nil {
@@ -226,7 +230,10 @@ func (d *Discussion) handleDelete(ctx context.Context, sender string, a *activit
 	}
 	// The actor must be the comment's author or be on the video's origin instance. In addition, the
 	// sender must be the author or be allowed to deliver activities about the video.
-	if byOrigin := v.Remote != nil && activitypub.SameHost(a.Actor, v.Remote.URL); !byOrigin && c.Author.URL != a.Actor || !mayDeliver(&v, sender, a.Actor) && c.Author.URL != sender {
+	byOrigin := v.Remote != nil && activitypub.SameHost(a.Actor, v.Remote.URL)
+	actorMayDelete := byOrigin || c.Author.URL == a.Actor
+	senderMayDeliver := mayDeliver(&v, sender, a.Actor) || c.Author.URL == sender
+	if !actorMayDelete || !senderMayDeliver {
 		return true, nil
 	}
 	_, err = d.Remarks.Delete(ctx, c.ID)
@@ -236,12 +243,18 @@ func (d *Discussion) handleDelete(ctx context.Context, sender string, a *activit
 // handleDecision processes an origin's approval or rejection of a local comment on its video.
 func (d *Discussion) handleDecision(ctx context.Context, sender string, a *activitypub.Activity) error {
 	c, err := d.findComment(ctx, a.Object.ID())
-	if err != nil || c.URL != "" || c.State == comments.Deleted {
+	if err != nil {
 		return ignoreNotFound(err)
 	}
+	if c.URL != "" || c.State == comments.Deleted {
+		return nil
+	}
 	v, err := d.o.Videos.Video(ctx, c.Video)
-	if err != nil || v.Remote == nil || !mayDeliver(&v, sender, a.Actor) || !activitypub.SameHost(a.Actor, v.Remote.URL) {
+	if err != nil {
 		return catalog.IgnoreNotFound(err)
+	}
+	if v.Remote == nil || !mayDeliver(&v, sender, a.Actor) || !activitypub.SameHost(a.Actor, v.Remote.URL) {
+		return nil
 	}
 	if a.Type == activitypub.TypeRejectReply {
 		_, err := d.Remarks.Delete(ctx, c.ID)
@@ -254,8 +267,12 @@ func (d *Discussion) handleDecision(ctx context.Context, sender string, a *activ
 		return err
 	}
 	wasHeld := c.State == comments.Held
-	if c, err = d.Remarks.Approve(ctx, c.ID, a.ID); err != nil || !wasHeld {
+	c, err = d.Remarks.Approve(ctx, c.ID, a.ID)
+	if err != nil {
 		return err
+	}
+	if !wasHeld {
+		return nil
 	}
 	// Resend the comment with the approval. Other instances show the forwarded comment only if it
 	// includes the approval.
@@ -281,8 +298,11 @@ func ignoreNotFound(err error) error {
 // handleRating stores a remote rating of a local video.
 func (d *Discussion) handleRating(ctx context.Context, sender string, a *activitypub.Activity, value comments.RatingValue) error {
 	v, replyTo, err := d.resolveTarget(ctx, a.Object.ID())
-	if err != nil || replyTo != 0 || v.Remote != nil || !mayDeliver(&v, sender, a.Actor) {
+	if err != nil {
 		return catalog.IgnoreNotFound(err)
+	}
+	if replyTo != 0 || v.Remote != nil || !mayDeliver(&v, sender, a.Actor) {
+		return nil
 	}
 	actor, err := d.o.Actors.Get(ctx, a.Actor, false)
 	if err != nil {
@@ -303,8 +323,11 @@ func (d *Discussion) handleRating(ctx context.Context, sender string, a *activit
 func (d *Discussion) removeRating(ctx context.Context, sender string, a *activitypub.Activity) error {
 	undone := a.Object.Object.(*activitypub.Activity) // checked by Rules
 	v, replyTo, err := d.resolveTarget(ctx, undone.Object.ID())
-	if err != nil || replyTo != 0 || v.Remote != nil || !mayDeliver(&v, sender, a.Actor) {
+	if err != nil {
 		return catalog.IgnoreNotFound(err)
+	}
+	if replyTo != 0 || v.Remote != nil || !mayDeliver(&v, sender, a.Actor) {
+		return nil
 	}
 	author := authorByID(a.Actor)
 	value := comments.Like
@@ -315,8 +338,11 @@ func (d *Discussion) removeRating(ctx context.Context, sender string, a *activit
 	if err == nil && current.Value == comments.NoRating && undone.ID != "" {
 		return d.recordEarlyRemoval(ctx, sender, a.Actor, undone.ID)
 	}
-	if err != nil || current.Value != value {
+	if err != nil {
 		return err
+	}
+	if current.Value != value {
+		return nil
 	}
 	_, err = d.Remarks.Rate(ctx, v.UUID, author, comments.NoRating)
 	return err

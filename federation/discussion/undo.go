@@ -27,8 +27,11 @@ func (d *Discussion) undoableID(ctx context.Context, rating *activitypub.Activit
 		return rating.ID, nil
 	}
 	undoneAt, err := d.RetractedAt(ctx, authorByID(rating.Actor), rating.ID)
-	if err != nil || d.o.Now().Sub(undoneAt) > reorderWindow || signedAt(rating).After(undoneAt) {
+	if err != nil {
 		return "", err
+	}
+	if d.o.Now().Sub(undoneAt) > reorderWindow || signedAt(rating).After(undoneAt) {
+		return "", nil
 	}
 	return rating.ID, nil
 }

@@ -29,13 +29,15 @@ func (it *item) atom(origin string) xmlElement {
 		newElement("updated", rfc3339(it.Updated)),
 		newElement("link", "", "rel", "alternate", "type", "text/html", "href", it.page),
 		newElement("author", "").withChildren(newElement("name", it.Channel.DisplayName)),
-		newElement("content", `<p><a href="`+it.page+`"><img src="`+it.preview+`" alt=""></a></p>`+paragraphsHTML(it.Description), "type", "html"),
+		newElement("content",
+			`<p><a href="`+it.page+`"><img src="`+it.preview+`" alt=""></a></p>`+paragraphsHTML(it.Description), "type", "html"),
 	)
 	for _, t := range it.Tags {
 		entry = entry.withChildren(newElement("category", "", "term", t))
 	}
 	if it.media.url != "" {
-		entry = entry.withChildren(newElement("link", "", "rel", "enclosure", "type", it.media.contentType, "length", formatPositive(it.media.size), "href", it.media.url))
+		entry = entry.withChildren(newElement("link", "",
+			"rel", "enclosure", "type", it.media.contentType, "length", formatPositive(it.media.size), "href", it.media.url))
 	}
 	return entry
 }

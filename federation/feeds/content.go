@@ -61,8 +61,16 @@ func (h *Handler) load(ctx context.Context, origin, selfURL string, q query) (*f
 		return nil, err
 	}
 	f := &feed{
-		origin: origin, selfURL: selfURL, pageURL: origin + "/", title: settings.Name, description: cmp.Or(settings.Short, settings.Name), author: settings.Name, authorURL: origin + "/",
-		language: cmp.Or(settings.Language, "en"), instance: settings.Name, version: h.Version,
+		origin:      origin,
+		selfURL:     selfURL,
+		pageURL:     origin + "/",
+		title:       settings.Name,
+		description: cmp.Or(settings.Short, settings.Name),
+		author:      settings.Name,
+		authorURL:   origin + "/",
+		language:    cmp.Or(settings.Language, "en"),
+		instance:    settings.Name,
+		version:     h.Version,
 	}
 	// Use the tagline only if the admin has named the instance.
 	if settings.Name != catalog.DefaultSettings().Name {
@@ -132,8 +140,11 @@ func (h *Handler) restrictToOwner(ctx context.Context, f *feed, filter *catalog.
 		}
 	}
 	channel, err := findOne(ctx, q.channel, q.channelID, h.Facts.Channel, h.Facts.ChannelByID)
-	if err != nil || channel == nil {
+	if err != nil {
 		return err
+	}
+	if channel == nil {
+		return nil
 	}
 	if q.podcast && strings.Contains(channel.Name, "@") {
 		return errChannel // only the origin publishes a channel's podcast
@@ -169,7 +180,13 @@ func (h *Handler) restrictToSubscriptions(ctx context.Context, f *feed, filter *
 }
 
 // findOne looks up a record by name or ID. It returns nil if neither is given.
-func findOne[T any](ctx context.Context, name string, id int64, byName func(context.Context, string) (T, error), byID func(context.Context, int64) (T, error)) (*T, error) {
+func findOne[T any](
+	ctx context.Context,
+	name string,
+	id int64,
+	byName func(context.Context, string) (T, error),
+	byID func(context.Context, int64) (T, error),
+) (*T, error) {
 	var v T
 	var err error
 	switch {

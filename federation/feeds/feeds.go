@@ -159,11 +159,24 @@ func formatOf(p string) (f format, kind feedKind, ok bool) {
 }
 
 var (
-	errNoFeed  = &httpd.Error{Status: http.StatusNotFound, Message: "feed not found: use /feeds/videos or /feeds/subscriptions with .xml, .atom or .json, or /feeds/podcast/videos.xml?videoChannelId=ID"}
+	errNoFeed = &httpd.Error{
+		Status: http.StatusNotFound,
+		Message: "feed not found: use /feeds/videos or /feeds/subscriptions with .xml, .atom or .json, " +
+			"or /feeds/podcast/videos.xml?videoChannelId=ID",
+	}
 	errNoOwner = &httpd.Error{Status: http.StatusNotFound, Message: "account or channel not found"}
-	errChannel = &httpd.Error{Status: http.StatusBadRequest, Message: "a podcast feed requires the videoChannelId or videoChannelName of a local channel"}
-	errNoToken = &httpd.Error{Status: http.StatusBadRequest, Message: "accountId and token are required: copy the full feed URL from your Subscriptions page"}
-	errToken   = &httpd.Error{Status: http.StatusForbidden, Message: "invalid or revoked feed token: copy the current feed URL from your Subscriptions page"}
+	errChannel = &httpd.Error{
+		Status:  http.StatusBadRequest,
+		Message: "a podcast feed requires the videoChannelId or videoChannelName of a local channel",
+	}
+	errNoToken = &httpd.Error{
+		Status:  http.StatusBadRequest,
+		Message: "accountId and token are required: copy the full feed URL from your Subscriptions page",
+	}
+	errToken = &httpd.Error{
+		Status:  http.StatusForbidden,
+		Message: "invalid or revoked feed token: copy the current feed URL from your Subscriptions page",
+	}
 )
 
 // ServeHTTP implements http.Handler.
@@ -217,7 +230,11 @@ func httpError(err error) error {
 	case errors.Is(err, catalog.ErrNotFound):
 		return errNoOwner
 	case errors.Is(err, state.ErrUnavailable), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return &httpd.Error{Status: http.StatusServiceUnavailable, Message: "server temporarily unavailable: try again in a moment", Cause: err}
+		return &httpd.Error{
+			Status:  http.StatusServiceUnavailable,
+			Message: "server temporarily unavailable: try again in a moment",
+			Cause:   err,
+		}
 	case errors.As(err, &refusal):
 		return &httpd.Error{Status: http.StatusBadRequest, Message: refusal.Text, Cause: err}
 	}

@@ -27,7 +27,8 @@ func writePodcast(f *feed) ([]byte, error) {
 		newElement("itunes:type", "episodic"),
 	)
 	if email := f.podcast.OwnerEmail; email != "" {
-		channel = channel.withChildren(newElement("itunes:owner", "").withChildren(newElement("itunes:name", f.author), newElement("itunes:email", email)))
+		owner := newElement("itunes:owner", "").withChildren(newElement("itunes:name", f.author), newElement("itunes:email", email))
+		channel = channel.withChildren(owner)
 	}
 	if f.imageURL != "" {
 		channel = channel.withChildren(newElement("itunes:image", "", "href", f.imageURL))
@@ -35,8 +36,9 @@ func writePodcast(f *feed) ([]byte, error) {
 	for i := range f.items {
 		channel = channel.withChildren(f.items[i].episode(f))
 	}
-	return newElement("rss", "", "version", "2.0", "xmlns:atom", nsAtom, "xmlns:dc", nsDC, "xmlns:itunes", nsITunes, "xmlns:podcast", nsPodcast).
-		withChildren(channel).document()
+	rss := newElement("rss", "", "version", "2.0",
+		"xmlns:atom", nsAtom, "xmlns:dc", nsDC, "xmlns:itunes", nsITunes, "xmlns:podcast", nsPodcast)
+	return rss.withChildren(channel).document()
 }
 
 // explicit reports whether any item is marked as sensitive.

@@ -58,9 +58,13 @@ func parseID(text string) (int64, error) {
 	if text == "" {
 		return 0, nil
 	}
+	invalid := &httpd.Error{Status: http.StatusBadRequest, Message: "accountId and videoChannelId must be positive integers"}
 	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || n <= 0 {
-		return 0, &httpd.Error{Status: http.StatusBadRequest, Message: "accountId and videoChannelId must be positive integers"}
+	if err != nil {
+		return 0, invalid
+	}
+	if n <= 0 {
+		return 0, invalid
 	}
 	return n, nil
 }

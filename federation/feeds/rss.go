@@ -21,7 +21,8 @@ func writeRSS(f *feed) ([]byte, error) {
 	for i := range f.items {
 		channel = channel.withChildren(f.items[i].rss())
 	}
-	return newElement("rss", "", "version", "2.0", "xmlns:atom", nsAtom, "xmlns:dc", nsDC, "xmlns:media", nsMedia).withChildren(channel).document()
+	rss := newElement("rss", "", "version", "2.0", "xmlns:atom", nsAtom, "xmlns:dc", nsDC, "xmlns:media", nsMedia)
+	return rss.withChildren(channel).document()
 }
 
 // channelElements returns the leading elements of an RSS channel.
@@ -39,7 +40,11 @@ func (f *feed) channelElements() []xmlElement {
 		all = append(all, newElement("lastBuildDate", rfc822(f.updated)))
 	}
 	if f.imageURL != "" {
-		all = append(all, newElement("image", "").withChildren(newElement("url", f.imageURL), newElement("title", f.title), newElement("link", f.pageURL)))
+		all = append(all, newElement("image", "").withChildren(
+			newElement("url", f.imageURL),
+			newElement("title", f.title),
+			newElement("link", f.pageURL),
+		))
 	}
 	return all
 }
@@ -68,7 +73,8 @@ func (it *item) rss() xmlElement {
 		if it.media.contentType == typeM4A || it.media.contentType == typeMP3 {
 			medium = "audio"
 		}
-		content = content.withChildren(newElement("media:content", "", "url", it.media.url, "type", it.media.contentType, "medium", medium, "isDefault", "true",
+		content = content.withChildren(newElement("media:content", "",
+			"url", it.media.url, "type", it.media.contentType, "medium", medium, "isDefault", "true",
 			"fileSize", formatPositive(it.media.size), "duration", formatPositive(seconds(it.Duration)), "lang", it.Language))
 	}
 	rating := "nonadult"

@@ -41,14 +41,16 @@ func (f *Flows) FollowHost(ctx context.Context, host string) (follows.Follow, er
 	actor, err := f.o.Actors.Instance(ctx, host)
 	switch {
 	case errors.Is(err, actors.ErrNoInstance):
-		return follows.Follow{}, hostError("%s is not a compatible instance. Enter the hostname of a PeerTube instance, such as peertube.example.org.", host)
+		return follows.Follow{}, hostError("%s is not a compatible instance. "+
+			"Enter the hostname of a PeerTube instance, such as peertube.example.org.", host)
 	case errors.Is(err, actors.ErrOurs):
 		return follows.Follow{}, hostError("%s is an alias of this instance. Enter the hostname of a remote instance.", host)
 	case errors.Is(err, fetch.ErrForbidden):
 		return follows.Follow{}, hostError("%s resolves to a private network address. Only public instances can be followed.", host)
 	case err != nil && ctx.Err() == nil:
 		f.o.Log.Info("failed to contact instance to follow", "host", host, "error", err)
-		return follows.Follow{}, hostError("%s did not respond correctly. Check the hostname and that the site is online, then try again in a minute.", host)
+		return follows.Follow{}, hostError("%s did not respond correctly. "+
+			"Check the hostname and that the site is online, then try again in a minute.", host)
 	case err != nil:
 		return follows.Follow{}, err
 	}
@@ -82,7 +84,8 @@ func (f *Flows) FollowActor(ctx context.Context, handle string) (follows.Follow,
 		return follows.Follow{}, hostError("%s has no account or channel named %s. Check the spelling.", host, name)
 	case err != nil:
 		f.o.Log.Info("failed to fetch actor to follow", "handle", handle, "error", err)
-		return follows.Follow{}, hostError("%s was not found. Check the spelling and that %s is online, then try again in a minute.", handle, host)
+		return follows.Follow{}, hostError("%s was not found. "+
+			"Check the spelling and that %s is online, then try again in a minute.", handle, host)
 	}
 	return f.sendFollow(ctx, actor, f.o.Follows.Follow)
 }
@@ -124,7 +127,8 @@ func (f *Flows) parseHost(text string) (string, error) {
 	case host == f.o.At.Host():
 		return "", hostError("%s is this instance. Enter the hostname of a remote instance.", host)
 	case !valid && ipErr != nil:
-		return "", hostError("%.100q is not a valid hostname. Enter a name such as peertube.example.org, using Punycode (xn--...) for international names.", text)
+		return "", hostError("%.100q is not a valid hostname. "+
+			"Enter a name such as peertube.example.org, using Punycode (xn--...) for international names.", text)
 	case f.o.Rules.Local: // private networks are allowed
 		return host, nil
 	case ipErr == nil:
@@ -137,7 +141,11 @@ func (f *Flows) parseHost(text string) (string, error) {
 
 // sendFollow stores an outgoing follow by calling the record function, and then sends the
 // instance's Follow.
-func (f *Flows) sendFollow(ctx context.Context, actor *activitypub.Actor, record func(context.Context, follows.Actor, string) (follows.Follow, error)) (follows.Follow, error) {
+func (f *Flows) sendFollow(
+	ctx context.Context,
+	actor *activitypub.Actor,
+	record func(context.Context, follows.Actor, string) (follows.Follow, error),
+) (follows.Follow, error) {
 	stored, err := record(ctx, follows.ActorOf(actor), activitypub.InstanceName)
 	if err != nil {
 		return follows.Follow{}, err
@@ -202,10 +210,18 @@ func (f *Flows) decide(ctx context.Context, id int64, decision follows.State) er
 // activities only at the follower's own inbox.
 func (f *Flows) sendDecision(ctx context.Context, stored follows.Follow) error {
 	localURL, err := f.localActorURL(ctx, stored.Local)
-	if err != nil || localURL == "" {
+	if err != nil {
 		return err
 	}
-	follow := &activitypub.Activity{Type: activitypub.TypeFollow, ID: stored.Activity, Actor: stored.Remote.URL, Object: activitypub.URL(localURL)}
+	if localURL == "" {
+		return nil
+	}
+	follow := &activitypub.Activity{
+		Type:   activitypub.TypeFollow,
+		ID:     stored.Activity,
+		Actor:  stored.Remote.URL,
+		Object: activitypub.URL(localURL),
+	}
 	b, id := activitypub.Builder{At: f.o.At}, strconv.FormatInt(stored.ID, 10)
 	switch stored.State {
 	case follows.Accepted:

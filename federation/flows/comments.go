@@ -21,11 +21,19 @@ func (f *Flows) handleComment(ctx context.Context, sender string, a *activitypub
 	if f.o.Remarks == nil {
 		return false, nil
 	}
-	if blocked, err := f.isBlocked(ctx, a); err != nil || blocked {
-		return false, err // the other handlers check the block too
-	}
-	if blocked, err := f.onBlocklist(ctx, activitypub.HostOf(sender)); err != nil || blocked {
+	blocked, err := f.isBlocked(ctx, a)
+	if err != nil {
 		return false, err
+	}
+	if blocked {
+		return false, nil // the other handlers check the block too
+	}
+	blocked, err = f.onBlocklist(ctx, activitypub.HostOf(sender))
+	if err != nil {
+		return false, err
+	}
+	if blocked {
+		return false, nil
 	}
 	return f.o.Remarks.Take(ctx, sender, a)
 }

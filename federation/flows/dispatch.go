@@ -79,7 +79,11 @@ func (f *Flows) Take(ctx context.Context, sender string, a *activitypub.Activity
 
 // unlessBlocked calls handler unless the actor or its host is blocked. A blocked actor's Follow is
 // rejected.
-func (f *Flows) unlessBlocked(ctx context.Context, a *activitypub.Activity, handler func(*Flows, context.Context, *activitypub.Activity) error) error {
+func (f *Flows) unlessBlocked(
+	ctx context.Context,
+	a *activitypub.Activity,
+	handler func(*Flows, context.Context, *activitypub.Activity) error,
+) error {
 	blocked, err := f.isBlocked(ctx, a)
 	switch {
 	case err != nil:
@@ -97,8 +101,12 @@ func (f *Flows) unlessBlocked(ctx context.Context, a *activitypub.Activity, hand
 // unblocked host may still send Delete and Undo activities.
 func (f *Flows) isBlocked(ctx context.Context, a *activitypub.Activity) (bool, error) {
 	host := activitypub.HostOf(a.Actor)
-	if blocked, err := f.onBlocklist(ctx, host); err != nil || blocked || f.o.Muted == nil || a.Type == activitypub.TypeDelete || a.Type == activitypub.TypeUndo {
+	blocked, err := f.onBlocklist(ctx, host)
+	if err != nil {
 		return blocked, err
+	}
+	if blocked || f.o.Muted == nil || a.Type == activitypub.TypeDelete || a.Type == activitypub.TypeUndo {
+		return blocked, nil
 	}
 	actor, err := f.o.Actors.Get(ctx, a.Actor, false)
 	if err != nil {
@@ -139,16 +147,26 @@ func (f *Flows) followBack(ctx context.Context, follower follows.Follow) error {
 	if follower.State != follows.Accepted || follower.Local != activitypub.InstanceName {
 		return nil
 	}
-	if policy, err := f.o.Policy(ctx); err != nil || !policy.FollowBack {
+	policy, err := f.o.Policy(ctx)
+	if err != nil {
 		return err
+	}
+	if !policy.FollowBack {
+		return nil
 	}
 	remote, err := f.o.Actors.Get(ctx, follower.Remote.URL, false)
-	if err != nil || remote.Type != activitypub.TypeApplication || remote.PreferredUsername != activitypub.InstanceName {
+	if err != nil {
 		return err
 	}
+	if remote.Type != activitypub.TypeApplication || remote.PreferredUsername != activitypub.InstanceName {
+		return nil
+	}
 	_, existingCount, err := f.o.Follows.Following(ctx, follows.Filter{Remote: remote.ID, Local: activitypub.InstanceName})
-	if err != nil || existingCount > 0 {
+	if err != nil {
 		return err
+	}
+	if existingCount > 0 {
+		return nil
 	}
 	_, err = f.sendFollow(ctx, remote, f.o.Follows.Follow)
 	return err
@@ -156,10 +174,17 @@ func (f *Flows) followBack(ctx context.Context, follower follows.Follow) error {
 
 // answerFollow records a follower of a local actor and answers with the resulting state. It
 // returns the zero Follow if there is no such local actor.
-func (f *Flows) answerFollow(ctx context.Context, a *activitypub.Activity, requestedState follows.State) (stored follows.Follow, err error) {
+func (f *Flows) answerFollow(
+	ctx context.Context,
+	a *activitypub.Activity,
+	requestedState follows.State,
+) (stored follows.Follow, err error) {
 	localName, err := f.localActorName(ctx, a.Object.ID())
-	if err != nil || localName == "" {
+	if err != nil {
 		return stored, err
+	}
+	if localName == "" {
+		return stored, nil
 	}
 	actor, err := f.o.Actors.Get(ctx, a.Actor, false)
 	if err != nil {
@@ -198,8 +223,11 @@ func (f *Flows) handleReject(ctx context.Context, a *activitypub.Activity) error
 		return err
 	}
 	rejected, _, err := f.o.Follows.Following(ctx, follows.Filter{Remote: a.Actor, Count: 1})
-	if err != nil || len(rejected) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(rejected) == 0 {
+		return nil
 	}
 	return f.removeImported(ctx, &rejected[0].Remote)
 }
@@ -221,8 +249,11 @@ func (f *Flows) localFollower(a *activitypub.Activity) string {
 // handleAnnounce imports a video shared by an instance or channel.
 func (f *Flows) handleAnnounce(ctx context.Context, a *activitypub.Activity) error {
 	actor, err := f.o.Actors.Get(ctx, a.Actor, false)
-	if err != nil || actor.Type != activitypub.TypeApplication && actor.Type != activitypub.TypeGroup {
-		return err // a person's shares are of other people's videos
+	if err != nil {
+		return err
+	}
+	if actor.Type != activitypub.TypeApplication && actor.Type != activitypub.TypeGroup {
+		return nil // a person's shares are of other people's videos
 	}
 	return f.o.Videos.Announced(ctx, actor, a.Object.ID())
 }
@@ -250,8 +281,11 @@ func (f *Flows) handleDelete(ctx context.Context, a *activitypub.Activity) error
 			return err
 		}
 	}
-	if err := f.o.Videos.Deleted(ctx, a.Actor, id); err != nil || id != a.Actor {
+	if err := f.o.Videos.Deleted(ctx, a.Actor, id); err != nil {
 		return err
+	}
+	if id != a.Actor {
+		return nil
 	}
 	f.o.Actors.Changed(id) // invalidate the cached actor
 	if f.o.Remarks != nil {
@@ -275,8 +309,12 @@ func (f *Flows) handleView(ctx context.Context, sender string, a *activitypub.Ac
 	if f.o.Views == nil {
 		return nil
 	}
-	if blocked, err := f.onBlocklist(ctx, activitypub.HostOf(sender)); err != nil || blocked {
+	blocked, err := f.onBlocklist(ctx, activitypub.HostOf(sender))
+	if err != nil {
 		return err
+	}
+	if blocked {
+		return nil
 	}
 	return f.o.Views.Heard(ctx, sender, a) // count the views or viewers
 }

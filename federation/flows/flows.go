@@ -167,8 +167,12 @@ func (f *Flows) localActorName(ctx context.Context, url string) (string, error) 
 	if !ok || len(p.Below) > 0 || p.Kind != activitypub.AccountPlace && p.Kind != activitypub.ChannelPlace {
 		return "", nil
 	}
-	if canonical, err := f.localActorURL(ctx, p.Name); err != nil || canonical != url {
+	canonical, err := f.localActorURL(ctx, p.Name)
+	if err != nil {
 		return "", err
+	}
+	if canonical != url {
+		return "", nil
 	}
 	return p.Name, nil
 }

@@ -19,11 +19,19 @@ func (f *Flows) handleMirror(ctx context.Context, sender string, a *activitypub.
 	if f.o.Mirrors == nil || a.Object.Type() != activitypub.TypeCacheFile && a.Object.Type() != activitypub.TypeCreate {
 		return false, nil
 	}
-	if blocked, err := f.isBlocked(ctx, a); err != nil || blocked {
+	blocked, err := f.isBlocked(ctx, a)
+	if err != nil {
 		return blocked, err
 	}
-	if blocked, err := f.onBlocklist(ctx, activitypub.HostOf(sender)); err != nil || blocked {
+	if blocked {
+		return true, nil
+	}
+	blocked, err = f.onBlocklist(ctx, activitypub.HostOf(sender))
+	if err != nil {
 		return blocked, err
+	}
+	if blocked {
+		return true, nil
 	}
 	return f.o.Mirrors.Take(ctx, sender, a)
 }

@@ -54,10 +54,14 @@ func (markDomainUnconfirmed) Apply(tx *state.Tx) (any, error) {
 func (f *Follows) RecordDomain(ctx context.Context, host string) error {
 	unchanged := false
 	if err := f.reader.Read(ctx, func(q state.Querier) (err error) {
-		unchanged, err = state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow_domain WHERE host = ? AND doubtful = 0)`, host)
+		query := `SELECT EXISTS (SELECT 1 FROM follow_domain WHERE host = ? AND doubtful = 0)`
+		unchanged, err = state.Value[bool](ctx, q, "follows", query, host)
 		return err
-	}); err != nil || unchanged {
+	}); err != nil {
 		return err
+	}
+	if unchanged {
+		return nil
 	}
 	_, err := state.Do[string](ctx, f.proposer, setDomain{host})
 	return err
@@ -81,9 +85,12 @@ func (s setDomain) Apply(tx *state.Tx) (any, error) {
 	case err != nil:
 		return nil, err
 	case hasFollows && previous != "" && previous != s.Host:
-		return nil, &state.Refusal{Code: ErrDomain.Code, Text: fmt.Sprintf("This instance already federates as %[1]s. Changing its hostname to %[2]s would break its remote videos "+
-			"and followers. Set public_url back to https://%[1]s, or first remove all followers and follows.", previous, s.Host)}
+		text := fmt.Sprintf("This instance already federates as %[1]s. "+
+			"Changing its hostname to %[2]s would break its remote videos and followers. "+
+			"Set public_url back to https://%[1]s, or first remove all followers and follows.", previous, s.Host)
+		return nil, &state.Refusal{Code: ErrDomain.Code, Text: text}
 	}
-	_, err = tx.Exec(`INSERT INTO follow_domain (one, host, doubtful) VALUES (1, ?, 0) ON CONFLICT (one) DO UPDATE SET host = excluded.host, doubtful = 0`, s.Host)
+	_, err = tx.Exec(`INSERT INTO follow_domain (one, host, doubtful) VALUES (1, ?, 0)
+		ON CONFLICT (one) DO UPDATE SET host = excluded.host, doubtful = 0`, s.Host)
 	return previous, err
 }

@@ -27,7 +27,8 @@ func (f *Follows) Followed(ctx context.Context, remote Actor, local, activity st
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return Follow{}, err
 	}
-	if err == nil && existing.Remote == remote && existing.Activity == activity && existing.State == existing.State.afterRequest(requested) {
+	isSameRequest := existing.Remote == remote && existing.Activity == activity
+	if err == nil && isSameRequest && existing.State == existing.State.afterRequest(requested) {
 		return existing, nil
 	}
 	result, err := state.Do[putFollowerResult](ctx, f.proposer, putFollower{remote.encode(), local, activity, requested})
@@ -79,8 +80,11 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 	// If this Follow's Undo arrived first, reject the Follow. Delete the remembered Undo too,
 	// because some servers reuse the same ID when the actor follows again.
 	undoCount, err := tx.Exec(`DELETE FROM follow_undone WHERE activity = ? AND host = ?`, p.Activity, p.Remote.Host)
-	if err != nil || undoCount > 0 {
+	if err != nil {
 		return putFollowerResult{Undone: undoCount > 0}, err
+	}
+	if undoCount > 0 {
+		return putFollowerResult{Undone: true}, nil
 	}
 	existing, err := queryByActors(context.Background(), tx, p.Remote.URL, p.Local, incoming)
 	switch {
@@ -95,7 +99,8 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 	}
 	if _, err := tx.Exec(`UPDATE follow SET type = ?, name = ?, inbox = ?, shared = ?, state = ?,
 		previous = CASE activity WHEN ?6 THEN previous ELSE activity END, activity = ?6 WHERE id = ?7`,
-		p.Remote.Type, p.Remote.Name, p.Remote.Inbox, p.Remote.Shared, existing.State.afterRequest(p.State), p.Activity, existing.ID); err != nil {
+		p.Remote.Type, p.Remote.Name, p.Remote.Inbox, p.Remote.Shared,
+		existing.State.afterRequest(p.State), p.Activity, existing.ID); err != nil {
 		return nil, err
 	}
 	stored, err := queryByID(tx, existing.ID, incoming)
@@ -106,8 +111,10 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 // host may not exceed the remaining capacity, either for the local actor or in total. This keeps a
 // few hosts from using up a limit.
 func (p putFollower) checkLimits(tx *state.Tx) error {
-	full, err := queryInt(tx, `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1) >= min(?2, ?5 - (SELECT count(*) FROM follow WHERE ours = 0)) OR
-		(SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1 AND local = ?3) >= ?4 - (SELECT count(*) FROM follow WHERE ours = 0 AND local = ?3)`,
+	full, err := queryInt(tx, `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1)
+		>= min(?2, ?5 - (SELECT count(*) FROM follow WHERE ours = 0)) OR
+		(SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1 AND local = ?3)
+		>= ?4 - (SELECT count(*) FROM follow WHERE ours = 0 AND local = ?3)`,
 		p.Remote.Host, maxPerHost, p.Local, maxPerLocalActor, maxIncoming)
 	if err == nil && full != 0 {
 		return ErrFull

@@ -60,7 +60,8 @@ func (p putFollowing) Apply(tx *state.Tx) (any, error) {
 		existing.State, existing.Activity = Pending, p.Activity
 	}
 	if _, err := tx.Exec(`UPDATE follow SET type = ?, name = ?, inbox = ?, shared = ?, state = ?, activity = ?, quiet = ? WHERE id = ?`,
-		p.Remote.Type, p.Remote.Name, p.Remote.Inbox, p.Remote.Shared, existing.State, existing.Activity, existing.Quiet && p.Quiet, existing.ID); err != nil {
+		p.Remote.Type, p.Remote.Name, p.Remote.Inbox, p.Remote.Shared,
+		existing.State, existing.Activity, existing.Quiet && p.Quiet, existing.ID); err != nil {
 		return nil, err
 	}
 	return queryByID(tx, existing.ID, outgoing)
@@ -72,8 +73,11 @@ func (f *Follows) Answered(ctx context.Context, remote, local string, answer Sta
 	// This node may not have applied another node's follow yet, so ErrNotFound is inconclusive
 	// here.
 	existing, err := f.findByActors(ctx, remote, local, outgoing)
-	if err == nil && existing.State == answer || err != nil && !errors.Is(err, ErrNotFound) {
+	if err != nil && !errors.Is(err, ErrNotFound) {
 		return err
+	}
+	if err == nil && existing.State == answer {
+		return nil
 	}
 	_, err = state.Do[Follow](ctx, f.proposer, answerFollowing{remote, local, answer})
 	return err
@@ -89,7 +93,8 @@ type answerFollowing struct {
 func (answerFollowing) Kind() string { return "follows.following.answer/1" }
 
 func (a answerFollowing) Apply(tx *state.Tx) (any, error) {
-	if _, err := tx.Exec(`UPDATE follow SET state = ? WHERE remote = ? AND local = ? AND ours = 1`, a.State, a.Remote, a.Local); err != nil {
+	query := `UPDATE follow SET state = ? WHERE remote = ? AND local = ? AND ours = 1`
+	if _, err := tx.Exec(query, a.State, a.Remote, a.Local); err != nil {
 		return nil, err
 	}
 	return queryByActors(context.Background(), tx, a.Remote, a.Local, outgoing)
@@ -123,8 +128,11 @@ func (f *Follows) Forget(ctx context.Context, remoteActor string) error {
 	if err := f.reader.Read(ctx, func(q state.Querier) (err error) {
 		hasFollows, err = state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow WHERE remote = ?)`, remoteActor)
 		return err
-	}); err != nil || !hasFollows {
+	}); err != nil {
 		return err
+	}
+	if !hasFollows {
+		return nil
 	}
 	_, err := state.Do[bool](ctx, f.proposer, forgetActor{remoteActor})
 	return err

@@ -119,7 +119,9 @@ func New(p state.Proposer, r state.Reader) *Follows {
 // Register adds the tables and commands.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "follows", Steps: []string{tables}})
-	reg.Add(putFollower{}, undoFollower{}, decideFollower{}, putFollowing{}, answerFollowing{}, dropFollowing{}, forgetActor{}, setDomain{}, markDomainUnconfirmed{})
+	reg.Add(putFollower{}, undoFollower{}, decideFollower{},
+		putFollowing{}, answerFollowing{}, dropFollowing{}, forgetActor{},
+		setDomain{}, markDomainUnconfirmed{})
 }
 
 // tables is schema version 1. In the follow table, "ours" is the direction (see incoming and

@@ -112,16 +112,19 @@ func (f *Follows) Follows(ctx context.Context, host string, actors ...string) (b
 	for _, a := range actors {
 		args = append(args, a)
 	}
+	placeholders := strings.TrimSuffix(strings.Repeat("?, ", len(actors)), ", ")
+	query := `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state <> ?1 AND type = ?2 AND host = ?3)
+		OR EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state <> ?1 AND remote IN (` + placeholders + `))`
 	return state.Get(ctx, f.reader, func(q state.Querier) (bool, error) {
-		return state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state <> ?1 AND type = ?2 AND host = ?3)
-			OR EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state <> ?1 AND remote IN (`+strings.TrimSuffix(strings.Repeat("?, ", len(actors)), ", ")+`))`, args...)
+		return state.Value[bool](ctx, q, "follows", query, args...)
 	})
 }
 
 // Related reports whether there is an accepted follow with a host, in either direction.
 func (f *Follows) Related(ctx context.Context, host string) (bool, error) {
 	return state.Get(ctx, f.reader, func(q state.Querier) (bool, error) {
-		return state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow WHERE ours IN (0, 1) AND host = ? AND state = ?)`, host, Accepted)
+		query := `SELECT EXISTS (SELECT 1 FROM follow WHERE ours IN (0, 1) AND host = ? AND state = ?)`
+		return state.Value[bool](ctx, q, "follows", query, host, Accepted)
 	})
 }
 
@@ -130,8 +133,9 @@ func (f *Follows) Related(ctx context.Context, host string) (bool, error) {
 func (f *Follows) HowMany(ctx context.Context, locals ...string) (map[string]int, error) {
 	counts := make(map[string]int, len(locals))
 	err := f.reader.Read(ctx, func(q state.Querier) (err error) {
+		query := `SELECT count(*) FROM follow WHERE ours = 0 AND local = ? AND state = ?`
 		for _, name := range locals {
-			if counts[name], err = state.Value[int](ctx, q, "follows", `SELECT count(*) FROM follow WHERE ours = 0 AND local = ? AND state = ?`, name, Accepted); err != nil {
+			if counts[name], err = state.Value[int](ctx, q, "follows", query, name, Accepted); err != nil {
 				return err
 			}
 		}
@@ -147,9 +151,12 @@ func (f *Follows) HowMany(ctx context.Context, locals ...string) (map[string]int
 func (f *Follows) Stands(ctx context.Context, actors ...string) (map[string]State, error) {
 	states := make(map[string]State, len(actors))
 	err := f.reader.Read(ctx, func(q state.Querier) (err error) {
+		query := `SELECT coalesce((SELECT state FROM follow WHERE ours = 1 AND host = ?1 AND (remote = ?2 OR type = ?3)
+			ORDER BY state <> ?4, state LIMIT 1), ?5)`
 		for _, a := range actors {
-			if states[a], err = state.Value[State](ctx, q, "follows", `SELECT coalesce((SELECT state FROM follow WHERE ours = 1 AND host = ?1 AND (remote = ?2 OR type = ?3)
-				ORDER BY state <> ?4, state LIMIT 1), ?5)`, activitypub.HostOf(a), a, activitypub.TypeApplication, Accepted, Pending); err != nil {
+			states[a], err = state.Value[State](ctx, q, "follows", query,
+				activitypub.HostOf(a), a, activitypub.TypeApplication, Accepted, Pending)
+			if err != nil {
 				return err
 			}
 		}
@@ -169,12 +176,13 @@ func (f *Follows) Ours(ctx context.Context) ([]Follow, error) {
 // The hasInstance result is true if one of them is the host's instance actor.
 func (f *Follows) Actors(ctx context.Context, host string) (ids []string, hasInstance bool, err error) {
 	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
+		query := `SELECT remote, type = ? FROM follow WHERE ours = 1 AND host = ? AND state <> ? ORDER BY remote`
 		ids, err = queryMany(ctx, q, func(s scanner) (id string, err error) {
 			var instance bool
 			err = s.Scan(&id, &instance)
 			hasInstance = hasInstance || instance
 			return id, err
-		}, `SELECT remote, type = ? FROM follow WHERE ours = 1 AND host = ? AND state <> ? ORDER BY remote`, activitypub.TypeApplication, host, Rejected)
+		}, query, activitypub.TypeApplication, host, Rejected)
 		return err
 	})
 	return ids, hasInstance, err
@@ -229,9 +237,11 @@ func insertFollow(tx *state.Tx, direction int, remote actorData, local, activity
 	if err != nil {
 		return Follow{}, err
 	}
-	if _, err := tx.Exec(`INSERT INTO follow (id, ours, remote, type, name, host, inbox, shared, local, activity, previous, state, created, quiet)
+	if _, err := tx.Exec(`INSERT INTO follow
+		(id, ours, remote, type, name, host, inbox, shared, local, activity, previous, state, created, quiet)
 		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', ?, ?, ?)`,
-		id, direction, remote.URL, remote.Type, remote.Name, remote.Host, remote.Inbox, remote.Shared, local, activity, s, tx.Now().UnixMilli(), forSubscribers); err != nil {
+		id, direction, remote.URL, remote.Type, remote.Name, remote.Host, remote.Inbox, remote.Shared,
+		local, activity, s, tx.Now().UnixMilli(), forSubscribers); err != nil {
 		return Follow{}, err
 	}
 	return queryByID(tx, id, direction)

@@ -134,9 +134,13 @@ func (h *Header) setParameters(params map[string]string) error {
 			}
 		}
 	}
+	invalid := fmt.Errorf("%w: signature must be base64 of at most %d bytes", ErrMalformed, maxSignatureSize)
 	var err error
-	if h.Value, err = base64.StdEncoding.DecodeString(params["signature"]); err != nil || len(h.Value) == 0 || len(h.Value) > maxSignatureSize {
-		return fmt.Errorf("%w: signature must be base64 of at most %d bytes", ErrMalformed, maxSignatureSize)
+	if h.Value, err = base64.StdEncoding.DecodeString(params["signature"]); err != nil {
+		return invalid
+	}
+	if len(h.Value) == 0 || len(h.Value) > maxSignatureSize {
+		return invalid
 	}
 	h.created, h.expires = params["created"], params["expires"]
 	if h.Created, err = parseUnixTime(h.created, false); err != nil {
@@ -157,7 +161,10 @@ func parseUnixTime(s string, allowFraction bool) (time.Time, error) {
 		whole = before
 	}
 	n, err := strconv.ParseInt(whole, 10, 64)
-	if err != nil || n < 0 || n > maxUnixTime {
+	if err != nil {
+		return time.Time{}, fmt.Errorf("%w: invalid Unix timestamp %q", ErrMalformed, s)
+	}
+	if n < 0 || n > maxUnixTime {
 		return time.Time{}, fmt.Errorf("%w: invalid Unix timestamp %q", ErrMalformed, s)
 	}
 	return time.Unix(n, 0), nil

@@ -84,7 +84,10 @@ func KeyName(keyID string) (name, host string, err error) {
 		return "acct:" + user + "@" + host, host, nil
 	}
 	u, err := url.Parse(keyID)
-	if err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Host == "" || u.User != nil {
+	if err != nil {
+		return "", "", fmt.Errorf("%w: keyId %.100q is not a valid URL", ErrMalformed, keyID)
+	}
+	if (u.Scheme != "https" && u.Scheme != "http") || u.Host == "" || u.User != nil {
 		return "", "", fmt.Errorf("%w: keyId %.100q is not a valid URL", ErrMalformed, keyID)
 	}
 	name, _, _ = strings.Cut(keyID, "#")

@@ -232,7 +232,10 @@ func (v *Verifier) lookupKey(ctx context.Context, name, host string, refresh boo
 		return "", nil, fmt.Errorf("%w: %s has no public key", ErrKey, name)
 	}
 	_, ownerHost, err := KeyName(owner)
-	if err != nil || ownerHost != host && !strings.HasPrefix(name, "acct:") {
+	if err != nil {
+		return "", nil, fmt.Errorf("%w: %s belongs to %.100q", ErrKey, name, owner)
+	}
+	if ownerHost != host && !strings.HasPrefix(name, "acct:") {
 		return "", nil, fmt.Errorf("%w: %s belongs to %.100q", ErrKey, name, owner)
 	}
 	if err := CheckSize(key, v.MinBits); err != nil {

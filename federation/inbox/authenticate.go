@@ -40,7 +40,10 @@ func (in *Inbox) authenticate(r *http.Request, body []byte, a *activitypub.Activ
 // actor's host confirms the deletion, and "" otherwise.
 func (in *Inbox) authenticateDeletion(ctx context.Context, actor string, keys keyFetcher) (sender string) {
 	name, _, err := httpsig.KeyName(actor)
-	if err != nil || name != actor {
+	if err != nil {
+		return ""
+	}
+	if name != actor {
 		return ""
 	}
 	if _, _, err := keys.Key(ctx, name, true); fetch.IsGone(err) {

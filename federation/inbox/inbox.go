@@ -85,17 +85,22 @@ type Inbox struct {
 // New returns an Inbox.
 func New(o Options) *Inbox {
 	return &Inbox{
-		o: o, seed: maphash.MakeSeed(),
-		counters:       counters{started: o.Now(), successes: map[string]int{}, errors: map[string]int{}},
-		requestLimiter: newLimiter(maxRequests, requestWindow), keyRateByAddress: newLimiter(keyRateByAddress, keyRateWindow), keyRateBySite: newLimiter(keyRateBySite, keyRateWindow),
-		keyRateByHost: newLimiter(keyRateByHost, keyRateWindow),
-		followLimiter: newLimiter(maxFollows, followWindow), commentLimiter: newLimiter(maxComments, commentWindow),
-		keyLocks:     keyed.Semaphore[uint64]{Slots: 1, MaxWaiting: maxWaiting},
-		hostSlots:    keyed.Semaphore[uint64]{Slots: maxActivePerHost, MaxWaiting: maxWaiting},
-		subjectLocks: keyed.Semaphore[uint64]{Slots: 1, MaxWaiting: maxWaiting},
-		dedup:        dedupCache{processed: map[uint64]dedupEntry{}},
+		o:                o,
+		seed:             maphash.MakeSeed(),
+		counters:         counters{started: o.Now(), successes: map[string]int{}, errors: map[string]int{}},
+		requestLimiter:   newLimiter(maxRequests, requestWindow),
+		keyRateByAddress: newLimiter(keyRateByAddress, keyRateWindow),
+		keyRateBySite:    newLimiter(keyRateBySite, keyRateWindow),
+		keyRateByHost:    newLimiter(keyRateByHost, keyRateWindow),
+		followLimiter:    newLimiter(maxFollows, followWindow),
+		commentLimiter:   newLimiter(maxComments, commentWindow),
+		keyLocks:         keyed.Semaphore[uint64]{Slots: 1, MaxWaiting: maxWaiting},
+		hostSlots:        keyed.Semaphore[uint64]{Slots: maxActivePerHost, MaxWaiting: maxWaiting},
+		subjectLocks:     keyed.Semaphore[uint64]{Slots: 1, MaxWaiting: maxWaiting},
+		dedup:            dedupCache{processed: map[uint64]dedupEntry{}},
 		activities: obs.Must(o.Metrics).CounterVec("shoal_inbox_activities_total",
-			"Activities received from remote instances, by outcome: taken (accepted), repeated (duplicate), refused (rejected) or later (sender asked to retry).", "outcome"),
+			"Activities received from remote instances, by outcome: "+
+				"taken (accepted), repeated (duplicate), refused (rejected) or later (sender asked to retry).", "outcome"),
 	}
 }
 
@@ -114,7 +119,8 @@ func (in *Inbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
-	if e := (*httpd.Error)(nil); errors.As(err, &e) && (e.Status == http.StatusServiceUnavailable || e.Status == http.StatusTooManyRequests) {
+	e, ok := errors.AsType[*httpd.Error](err)
+	if ok && (e.Status == http.StatusServiceUnavailable || e.Status == http.StatusTooManyRequests) {
 		w.Header().Set("Retry-After", strconv.Itoa(int(retryAfter/time.Second)))
 	}
 	in.o.Log.Debug("incoming activity rejected", "error", err)

@@ -63,7 +63,13 @@ func (f keyFetcher) reserve(ctx context.Context, name string) (release func(), _
 	// The slot with key 0 counts all fetches. Related hosts may use the capacity between
 	// keyFetchesUnrelated and keyFetchesTotal.
 	tryAcquire := func(limit int) (func(), bool) {
-		return acquireAll(&f.in.keyFetches, slotKey{f.address, keyFetchesPerAddress}, slotKey{f.site, keyFetchesPerSite}, slotKey{hostKey, keyFetchesPerHost}, slotKey{0, limit})
+		return acquireAll(
+			&f.in.keyFetches,
+			slotKey{f.address, keyFetchesPerAddress},
+			slotKey{f.site, keyFetchesPerSite},
+			slotKey{hostKey, keyFetchesPerHost},
+			slotKey{0, limit},
+		)
 	}
 	release, ok := tryAcquire(keyFetchesUnrelated)
 	if !ok && f.in.o.Related != nil {

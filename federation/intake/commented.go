@@ -13,12 +13,18 @@ import (
 // false.
 func (i *Intake) dropUncommented(ctx context.Context, host, actor string, followed []string) (done bool, err error) {
 	admitted, err := i.admits(ctx, host)
-	if err != nil || !admitted || i.o.Comments == nil {
+	if err != nil {
 		return false, err
 	}
+	if !admitted || i.o.Comments == nil {
+		return false, nil
+	}
 	videos, err := i.o.Comments.RemoteVideos(ctx, host)
-	if err != nil || !slices.ContainsFunc(videos, func(v comments.RemoteVideo) bool { return v.HasLocalComment }) {
+	if err != nil {
 		return false, err
+	}
+	if !slices.ContainsFunc(videos, func(v comments.RemoteVideo) bool { return v.HasLocalComment }) {
+		return false, nil
 	}
 	var urls []string
 	for _, v := range videos {

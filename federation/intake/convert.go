@@ -29,7 +29,12 @@ func (i *Intake) owners(ctx context.Context, v *activitypub.Video) (channel, acc
 
 // firstActor returns the first attributed actor of the given type. Actors must be fetched, because
 // PeerTube 8 omits the type from attributions.
-func (i *Intake) firstActor(ctx context.Context, video string, attributions []activitypub.Attribution, actorType string) (*activitypub.Actor, error) {
+func (i *Intake) firstActor(
+	ctx context.Context,
+	video string,
+	attributions []activitypub.Attribution,
+	actorType string,
+) (*activitypub.Actor, error) {
 	var fetchErr error
 	for _, owner := range attributions[:min(len(attributions), maxOwners)] {
 		if owner.Type != "" && owner.Type != actorType || !activitypub.SameHost(video, owner.ID) {
@@ -52,7 +57,9 @@ func (i *Intake) firstActor(ctx context.Context, video string, attributions []ac
 
 // videoStates maps the PeerTube video states that are imported to catalog states.
 var videoStates = map[int]catalog.VideoState{
-	activitypub.StatePublished: catalog.Published, activitypub.StateWaiting: catalog.WaitingForLive, activitypub.StateEnded: catalog.LiveEnded,
+	activitypub.StatePublished: catalog.Published,
+	activitypub.StateWaiting:   catalog.WaitingForLive,
+	activitypub.StateEnded:     catalog.LiveEnded,
 }
 
 // maxDurationSeconds caps a remote video's duration.
@@ -69,13 +76,29 @@ func (i *Intake) toCatalogVideo(object *activitypub.Video, channel, account *act
 	}
 	host := activitypub.HostOf(object.ID)
 	v := catalog.Video{
-		UUID: strings.ToLower(object.UUID), Name: object.Name, Description: plainText(object.Content, object.MediaType), Support: object.Support,
-		Category: numericID(object.Category), Licence: numericID(object.Licence), NSFW: object.Sensitive, Comments: object.CommentsPolicy,
-		Download: object.DownloadEnabled == nil || *object.DownloadEnabled, State: state, IsLive: object.IsLiveBroadcast, Duration: parseDuration(object.Duration),
-		Views: *object.Views, Updated: earlierOf(object.Updated.Time, i.o.Now()), Published: earlierOf(object.Published.Time, i.o.Now()), Original: object.OriginallyPublishedAt.Time,
-		Channel: channelOf(channel, host),
+		UUID:        strings.ToLower(object.UUID),
+		Name:        object.Name,
+		Description: plainText(object.Content, object.MediaType),
+		Support:     object.Support,
+		Category:    numericID(object.Category),
+		Licence:     numericID(object.Licence),
+		NSFW:        object.Sensitive,
+		Comments:    object.CommentsPolicy,
+		Download:    object.DownloadEnabled == nil || *object.DownloadEnabled,
+		State:       state,
+		IsLive:      object.IsLiveBroadcast,
+		Duration:    parseDuration(object.Duration),
+		Views:       *object.Views,
+		Updated:     earlierOf(object.Updated.Time, i.o.Now()),
+		Published:   earlierOf(object.Published.Time, i.o.Now()),
+		Original:    object.OriginallyPublishedAt.Time,
+		Channel:     channelOf(channel, host),
 		Remote: &catalog.Remote{
-			URL: object.ID, Host: host, Page: object.Page(), Permanent: object.PermanentLive != nil && *object.PermanentLive, Fetched: i.o.Now(),
+			URL:       object.ID,
+			Host:      host,
+			Page:      object.Page(),
+			Permanent: object.PermanentLive != nil && *object.PermanentLive,
+			Fetched:   i.o.Now(),
 		},
 	}
 	v.Channel.Account = accountOf(account, host)
@@ -125,7 +148,10 @@ func (i *Intake) selectFile(candidates []activitypub.Link) catalog.RemoteFile {
 // it returns the largest element. It returns the zero value for an empty slice.
 func bestFit[T any](all []T, minSize int, size func(T) int) (best T) {
 	for n, c := range all {
-		if candidateSize, bestSize := size(c), size(best); n == 0 || bestSize < minSize && candidateSize > bestSize || candidateSize >= minSize && candidateSize < bestSize {
+		candidateSize, bestSize := size(c), size(best)
+		improvesTooSmall := bestSize < minSize && candidateSize > bestSize
+		fitsTighter := candidateSize >= minSize && candidateSize < bestSize
+		if n == 0 || improvesTooSmall || fitsTighter {
 			best = c
 		}
 	}
@@ -135,15 +161,24 @@ func bestFit[T any](all []T, minSize int, size func(T) int) (best T) {
 // channelOf converts a remote actor to a channel, without its account.
 func channelOf(a *activitypub.Actor, host string) catalog.Channel {
 	return catalog.Channel{
-		Name: a.PreferredUsername + "@" + host, DisplayName: a.Name, URL: a.ID, Description: plainText(a.Summary, activitypub.Markdown), Support: a.Support,
-		Avatar: imageURL(a.Icon, 120), Banner: imageURL(a.Image, 1200),
+		Name:        a.PreferredUsername + "@" + host,
+		DisplayName: a.Name,
+		URL:         a.ID,
+		Description: plainText(a.Summary, activitypub.Markdown),
+		Support:     a.Support,
+		Avatar:      imageURL(a.Icon, 120),
+		Banner:      imageURL(a.Image, 1200),
 	}
 }
 
 // accountOf converts a remote actor to an account.
 func accountOf(a *activitypub.Actor, host string) catalog.Account {
 	return catalog.Account{
-		Name: a.PreferredUsername + "@" + host, DisplayName: a.Name, URL: a.ID, Description: plainText(a.Summary, activitypub.Markdown), Avatar: imageURL(a.Icon, 120),
+		Name:        a.PreferredUsername + "@" + host,
+		DisplayName: a.Name,
+		URL:         a.ID,
+		Description: plainText(a.Summary, activitypub.Markdown),
+		Avatar:      imageURL(a.Icon, 120),
 	}
 }
 

@@ -122,8 +122,12 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 	ctx, cancel := context.WithTimeout(ctx, crawlTimeout)
 	defer cancel()
 	host := activitypub.HostOf(actor.ID)
-	if ok, err := i.admits(ctx, host); err != nil || !ok {
+	ok, err := i.admits(ctx, host)
+	if err != nil {
 		return 0, err
+	}
+	if !ok {
+		return 0, nil
 	}
 	failures := 0
 	nextPage := actor.Outbox
@@ -131,8 +135,12 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 		if nextPage == "" || seen[nextPage] || !activitypub.SameHost(actor.ID, nextPage) {
 			return videoCount, nil
 		}
-		if ok, err := i.o.Follows.Follows(ctx, host, actor.ID); err != nil || !ok {
+		ok, err := i.o.Follows.Follows(ctx, host, actor.ID)
+		if err != nil {
 			return videoCount, err
+		}
+		if !ok {
+			return videoCount, nil
 		}
 		seen[nextPage] = true
 		o, err := i.o.World.Object(ctx, nextPage)
@@ -163,9 +171,16 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 				videoCount++
 				continue
 			}
-			if err := i.importVideo(ctx, id, false); err == nil {
+			err := i.importVideo(ctx, id, false)
+			if err == nil {
 				videoCount, failures = videoCount+1, 0
-			} else if failures++; failures == maxFailures || ctx.Err() != nil {
+				continue
+			}
+			if ctx.Err() != nil {
+				return videoCount, err
+			}
+			failures++
+			if failures == maxFailures {
 				return videoCount, err
 			}
 		}

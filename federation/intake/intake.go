@@ -98,8 +98,12 @@ const refreshQueueSize = 100
 // New returns an Intake.
 func New(o Options) *Intake {
 	return &Intake{
-		o: o, buffer: newWriteBuffer(), crawls: newCrawlQueue(), refreshQueue: make(chan string, refreshQueueSize), lastRefresh: map[string]time.Time{},
-		lookupSlots: make(chan struct{}, maxLookups),
+		o:            o,
+		buffer:       newWriteBuffer(),
+		crawls:       newCrawlQueue(),
+		refreshQueue: make(chan string, refreshQueueSize),
+		lastRefresh:  map[string]time.Time{},
+		lookupSlots:  make(chan struct{}, maxLookups),
 	}
 }
 
@@ -122,8 +126,12 @@ func (i *Intake) Announced(ctx context.Context, actor *activitypub.Actor, video 
 	if !activitypub.SameHost(actor.ID, video) {
 		return nil
 	}
-	if ok, err := i.o.Follows.Follows(ctx, activitypub.HostOf(actor.ID), actor.ID); err != nil || !ok {
+	ok, err := i.o.Follows.Follows(ctx, activitypub.HostOf(actor.ID), actor.ID)
+	if err != nil {
 		return err
+	}
+	if !ok {
+		return nil
 	}
 	return i.importVideo(ctx, video, false)
 }
@@ -139,8 +147,12 @@ func (i *Intake) admits(ctx context.Context, host string, accounts ...string) (b
 // importVideo fetches a video and adds it to the write buffer. If the origin has deleted the video,
 // importVideo buffers a deletion instead. See acceptVideo for keepUnfollowed.
 func (i *Intake) importVideo(ctx context.Context, id string, keepUnfollowed bool) error {
-	if ok, err := i.admits(ctx, activitypub.HostOf(id)); err != nil || !ok {
+	ok, err := i.admits(ctx, activitypub.HostOf(id))
+	if err != nil {
 		return err
+	}
+	if !ok {
+		return nil
 	}
 	o, err := i.o.World.Object(ctx, id)
 	if fetch.IsGone(err) {
@@ -215,8 +227,12 @@ func (i *Intake) Updated(ctx context.Context, signer string, v *activitypub.Vide
 				actors = append(actors, a.ID)
 			}
 		}
-		if ok, err := i.o.Follows.Follows(ctx, activitypub.HostOf(signer), actors...); err != nil || !ok {
+		ok, err := i.o.Follows.Follows(ctx, activitypub.HostOf(signer), actors...)
+		if err != nil {
 			return err
+		}
+		if !ok {
+			return nil
 		}
 	}
 	return i.acceptVideo(ctx, signer, v, existing != nil && existing.Remote.Found)
@@ -273,8 +289,11 @@ func (i *Intake) Deleted(ctx context.Context, signer, id string) error {
 		return err
 	}
 	v, err := i.knownVideo(ctx, id)
-	if err != nil || v == nil {
+	if err != nil {
 		return err
+	}
+	if v == nil {
+		return nil
 	}
 	if v.Channel.Account.URL == signer {
 		return i.buffer.drop(ctx, id)
@@ -296,16 +315,23 @@ func (i *Intake) Followed(_ context.Context, actor *activitypub.Actor) error {
 // blocked, the videos of its followed channels and accounts are kept, as are those with local comments.
 func (i *Intake) Forgotten(ctx context.Context, host string) error {
 	keep, keepAll, err := i.actorsToKeep(ctx, host)
-	if err != nil || keepAll {
+	if err != nil {
 		return err
+	}
+	if keepAll {
+		return nil
 	}
 	if err := i.buffer.discard(ctx, func(id string, v *catalog.Video) bool {
 		return strings.EqualFold(activitypub.HostOf(id), host) && !belongsTo(v, keep...)
 	}); err != nil {
 		return err
 	}
-	if done, err := i.dropUncommented(ctx, host, "", keep); done || err != nil {
+	done, err := i.dropUncommented(ctx, host, "", keep)
+	if err != nil {
 		return err
+	}
+	if done {
+		return nil
 	}
 	_, err = i.o.Shelf.ForgetElsewhere(ctx, host, keep...)
 	return err
@@ -315,14 +341,22 @@ func (i *Intake) Forgotten(ctx context.Context, host string) error {
 // another follow still covers or that have local comments.
 func (i *Intake) ForgottenActor(ctx context.Context, id string) error {
 	keep, keepAll, err := i.actorsToKeep(ctx, activitypub.HostOf(id))
-	if err != nil || keepAll || slices.Contains(keep, id) {
+	if err != nil {
 		return err
 	}
-	if err := i.buffer.discard(ctx, func(_ string, v *catalog.Video) bool { return belongsTo(v, id) && !belongsTo(v, keep...) }); err != nil {
+	if keepAll || slices.Contains(keep, id) {
+		return nil
+	}
+	isForgotten := func(_ string, v *catalog.Video) bool { return belongsTo(v, id) && !belongsTo(v, keep...) }
+	if err := i.buffer.discard(ctx, isForgotten); err != nil {
 		return err
 	}
-	if done, err := i.dropUncommented(ctx, activitypub.HostOf(id), id, keep); done || err != nil {
+	done, err := i.dropUncommented(ctx, activitypub.HostOf(id), id, keep)
+	if err != nil {
 		return err
+	}
+	if done {
+		return nil
 	}
 	_, err = i.o.Shelf.ForgetActorElsewhere(ctx, id, keep...)
 	return err
@@ -331,8 +365,12 @@ func (i *Intake) ForgottenActor(ctx context.Context, id string) error {
 // actorsToKeep returns the actors on a host whose videos must be kept. keepAll is true if all of
 // the host's videos must be kept.
 func (i *Intake) actorsToKeep(ctx context.Context, host string) (actors []string, keepAll bool, err error) {
-	if ok, err := i.admits(ctx, host); err != nil || !ok {
+	ok, err := i.admits(ctx, host)
+	if err != nil {
 		return nil, false, err
+	}
+	if !ok {
+		return nil, false, nil
 	}
 	return i.o.Follows.Actors(ctx, host)
 }

@@ -80,8 +80,13 @@ func (i *Intake) fetchForUser(ctx context.Context, videoURL string) (uuid string
 		return "", err
 	}
 	v.Remote.Found = !followed // kept only because a user looked it up
-	if skipped, err := i.o.Shelf.PutElsewhere(ctx, []catalog.Video{v}); err != nil || len(skipped) > 0 {
-		return "", errors.Join(err, fmt.Errorf("%w: %.200s was not stored", ErrRefused, videoURL))
+	notStored := fmt.Errorf("%w: %.200s was not stored", ErrRefused, videoURL)
+	skipped, err := i.o.Shelf.PutElsewhere(ctx, []catalog.Video{v})
+	if err != nil {
+		return "", errors.Join(err, notStored)
+	}
+	if len(skipped) > 0 {
+		return "", notStored
 	}
 	return v.UUID, nil
 }

@@ -117,7 +117,10 @@ func (s *Syncer) lead(ctx context.Context) {
 	failing := false
 	for {
 		changed := s.o.Leader.Changed()
-		if ctx.Err() != nil || !s.o.Leader.Leads() {
+		if ctx.Err() != nil {
+			return
+		}
+		if !s.o.Leader.Leads() {
 			return
 		}
 		// Get the index first, so that the queries see at least this state.
@@ -186,7 +189,8 @@ func (l *leader) plan(ctx context.Context) (p plan, err error) {
 	for i := range outgoing {
 		f := &outgoing[i]
 		followsByActor[f.Remote.URL] = f
-		followedHosts[f.Remote.Host] = followedHosts[f.Remote.Host] || f.Remote.Type == activitypub.TypeApplication && f.State == follows.Accepted
+		followsInstance := f.Remote.Type == activitypub.TypeApplication && f.State == follows.Accepted
+		followedHosts[f.Remote.Host] = followedHosts[f.Remote.Host] || followsInstance
 	}
 	now := l.o.Now()
 	p.follow = map[string][]string{}

@@ -199,7 +199,8 @@ func checkDefinition(term string, definition any) error {
 			switch key {
 			case "@id":
 			case "@type":
-				if byVocabulary := term == "proofPurpose" && text == "@vocab"; text != "@id" && !byVocabulary && (text == "" || text[0] == '@') {
+				byVocabulary := term == "proofPurpose" && text == "@vocab"
+				if text != "@id" && !byVocabulary && (text == "" || text[0] == '@') {
 					return invalid("has an unsupported type")
 				}
 			case "@container":

@@ -62,22 +62,44 @@ func Read(text []byte) (*Document, error) {
 	created, _ := sig["created"].(string)
 	encoded, _ := sig["signatureValue"].(string)
 	d := &Document{Creator: creator, content: content}
-	if d.Created, err = time.Parse(time.RFC3339, created); err != nil || !dateTimePattern.MatchString(created) {
+	var valid bool
+	if d.Created, valid = parseDateTime(created); !valid {
 		return nil, fmt.Errorf("%w: invalid signature creation time %.40q", ErrMalformed, created)
 	}
 	expires, _ := sig["expires"].(string)
-	if d.Expires, err = time.Parse(time.RFC3339, expires); sig["expires"] != nil && (err != nil || !dateTimePattern.MatchString(expires)) {
+	if d.Expires, valid = parseDateTime(expires); sig["expires"] != nil && !valid {
 		return nil, fmt.Errorf("%w: invalid signature expiry time %.40q", ErrMalformed, expires)
 	}
-	if _, _, err := httpsig.KeyName(creator); err != nil || !isAbsoluteIRI(creator) {
+	if !isValidCreator(creator) {
 		return nil, fmt.Errorf("%w: invalid signature creator %.100q", ErrMalformed, creator)
 	}
-	if d.signature, err = base64.StdEncoding.DecodeString(encoded); err != nil || len(d.signature) == 0 || len(d.signature) > httpsig.MaxBits/8 {
+	d.signature, err = base64.StdEncoding.DecodeString(encoded)
+	if err != nil {
+		return nil, fmt.Errorf("%w: signature is not valid base64", ErrMalformed)
+	}
+	if len(d.signature) == 0 || len(d.signature) > httpsig.MaxBits/8 {
 		return nil, fmt.Errorf("%w: signature is not valid base64", ErrMalformed)
 	}
 	d.options = optionsQuads(creator, created, expires)
 	delete(content, "signature")
 	return d, nil
+}
+
+// parseDateTime parses a signature's creation or expiry time, and reports whether it is valid.
+func parseDateTime(text string) (time.Time, bool) {
+	t, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		return time.Time{}, false
+	}
+	return t, dateTimePattern.MatchString(text)
+}
+
+// isValidCreator reports whether creator is both a key ID and an absolute IRI.
+func isValidCreator(creator string) bool {
+	if _, _, err := httpsig.KeyName(creator); err != nil {
+		return false
+	}
+	return isAbsoluteIRI(creator)
 }
 
 // Verify checks the signature against key. minBits is the minimum key size in bits, or 0 for
@@ -115,7 +137,7 @@ func Sign(doc any, creator string, key *rsa.PrivateKey, now time.Time) ([]byte, 
 	if _, found := content["signature"]; found {
 		return nil, fmt.Errorf("sign document: %w: already signed", ErrMalformed)
 	}
-	if _, _, err := httpsig.KeyName(creator); err != nil || !isAbsoluteIRI(creator) {
+	if !isValidCreator(creator) {
 		return nil, fmt.Errorf("sign document: invalid creator %q", creator)
 	}
 	sum, err := canonicalHash(content)
@@ -147,7 +169,8 @@ func Sign(doc any, creator string, key *rsa.PrivateKey, now time.Time) ([]byte, 
 // sets it.
 func optionsQuads(creator, created, expires string) string {
 	const typed = `"^^<http://www.w3.org/2001/XMLSchema#dateTime> .` + "\n"
-	quads := `_:c14n0 <http://purl.org/dc/terms/created> "` + created + typed + `_:c14n0 <http://purl.org/dc/terms/creator> <` + creator + "> .\n"
+	quads := `_:c14n0 <http://purl.org/dc/terms/created> "` + created + typed +
+		`_:c14n0 <http://purl.org/dc/terms/creator> <` + creator + "> .\n"
 	if expires != "" {
 		quads += `_:c14n0 <https://w3id.org/security#expiration> "` + expires + typed
 	}
@@ -167,7 +190,11 @@ func parseObject(text []byte) (map[string]any, error) {
 	}
 	dec := json.NewDecoder(bytes.NewReader(text))
 	var content map[string]any
-	if err := dec.Decode(&content); err != nil || content == nil {
+	err := dec.Decode(&content)
+	if err != nil {
+		return nil, fmt.Errorf("%w: not a JSON object", ErrMalformed)
+	}
+	if content == nil {
 		return nil, fmt.Errorf("%w: not a JSON object", ErrMalformed)
 	}
 	if _, err := dec.Token(); err != io.EOF {

@@ -11,8 +11,20 @@ import (
 // disabled.
 func (m *Mirrors) Operations() []api.Operation {
 	return []api.Operation{
-		api.Handle(api.Operation{ID: "getMirrorRules", Method: "GET", Path: "/federation/mirrors", Access: api.Admin, Summary: "Get the policy for which instances can mirror local videos."}, m.getMirrorRules),
-		api.Handle(api.Operation{ID: "setMirrorRules", Method: "PUT", Path: "/federation/mirrors", Access: api.Admin, Summary: "Set which instances can mirror local videos. Mirrors on any other instance are no longer used."}, m.putMirrorRules),
+		api.Handle(api.Operation{
+			ID:      "getMirrorRules",
+			Method:  "GET",
+			Path:    "/federation/mirrors",
+			Access:  api.Admin,
+			Summary: "Get the policy for which instances can mirror local videos.",
+		}, m.getMirrorRules),
+		api.Handle(api.Operation{
+			ID:      "setMirrorRules",
+			Method:  "PUT",
+			Path:    "/federation/mirrors",
+			Access:  api.Admin,
+			Summary: "Set which instances can mirror local videos. Mirrors on any other instance are no longer used.",
+		}, m.putMirrorRules),
 	}
 }
 

@@ -13,19 +13,32 @@ import (
 // Put adds or updates a mirror. Only its actor may update it. The activity argument is the raw
 // activity to forward to followers, or nil. Put may return ErrInvalid, ErrVideo or ErrFull.
 func (m *Mirrors) Put(ctx context.Context, mirror Mirror, activity []byte) error {
-	if mirror.URL == "" || mirror.Host() == "" || mirror.Base == "" || max(len(mirror.URL), len(mirror.Actor), len(mirror.Base)) > maxURL || len(mirror.Name) > maxName {
+	isIncomplete := mirror.URL == "" || mirror.Host() == "" || mirror.Base == ""
+	isTooLong := max(len(mirror.URL), len(mirror.Actor), len(mirror.Base)) > maxURL || len(mirror.Name) > maxName
+	if isIncomplete || isTooLong {
 		return ErrInvalid
 	}
 	if len(activity) > maxActivitySize {
 		activity = nil
 	}
-	// Instances repeat their offers, so skip the write if nothing changed.
-	if previous, err := m.get(ctx, mirror.URL); err == nil && previous.Actor == mirror.Actor && previous.Video == mirror.Video && previous.Base == mirror.Base && previous.Expires.Equal(mirror.Expires) {
-		return nil
-	} else if err != nil && !errors.Is(err, ErrNotFound) {
+	previous, err := m.get(ctx, mirror.URL)
+	if err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
-	_, err := state.Do[bool](ctx, m.proposer, putMirror{mirror.URL, mirror.Video, mirror.Actor, mirror.Name, mirror.Base, state.Millis(mirror.Expires), activity})
+	// Instances repeat their offers, so skip the write if nothing changed.
+	isSameOffer := previous.Actor == mirror.Actor && previous.Video == mirror.Video && previous.Base == mirror.Base
+	if err == nil && isSameOffer && previous.Expires.Equal(mirror.Expires) {
+		return nil
+	}
+	_, err = state.Do[bool](ctx, m.proposer, putMirror{
+		URL:     mirror.URL,
+		Video:   mirror.Video,
+		Actor:   mirror.Actor,
+		Name:    mirror.Name,
+		Base:    mirror.Base,
+		Expires: state.Millis(mirror.Expires),
+		Letter:  activity,
+	})
 	return err
 }
 
@@ -48,10 +61,14 @@ func (p putMirror) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	ctx := context.Background()
-	exists, err := state.Value[bool](ctx, tx, "mirrors", `SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ? AND state = ? AND privacy IN (?, ?, ?))`,
+	exists, err := state.Value[bool](ctx, tx, "mirrors",
+		`SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ? AND state = ? AND privacy IN (?, ?, ?))`,
 		p.Video, catalog.Published, catalog.Public, catalog.Unlisted, catalog.RemotePublic)
-	if err != nil || !exists {
-		return nil, errOr(ErrVideo, err)
+	if err != nil {
+		return nil, err
+	}
+	if !exists {
+		return nil, ErrVideo
 	}
 	host := (&Mirror{Name: p.Name}).Host()
 	previous, err := state.Value[string](ctx, tx, "mirrors", `SELECT coalesce((SELECT actor FROM mirror WHERE url = ?), '')`, p.URL)
@@ -59,10 +76,14 @@ func (p putMirror) Apply(tx *state.Tx) (any, error) {
 	case err != nil:
 		return nil, err
 	case previous == "":
-		full, err := state.Value[bool](ctx, tx, "mirrors", `SELECT (SELECT count(*) FROM mirror WHERE video = ?) >= ? OR (SELECT count(*) FROM mirror WHERE host = ?) >= ?
+		full, err := state.Value[bool](ctx, tx, "mirrors", `SELECT (SELECT count(*) FROM mirror WHERE video = ?) >= ?
+			OR (SELECT count(*) FROM mirror WHERE host = ?) >= ?
 			OR (SELECT count(*) FROM mirror) >= ?`, p.Video, maxPerVideo, host, maxPerHost, maxTotal)
-		if err != nil || full {
-			return nil, errOr(ErrFull, err)
+		if err != nil {
+			return nil, err
+		}
+		if full {
+			return nil, ErrFull
 		}
 	case previous != p.Actor:
 		return nil, ErrInvalid
@@ -73,14 +94,6 @@ func (p putMirror) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	return true, storeActivity(tx, p.Video, p.URL, host, p.Letter)
-}
-
-// errOr returns err if it is not nil, and the refusal otherwise.
-func errOr(refusal *state.Refusal, err error) error {
-	if err != nil {
-		return err
-	}
-	return refusal
 }
 
 // storeActivity stores a mirror's activity so that it can be forwarded. Each video has maxPerVideo
@@ -94,7 +107,8 @@ func storeActivity(tx *state.Tx, video, url, host string, activity []byte) error
 	var slot int
 	err := tx.QueryRow(`SELECT place FROM mirror_letter WHERE url = ? AND video = ?`, url, video).Scan(&slot)
 	if errors.Is(err, sql.ErrNoRows) {
-		slot, err = state.Value[int](context.Background(), tx, "mirrors", `WITH RECURSIVE places (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM places WHERE n < ?1)
+		slot, err = state.Value[int](context.Background(), tx, "mirrors",
+			`WITH RECURSIVE places (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM places WHERE n < ?1)
 			SELECT coalesce(
 				(SELECT min(n) FROM places WHERE n NOT IN (SELECT place FROM mirror_letter WHERE video = ?2)),
 				(SELECT min(place) FROM mirror_letter WHERE video = ?2 AND url NOT IN (SELECT url FROM mirror)), 0)`, maxPerVideo, video)
@@ -109,20 +123,25 @@ func storeActivity(tx *state.Tx, video, url, host string, activity []byte) error
 		return err
 	}
 	_, err = tx.Exec(`INSERT INTO mirror_letter (video, place, url, host, undone, body) VALUES (?, ?, ?, ?, 0, ?)
-		ON CONFLICT (video, place) DO UPDATE SET url = excluded.url, host = excluded.host, undone = 0, body = excluded.body`, video, slot, url, host, activity)
+		ON CONFLICT (video, place) DO UPDATE SET url = excluded.url, host = excluded.host, undone = 0, body = excluded.body`,
+		video, slot, url, host, activity)
 	return err
 }
 
 // Drop removes a mirror that belongs to the given actor, or returns ErrNotFound. The activity
 // argument is the raw Undo to forward to followers, or nil.
 func (m *Mirrors) Drop(ctx context.Context, url, actor string, activity []byte) error {
-	if previous, err := m.get(ctx, url); err != nil || previous.Actor != actor {
-		return errOr(ErrNotFound, err)
+	previous, err := m.get(ctx, url)
+	if err != nil {
+		return err
+	}
+	if previous.Actor != actor {
+		return ErrNotFound
 	}
 	if len(activity) > maxActivitySize {
 		activity = nil
 	}
-	_, err := state.Do[bool](ctx, m.proposer, dropMirror{url, actor, activity})
+	_, err = state.Do[bool](ctx, m.proposer, dropMirror{url, actor, activity})
 	return err
 }
 
@@ -138,8 +157,11 @@ func (dropMirror) Kind() string { return "mirrors.mirror.drop/1" }
 
 func (d dropMirror) Apply(tx *state.Tx) (any, error) {
 	n, err := tx.Exec(`DELETE FROM mirror WHERE url = ? AND actor = ?`, d.URL, d.Actor)
-	if err != nil || n == 0 {
-		return nil, errOr(ErrNotFound, err)
+	if err != nil {
+		return nil, err
+	}
+	if n == 0 {
+		return nil, ErrNotFound
 	}
 	if len(d.Letter) > 0 {
 		_, err = tx.Exec(`UPDATE mirror_letter SET undone = 1, body = ? WHERE url = ?`, d.Letter, d.URL)
@@ -152,7 +174,8 @@ func (d dropMirror) Apply(tx *state.Tx) (any, error) {
 func (m *Mirrors) storedActivity(ctx context.Context, video string, slot int) (body []byte, host string, err error) {
 	err = m.reader.Read(ctx, func(q state.Querier) error {
 		err := q.QueryRowContext(ctx, `SELECT body, host FROM mirror_letter l WHERE video = ? AND place = ?
-			AND (undone = 1 OR EXISTS (SELECT 1 FROM mirror m WHERE m.url = l.url AND (m.expires = 0 OR m.expires > ?)))`, video, slot, m.now().UnixMilli()).Scan(&body, &host)
+			AND (undone = 1 OR EXISTS (SELECT 1 FROM mirror m WHERE m.url = l.url AND (m.expires = 0 OR m.expires > ?)))`,
+			video, slot, m.now().UnixMilli()).Scan(&body, &host)
 		return state.RowError(err, "mirror activity", nil)
 	})
 	return body, host, err

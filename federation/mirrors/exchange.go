@@ -108,12 +108,19 @@ func mayDeliver(v *catalog.Video, sender, actor string) bool {
 // handleOffer stores a new or renewed mirror if the admin's policy accepts its host.
 func (x *Exchange) handleOffer(ctx context.Context, sender string, a *activitypub.Activity, file *activitypub.CacheFile) error {
 	host := activitypub.HostOf(a.Actor)
-	if ok, err := x.admits(ctx, host); err != nil || !ok {
+	ok, err := x.admits(ctx, host)
+	if err != nil {
 		return err
 	}
+	if !ok {
+		return nil
+	}
 	v, err := x.findVideo(ctx, file.Object)
-	if err != nil || !mayDeliver(&v, sender, a.Actor) {
+	if err != nil {
 		return catalog.IgnoreNotFound(err)
+	}
+	if !mayDeliver(&v, sender, a.Actor) {
+		return nil
 	}
 	mirror := Mirror{URL: file.ID, Video: v.UUID, Actor: a.Actor, Base: strings.TrimRight(file.URL.Href, "/")}
 	if file.Expires != nil {
@@ -123,8 +130,11 @@ func (x *Exchange) handleOffer(ctx context.Context, sender string, a *activitypu
 		return nil
 	}
 	actor, err := x.o.Actors.Get(ctx, a.Actor, false)
-	if err != nil || actor.Type != activitypub.TypeApplication {
-		return err // only instances can host mirrors
+	if err != nil {
+		return err
+	}
+	if actor.Type != activitypub.TypeApplication {
+		return nil // only instances can host mirrors
 	}
 	mirror.Name = actor.PreferredUsername + "@" + host
 	return x.Put(ctx, mirror, activityToForward(&v, a))
@@ -138,8 +148,11 @@ func (x *Exchange) isUsableBase(base string) bool {
 
 func (x *Exchange) handleUndo(ctx context.Context, sender string, a *activitypub.Activity, file *activitypub.CacheFile) error {
 	v, err := x.findVideo(ctx, file.Object)
-	if err != nil || !mayDeliver(&v, sender, a.Actor) {
+	if err != nil {
 		return catalog.IgnoreNotFound(err)
+	}
+	if !mayDeliver(&v, sender, a.Actor) {
+		return nil
 	}
 	return x.Drop(ctx, file.ID, a.Actor, activityToForward(&v, a))
 }
@@ -163,8 +176,11 @@ func (x *Exchange) Tell(ctx context.Context, change catalog.News, cursor int64) 
 		return x.o.Publisher.DropCopies(ctx, video)
 	}
 	body, host, err := x.storedActivity(ctx, video, slot)
-	if err != nil || body == nil {
+	if err != nil {
 		return nil, err
+	}
+	if body == nil {
+		return nil, nil
 	}
 	return []publish.Message{{
 		Actor: x.o.At.Instance(), Locals: append([]string{activitypub.InstanceName}, change.Owners()...), Body: body, Except: host,

@@ -28,8 +28,14 @@ var (
 	ErrNotFound = &state.Refusal{Code: "mirror_not_found", Text: "Mirror not found."}
 	ErrInvalid  = &state.Refusal{Code: "mirror_invalid", Text: "A mirror must have a unique URL on its own instance."}
 	ErrFull     = &state.Refusal{Code: "mirrors_full", Text: "The mirror limit has been reached."}
-	ErrVideo    = &state.Refusal{Code: "mirror_video", Text: "The video cannot be mirrored because it does not exist or the stream is offline."}
-	ErrRules    = &state.Refusal{Code: "mirror_rules", Text: fmt.Sprintf("Enter up to %d valid hostnames, such as peertube.example.org.", maxHosts)}
+	ErrVideo    = &state.Refusal{
+		Code: "mirror_video",
+		Text: "The video cannot be mirrored because it does not exist or the stream is offline.",
+	}
+	ErrRules = &state.Refusal{
+		Code: "mirror_rules",
+		Text: fmt.Sprintf("Enter up to %d valid hostnames, such as peertube.example.org.", maxHosts),
+	}
 )
 
 // Mirror is a copy of a video's files on another instance.
@@ -95,7 +101,8 @@ func scanMirror(r state.Row) (m Mirror, err error) {
 // Of returns the base URLs of the unexpired mirrors of the video with the given UUID.
 func (m *Mirrors) Of(ctx context.Context, video string) ([]string, error) {
 	return state.Get(ctx, m.reader, func(q state.Querier) ([]string, error) {
-		return state.List(ctx, q, "mirrors", state.ScanColumn[string], `SELECT base FROM mirror WHERE video = ? AND (expires = 0 OR expires > ?) ORDER BY url`, video, m.now().UnixMilli())
+		query := `SELECT base FROM mirror WHERE video = ? AND (expires = 0 OR expires > ?) ORDER BY url`
+		return state.List(ctx, q, "mirrors", state.ScanColumn[string], query, video, m.now().UnixMilli())
 	})
 }
 

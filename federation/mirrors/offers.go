@@ -26,7 +26,10 @@ const (
 // means that the limit on mirrored hosts has been reached.
 var (
 	ErrStranger     = &state.Refusal{Code: "host_not_followed", Text: "To mirror an instance, follow it first and wait for it to accept."}
-	ErrTooManyHosts = &state.Refusal{Code: "helps_enough", Text: "The limit on mirrored instances has been reached. Stop mirroring another instance first."}
+	ErrTooManyHosts = &state.Refusal{
+		Code: "helps_enough",
+		Text: "The limit on mirrored instances has been reached. Stop mirroring another instance first.",
+	}
 )
 
 // LocalMirror describes a remote video that this instance mirrors.
@@ -67,17 +70,24 @@ func (mirrorHost) Kind() string { return "mirrors.host.help/1" }
 
 func (h mirrorHost) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
-	followed, err := state.Value[bool](ctx, tx, "mirrors", `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state = 1 AND type = 'Application' AND host = ?)`, h.Host)
-	if err != nil || !followed {
-		return nil, errOr(ErrStranger, err)
+	query := `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state = 1 AND type = 'Application' AND host = ?)`
+	followed, err := state.Value[bool](ctx, tx, "mirrors", query, h.Host)
+	if err != nil {
+		return nil, err
+	}
+	if !followed {
+		return nil, ErrStranger
 	}
 	if !h.On {
 		_, err := tx.Exec(`DELETE FROM mirror_helped WHERE host = ?`, h.Host)
 		return true, err
 	}
 	full, err := state.Value[bool](ctx, tx, "mirrors", `SELECT count(*) >= ? FROM mirror_helped WHERE host <> ?`, maxMirroredHosts, h.Host)
-	if err != nil || full {
-		return nil, errOr(ErrTooManyHosts, err)
+	if err != nil {
+		return nil, err
+	}
+	if full {
+		return nil, ErrTooManyHosts
 	}
 	_, err = tx.Exec(`INSERT INTO mirror_helped (host) VALUES (?) ON CONFLICT DO NOTHING`, h.Host)
 	return true, err
@@ -113,15 +123,20 @@ func (m *Mirrors) offers(ctx context.Context) ([]offer, error) {
 // wantedOffers lists the offers that should exist, with URL unset.
 func (m *Mirrors) wantedOffers(ctx context.Context) (all []offer, err error) {
 	hosts, err := m.Helped(ctx) // the mirrored hosts
-	if err != nil || len(hosts) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if len(hosts) == 0 {
+		return nil, nil
 	}
 	err = m.offerReader.Read(ctx, func(q state.Querier) error {
 		for _, host := range hosts {
 			batch, err := state.List(ctx, q, "videos to mirror", scanOffer, `SELECT '', uuid, url, account,
-					(SELECT CASE shared WHEN '' THEN inbox ELSE shared END FROM follow WHERE ours = 1 AND state = 1 AND type = 'Application' AND host = ?1 LIMIT 1),
+					(SELECT CASE shared WHEN '' THEN inbox ELSE shared END FROM follow
+						WHERE ours = 1 AND state = 1 AND type = 'Application' AND host = ?1 LIMIT 1),
 					playlist, is_live, published, 0
-				FROM (SELECT v.uuid, e.url, a.url AS account, e.playlist, v.is_live, e.published FROM elsewhere_video e CROSS JOIN video v ON v.id = e.video_id
+				FROM (SELECT v.uuid, e.url, a.url AS account, e.playlist, v.is_live, e.published
+					FROM elsewhere_video e CROSS JOIN video v ON v.id = e.video_id
 					CROSS JOIN elsewhere_account a ON a.account_id = v.account_id
 					WHERE e.host = ?1 AND v.state = ?2 AND e.playlist <> '' ORDER BY e.published DESC, e.video_id DESC LIMIT ?3)
 				ORDER BY is_live DESC, published DESC, uuid LIMIT ?4`, host, catalog.Published, maxCandidates, maxMirroredPerHost)

@@ -47,8 +47,8 @@ func (m *Mirrors) Wanted(ctx context.Context) (bool, error) {
 
 func readRules(ctx context.Context, q state.Querier, r *Rules) error {
 	var hosts string
-	if err := q.QueryRowContext(ctx, `SELECT coalesce((SELECT accept FROM mirror_rules), ?), coalesce((SELECT hosts FROM mirror_rules), '[]')`, Nobody).
-		Scan(&r.Accept, &hosts); err != nil {
+	query := `SELECT coalesce((SELECT accept FROM mirror_rules), ?), coalesce((SELECT hosts FROM mirror_rules), '[]')`
+	if err := q.QueryRowContext(ctx, query, Nobody).Scan(&r.Accept, &hosts); err != nil {
 		return fmt.Errorf("read mirror policy: %w", err)
 	}
 	if err := json.Unmarshal([]byte(hosts), &r.Hosts); err != nil {
@@ -70,7 +70,8 @@ func (m *Mirrors) admits(ctx context.Context, host string) (ok bool, err error) 
 		case Chosen:
 			ok = slices.Contains(r.Hosts, host)
 		case Followings:
-			ok, err = state.Value[bool](ctx, q, "mirrors", `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state = 1 AND host = ?)`, host)
+			query := `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state = 1 AND host = ?)`
+			ok, err = state.Value[bool](ctx, q, "mirrors", query, host)
 			return err
 		}
 		return nil

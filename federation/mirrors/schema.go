@@ -49,7 +49,8 @@ CREATE TABLE mirror_rules (
 CREATE TRIGGER mirror_video_gone AFTER DELETE ON video BEGIN
 	DELETE FROM mirror WHERE video = OLD.uuid;
 	DELETE FROM mirror_letter WHERE video = OLD.uuid;
-	DELETE FROM news WHERE video > OLD.uuid || '` + subjectSeparator + `' AND video < OLD.uuid || '` + subjectSeparator + `:' AND seq < (SELECT max(seq) FROM news);
+	DELETE FROM news WHERE video > OLD.uuid || '` + subjectSeparator +
+	`' AND video < OLD.uuid || '` + subjectSeparator + `:' AND seq < (SELECT max(seq) FROM news);
 END;
 -- What was copied is over with its broadcast, whether the live waits for another one or has become its replay.
 CREATE TRIGGER mirror_live_ended AFTER UPDATE OF state, is_live ON video
@@ -127,5 +128,6 @@ INSERT INTO news (video, seq, first, since, gone, account, channel)
 
 // stopMirroringSQL stops mirroring a host that is no longer followed.
 const stopMirroringSQL = `
-	DELETE FROM mirror_helped WHERE host = OLD.host AND host NOT IN (SELECT host FROM follow WHERE ours = 1 AND state = 1 AND type = 'Application');
+	DELETE FROM mirror_helped WHERE host = OLD.host ` +
+	`AND host NOT IN (SELECT host FROM follow WHERE ours = 1 AND state = 1 AND type = 'Application');
 `

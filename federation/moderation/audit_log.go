@@ -40,7 +40,13 @@ func (addLogEntry) Kind() string { return "moderation.log.note/1" }
 // Note appends an entry to the audit log. It ignores the entry's ID and At fields. Entries cannot
 // be changed, and are deleted only when they expire.
 func (m *Moderation) Note(ctx context.Context, entry AuditEntry) error {
-	cmd := addLogEntry{entry.Who, entry.Deed, sanitize(entry.About, maxLine), sanitize(entry.Account, maxURL), sanitize(entry.Text, maxText)}
+	cmd := addLogEntry{
+		Who:     entry.Who,
+		Deed:    entry.Deed,
+		About:   sanitize(entry.About, maxLine),
+		Account: sanitize(entry.Account, maxURL),
+		Text:    sanitize(entry.Text, maxText),
+	}
 	_, err := state.Newest(ctx, m.proposer, addLogEntryV2(cmd), cmd)
 	return err
 }

@@ -66,8 +66,11 @@ func (p putBlock) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
 	full, err := state.Value[bool](ctx, tx, "moderation data", `SELECT (SELECT count(*) FROM moderation_block WHERE owner = ?1) >= ?2
 		AND NOT EXISTS (SELECT 1 FROM moderation_block WHERE owner = ?1 AND account = ?3 AND host = ?4)`, p.Owner, limit, p.Account, p.Host)
-	if err != nil || full {
-		return nil, errOrFull(full, err)
+	if err != nil {
+		return nil, err
+	}
+	if full {
+		return nil, ErrFull
 	}
 	id, err := tx.NextID("moderation block")
 	if err != nil {
@@ -78,15 +81,8 @@ func (p putBlock) Apply(tx *state.Tx) (any, error) {
 		id, p.Owner, p.Account, p.Host, p.Reason, p.Setter, tx.Now().UnixMilli()); err != nil {
 		return nil, err
 	}
-	return queryOne(ctx, tx, scanBlock, `SELECT `+blockColumns+` FROM moderation_block WHERE owner = ? AND account = ? AND host = ?`, p.Owner, p.Account, p.Host)
-}
-
-// errOrFull returns err if it is not nil, and otherwise ErrFull if full is set.
-func errOrFull(full bool, err error) error {
-	if err == nil && full {
-		return ErrFull
-	}
-	return err
+	query := `SELECT ` + blockColumns + ` FROM moderation_block WHERE owner = ? AND account = ? AND host = ?`
+	return queryOne(ctx, tx, scanBlock, query, p.Owner, p.Account, p.Host)
 }
 
 // dropBlock removes a block.
@@ -106,7 +102,8 @@ func (m *Moderation) Unblock(ctx context.Context, b Block) error {
 }
 
 func (d dropBlock) Apply(tx *state.Tx) (any, error) {
-	return true, tx.Change(ErrNotFound, `DELETE FROM moderation_block WHERE owner = ? AND account = ? AND host = ?`, d.Owner, d.Account, d.Host)
+	query := `DELETE FROM moderation_block WHERE owner = ? AND account = ? AND host = ?`
+	return true, tx.Change(ErrNotFound, query, d.Owner, d.Account, d.Host)
 }
 
 // deleteMutes deletes a user's mutes.
@@ -118,10 +115,14 @@ func (deleteMutes) Kind() string { return "moderation.owner.forget/1" }
 
 // Forget deletes the mutes of a deleted user.
 func (m *Moderation) Forget(ctx context.Context, user int64) error {
-	if accounts, hosts, err := m.Mutes(ctx, user); err != nil || len(accounts)+len(hosts) == 0 {
+	accounts, hosts, err := m.Mutes(ctx, user)
+	if err != nil {
 		return err
 	}
-	_, err := state.Do[bool](ctx, m.proposer, deleteMutes{user})
+	if len(accounts)+len(hosts) == 0 {
+		return nil
+	}
+	_, err = state.Do[bool](ctx, m.proposer, deleteMutes{user})
 	return err
 }
 
@@ -137,9 +138,11 @@ func (m *Moderation) Muted(ctx context.Context, host string, accounts ...string)
 	for _, a := range accounts {
 		args = append(args, a)
 	}
+	placeholders := strings.TrimSuffix(strings.Repeat("?, ", len(accounts)), ", ")
+	query := `SELECT EXISTS (SELECT 1 FROM moderation_block WHERE owner = 0 AND account = '' AND host = ? AND host <> '')
+		OR EXISTS (SELECT 1 FROM moderation_block WHERE owner = 0 AND account <> '' AND account IN (` + placeholders + `))`
 	return state.Get(ctx, m.reader, func(q state.Querier) (bool, error) {
-		return state.Value[bool](ctx, q, "moderation data", `SELECT EXISTS (SELECT 1 FROM moderation_block WHERE owner = 0 AND account = '' AND host = ? AND host <> '')
-			OR EXISTS (SELECT 1 FROM moderation_block WHERE owner = 0 AND account <> '' AND account IN (`+strings.TrimSuffix(strings.Repeat("?, ", len(accounts)), ", ")+`))`, args...)
+		return state.Value[bool](ctx, q, "moderation data", query, args...)
 	})
 }
 

@@ -61,7 +61,12 @@ func (f *Flags) Reported(ctx context.Context, actor *activitypub.Actor, a *activ
 		return err
 	}
 	r := Report{
-		Reporter: actor.PreferredUsername + "@" + activitypub.HostOf(actor.ID), Activity: a.ID, Text: a.Content, About: subject, Start: -1, Until: -1,
+		Reporter: actor.PreferredUsername + "@" + activitypub.HostOf(actor.ID),
+		Activity: a.ID,
+		Text:     a.Content,
+		About:    subject,
+		Start:    -1,
+		Until:    -1,
 	}
 	for _, t := range a.Tag {
 		r.Categories = append(r.Categories, strings.TrimPrefix(t.Name, "#"))

@@ -14,8 +14,11 @@ import (
 var (
 	ErrNotFound = &state.Refusal{Code: "not_found", Text: "Item not found. Reload the list."}
 	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "A required field is empty or too long."}
-	ErrFull     = &state.Refusal{Code: "moderation_full", Text: "The limit for these entries has been reached. Try again after a moderator has cleared some."}
-	ErrTaken    = &state.Refusal{Code: "name_taken", Text: "This username has already been requested. Choose another one."}
+	ErrFull     = &state.Refusal{
+		Code: "moderation_full",
+		Text: "The limit for these entries has been reached. Try again after a moderator has cleared some.",
+	}
+	ErrTaken = &state.Refusal{Code: "name_taken", Text: "This username has already been requested. Choose another one."}
 )
 
 // State is the review state of a report, registration request or host. The values match PeerTube's
@@ -197,7 +200,14 @@ func (f *filter) add(applies bool, condition string, args ...any) {
 }
 
 // listPage returns a page of a table, newest first, and the total number of matches.
-func listPage[T any](ctx context.Context, m *Moderation, scan func(scanner) (T, error), columns, table string, f filter, p Part) (all []T, total int, err error) {
+func listPage[T any](
+	ctx context.Context,
+	m *Moderation,
+	scan func(scanner) (T, error),
+	columns, table string,
+	f filter,
+	p Part,
+) (all []T, total int, err error) {
 	from := ` FROM ` + table
 	if len(f.where) > 0 {
 		from += ` WHERE ` + strings.Join(f.where, " AND ")
@@ -209,7 +219,8 @@ func listPage[T any](ctx context.Context, m *Moderation, scan func(scanner) (T, 
 		if total, err = state.Value[int](ctx, q, "moderation data", `SELECT count(*)`+from, f.args...); err != nil {
 			return err
 		}
-		all, err = queryMany(ctx, q, scan, `SELECT `+columns+from+` ORDER BY id DESC LIMIT ? OFFSET ?`, append(f.args, p.Count, max(p.Start, 0))...)
+		query := `SELECT ` + columns + from + ` ORDER BY id DESC LIMIT ? OFFSET ?`
+		all, err = queryMany(ctx, q, scan, query, append(f.args, p.Count, max(p.Start, 0))...)
 		return err
 	})
 	return all, total, err

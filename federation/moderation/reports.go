@@ -33,7 +33,9 @@ const (
 
 // Categories are PeerTube's predefined report reasons
 // (packages/models/src/moderation/abuse/abuse-reason.model.ts).
-var Categories = []string{"violentOrRepulsive", "hatefulOrAbusive", "spamOrMisleading", "privacy", "rights", "serverRules", "thumbnails", "captions"}
+var Categories = []string{
+	"violentOrRepulsive", "hatefulOrAbusive", "spamOrMisleading", "privacy", "rights", "serverRules", "thumbnails", "captions",
+}
 
 // Subject is a snapshot of the reported content, which may have been deleted since.
 type Subject struct {
@@ -114,15 +116,27 @@ func (m *Moderation) Report(ctx context.Context, r Report) (Report, error) {
 		origin = "@" + r.Reporter
 	}
 	return state.Do[Report](ctx, m.proposer, putReport{
-		Reporter: r.Reporter, Origin: origin, Activity: r.Activity, Text: r.Text, Categories: strings.Join(knownCategories, ","), Of: r.About.Kind,
-		Ref: r.About.Ref, Title: sanitize(r.About.Title, maxLine), Account: r.About.Account, Video: r.About.Video, URL: r.About.URL,
-		Start: max(r.Start, -1), Until: max(r.Until, -1),
+		Reporter:   r.Reporter,
+		Origin:     origin,
+		Activity:   r.Activity,
+		Text:       r.Text,
+		Categories: strings.Join(knownCategories, ","),
+		Of:         r.About.Kind,
+		Ref:        r.About.Ref,
+		Title:      sanitize(r.About.Title, maxLine),
+		Account:    r.About.Account,
+		Video:      r.About.Video,
+		URL:        r.About.URL,
+		Start:      max(r.Start, -1),
+		Until:      max(r.Until, -1),
 	})
 }
 
 func (p putReport) Apply(tx *state.Tx) (any, error) {
 	if p.Activity != "" {
-		if previous, err := queryOne(context.Background(), tx, scanReport, `SELECT `+reportColumns+` FROM moderation_report WHERE activity = ?`, p.Activity); !errors.Is(err, ErrNotFound) {
+		query := `SELECT ` + reportColumns + ` FROM moderation_report WHERE activity = ?`
+		previous, err := queryOne(context.Background(), tx, scanReport, query, p.Activity)
+		if !errors.Is(err, ErrNotFound) {
 			return previous, err
 		}
 	}
@@ -134,9 +148,11 @@ func (p putReport) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	now := tx.Now().UnixMilli()
-	if _, err := tx.Exec(`INSERT INTO moderation_report (id, state, reporter, origin, activity, text, categories, kind, ref, title, account, video, url,
+	if _, err := tx.Exec(`INSERT INTO moderation_report
+		(id, state, reporter, origin, activity, text, categories, kind, ref, title, account, video, url,
 		start, until, note, passed, created, updated) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', 0, ?, ?)`,
-		id, Pending, p.Reporter, p.Origin, p.Activity, p.Text, p.Categories, p.Of, p.Ref, p.Title, p.Account, p.Video, p.URL, p.Start, p.Until, now, now); err != nil {
+		id, Pending, p.Reporter, p.Origin, p.Activity, p.Text, p.Categories,
+		p.Of, p.Ref, p.Title, p.Account, p.Video, p.URL, p.Start, p.Until, now, now); err != nil {
 		return nil, err
 	}
 	return reportByID(tx, id)
@@ -152,18 +168,23 @@ func (p putReport) makeRoom(tx *state.Tx) error {
 		return err
 	}
 	if n >= maxPerOrigin {
-		return tx.Change(ErrFull, `DELETE FROM moderation_report WHERE id = (SELECT id FROM moderation_report WHERE origin = ? AND state <> ? ORDER BY id LIMIT 1)`, p.Origin, Pending)
+		return tx.Change(ErrFull, `DELETE FROM moderation_report WHERE id =
+			(SELECT id FROM moderation_report WHERE origin = ? AND state <> ? ORDER BY id LIMIT 1)`, p.Origin, Pending)
 	}
 	if strings.HasPrefix(p.Origin, "@") {
 		return nil
 	}
 	// The range condition selects the remote origins, which do not start with "@".
 	n, err = state.Value[int](ctx, tx, "moderation data", `SELECT count(*) FROM moderation_report WHERE origin >= 'A' OR origin < '@'`)
-	if err != nil || n < maxRemoteReports {
+	if err != nil {
 		return err
 	}
+	if n < maxRemoteReports {
+		return nil
+	}
 	_, err = tx.Exec(`DELETE FROM moderation_report WHERE id = (SELECT id FROM moderation_report WHERE origin =
-		(SELECT origin FROM moderation_report WHERE origin >= 'A' OR origin < '@' GROUP BY origin ORDER BY count(*) DESC, origin LIMIT 1) ORDER BY id LIMIT 1)`)
+		(SELECT origin FROM moderation_report WHERE origin >= 'A' OR origin < '@' GROUP BY origin ORDER BY count(*) DESC, origin LIMIT 1)
+		ORDER BY id LIMIT 1)`)
 	return err
 }
 
@@ -275,7 +296,8 @@ type Counts struct {
 // Counts counts the reports related to r.
 func (m *Moderation) Counts(ctx context.Context, r *Report) (n Counts, err error) {
 	err = m.reader.Read(ctx, func(q state.Querier) error {
-		if err := q.QueryRowContext(ctx, `SELECT count(*) FILTER (WHERE kind = ?1 AND ref = ?2), count(*) FILTER (WHERE kind = ?1 AND ref = ?2 AND id <= ?3),
+		if err := q.QueryRowContext(ctx, `SELECT count(*) FILTER (WHERE kind = ?1 AND ref = ?2),
+			count(*) FILTER (WHERE kind = ?1 AND ref = ?2 AND id <= ?3),
 			count(*) FILTER (WHERE reporter = ?4), count(*) FILTER (WHERE account = ?5) FROM moderation_report`,
 			r.About.Kind, r.About.Ref, r.ID, r.Reporter, r.About.Account).Scan(&n.Same, &n.Nth, &n.Reporter, &n.Account); err != nil {
 			return fmt.Errorf("count reports: %w", err)
@@ -289,13 +311,15 @@ func reportByID(tx *state.Tx, id int64) (Report, error) {
 	return queryOne(context.Background(), tx, scanReport, `SELECT `+reportColumns+` FROM moderation_report WHERE id = ?`, id)
 }
 
-const reportColumns = `id, state, reporter, activity, text, categories, kind, ref, title, account, video, url, start, until, note, passed, created, updated,
+const reportColumns = `id, state, reporter, activity, text, categories, kind, ref, title, account, video, url,
+	start, until, note, passed, created, updated,
 	(SELECT count(*) FROM moderation_message WHERE report_id = moderation_report.id)`
 
 func scanReport(s scanner) (r Report, err error) {
 	var categories string
 	var forwarded, created, updated int64
-	err = s.Scan(&r.ID, &r.State, &r.Reporter, &r.Activity, &r.Text, &categories, &r.About.Kind, &r.About.Ref, &r.About.Title, &r.About.Account,
+	err = s.Scan(&r.ID, &r.State, &r.Reporter, &r.Activity, &r.Text, &categories,
+		&r.About.Kind, &r.About.Ref, &r.About.Title, &r.About.Account,
 		&r.About.Video, &r.About.URL, &r.Start, &r.Until, &r.Note, &forwarded, &created, &updated, &r.Messages)
 	if categories != "" {
 		r.Categories = strings.Split(categories, ",")

@@ -49,7 +49,8 @@ func (m *Moderation) Request(ctx context.Context, r Request) (Request, error) {
 }
 
 func (p putRequest) Apply(tx *state.Tx) (any, error) {
-	if _, err := tx.Exec(`DELETE FROM moderation_request WHERE state = ? AND created < ?`, Pending, tx.Now().Add(-requestTTL).UnixMilli()); err != nil {
+	cutoff := tx.Now().Add(-requestTTL).UnixMilli()
+	if _, err := tx.Exec(`DELETE FROM moderation_request WHERE state = ? AND created < ?`, Pending, cutoff); err != nil {
 		return nil, err
 	}
 	return putRequestV2(p).Apply(tx)
@@ -63,7 +64,8 @@ func (putRequestV2) Kind() string { return "moderation.request.put/2" }
 
 func (p putRequestV2) Apply(tx *state.Tx) (any, error) {
 	ctx, now := context.Background(), tx.Now()
-	taken, err := state.Value[bool](ctx, tx, "moderation data", `SELECT EXISTS (SELECT 1 FROM moderation_request WHERE state = ? AND name = ?)`, Pending, p.Name)
+	query := `SELECT EXISTS (SELECT 1 FROM moderation_request WHERE state = ? AND name = ?)`
+	taken, err := state.Value[bool](ctx, tx, "moderation data", query, Pending, p.Name)
 	if err == nil && taken {
 		err = ErrTaken
 	}
@@ -71,15 +73,19 @@ func (p putRequestV2) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	n, err := state.Value[int](ctx, tx, "moderation data", `SELECT count(*) FROM moderation_request WHERE state = ?`, Pending)
-	if err != nil || n >= maxRequests {
-		return nil, errOrFull(n >= maxRequests, err)
+	if err != nil {
+		return nil, err
+	}
+	if n >= maxRequests {
+		return nil, ErrFull
 	}
 	id, err := tx.NextID("moderation request")
 	if err != nil {
 		return nil, err
 	}
 	if _, err := tx.Exec(`INSERT INTO moderation_request (id, state, name, display, email, password, text, answer, created, updated)
-		VALUES (?, ?, ?, ?, ?, ?, ?, '', ?8, ?8)`, id, Pending, p.Name, p.Display, p.Email, p.Password, p.Text, now.UnixMilli()); err != nil {
+		VALUES (?, ?, ?, ?, ?, ?, ?, '', ?8, ?8)`,
+		id, Pending, p.Name, p.Display, p.Email, p.Password, p.Text, now.UnixMilli()); err != nil {
 		return nil, err
 	}
 	return requestByID(tx, id)
@@ -101,11 +107,13 @@ func (m *Moderation) Decide(ctx context.Context, id int64, s State, answer strin
 }
 
 func (cmd decideRequest) Apply(tx *state.Tx) (any, error) {
-	if err := tx.Change(ErrNotFound, `UPDATE moderation_request SET state = ?, answer = ?, password = '', updated = ? WHERE id = ? AND state = ?`,
+	if err := tx.Change(ErrNotFound, `UPDATE moderation_request SET state = ?, answer = ?, password = '', updated = ?
+		WHERE id = ? AND state = ?`,
 		cmd.State, cmd.Answer, tx.Now().UnixMilli(), cmd.ID, Pending); err != nil {
 		return nil, err
 	}
-	if _, err := tx.Exec(`DELETE FROM moderation_request WHERE id IN (SELECT id FROM moderation_request WHERE state <> ? ORDER BY id DESC LIMIT -1 OFFSET ?)`,
+	if _, err := tx.Exec(`DELETE FROM moderation_request WHERE id IN
+		(SELECT id FROM moderation_request WHERE state <> ? ORDER BY id DESC LIMIT -1 OFFSET ?)`,
 		Pending, maxDecided); err != nil {
 		return nil, err
 	}

@@ -99,8 +99,12 @@ type Host struct {
 // review. If Rules.NewHosts is set, Admits queues an unknown host for review.
 func (m *Moderation) Admits(ctx context.Context, host string, accounts ...string) (bool, error) {
 	host = strings.ToLower(host)
-	if blocked, err := m.Muted(ctx, host, accounts...); err != nil || blocked {
+	blocked, err := m.Muted(ctx, host, accounts...)
+	if err != nil {
 		return false, err
+	}
+	if blocked {
+		return false, nil
 	}
 	rules, err := m.Rules(ctx)
 	if err != nil {
@@ -108,7 +112,8 @@ func (m *Moderation) Admits(ctx context.Context, host string, accounts ...string
 	}
 	reviewState := State(0) // 0 means that the host has no review state
 	if err := m.reader.Read(ctx, func(q state.Querier) (err error) {
-		reviewState, err = state.Value[State](ctx, q, "moderation data", `SELECT coalesce((SELECT state FROM moderation_host WHERE host = ?), 0)`, host)
+		query := `SELECT coalesce((SELECT state FROM moderation_host WHERE host = ?), 0)`
+		reviewState, err = state.Value[State](ctx, q, "moderation data", query, host)
 		return err
 	}); err != nil {
 		return false, err
@@ -129,7 +134,8 @@ type queueHost struct {
 func (queueHost) Kind() string { return "moderation.host.see/1" }
 
 func (s queueHost) Apply(tx *state.Tx) (any, error) {
-	n, err := tx.Exec(`INSERT INTO moderation_host (host, state, created) SELECT ?, ?, ? WHERE (SELECT count(*) FROM moderation_host WHERE state = ?2) < ?4
+	n, err := tx.Exec(`INSERT INTO moderation_host (host, state, created)
+		SELECT ?, ?, ? WHERE (SELECT count(*) FROM moderation_host WHERE state = ?2) < ?4
 		ON CONFLICT (host) DO NOTHING`, s.Host, Pending, tx.Now().UnixMilli(), maxHosts)
 	return n > 0, err
 }
@@ -152,7 +158,8 @@ func (m *Moderation) Admit(ctx context.Context, host string, s State) error {
 }
 
 func (cmd decideHost) Apply(tx *state.Tx) (any, error) {
-	_, err := tx.Exec(`INSERT INTO moderation_host (host, state, created) VALUES (?, ?, ?) ON CONFLICT (host) DO UPDATE SET state = excluded.state`,
+	_, err := tx.Exec(`INSERT INTO moderation_host (host, state, created) VALUES (?, ?, ?)
+		ON CONFLICT (host) DO UPDATE SET state = excluded.state`,
 		cmd.Host, cmd.State, tx.Now().UnixMilli())
 	return true, err
 }

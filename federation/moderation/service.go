@@ -131,8 +131,11 @@ func (svc *Service) Unblock(ctx context.Context, b Block) error {
 	filter.State = &s
 	for range maxRejects {
 		page, _, err := svc.Follows.Followers(ctx, filter)
-		if err != nil || len(page) == 0 || filter.Host == "" {
+		if err != nil {
 			return err
+		}
+		if len(page) == 0 || filter.Host == "" {
+			return nil
 		}
 		for i := range page {
 			if err := svc.Follows.Unfollowed(ctx, page[i].Remote.URL, page[i].Local, ""); err != nil {
@@ -150,8 +153,11 @@ func (svc *Service) Remove(ctx context.Context, account string) (total int, err 
 			Account: account, Locality: catalog.RemoteOnly, Count: maxRejects,
 			States: []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},
 		})
-		if err != nil || len(page) == 0 {
+		if err != nil {
 			return total, err
+		}
+		if len(page) == 0 {
+			return total, nil
 		}
 		urls := make([]string, len(page))
 		for i := range page {
@@ -204,7 +210,8 @@ func (svc *Service) Pass(ctx context.Context, id int64, signer string) error {
 		}
 		return &n
 	}
-	flag := activitypub.Builder{At: svc.At}.Report(strconv.FormatInt(r.ID, 10), svc.At.Account(signer), r.About.URL, owner.ID, r.Text, r.Categories, seconds(r.Start), seconds(r.Until))
+	flag := activitypub.Builder{At: svc.At}.Report(strconv.FormatInt(r.ID, 10), svc.At.Account(signer), r.About.URL, owner.ID,
+		r.Text, r.Categories, seconds(r.Start), seconds(r.Until))
 	body, err := activitypub.Encode(flag)
 	if err != nil {
 		return err
@@ -219,8 +226,11 @@ func (svc *Service) Pass(ctx context.Context, id int64, signer string) error {
 // WithoutBlocked filters a delivery audience. It returns the receivers whose host is not blocked.
 func (m *Moderation) WithoutBlocked(ctx context.Context, all []follows.Receiver) ([]follows.Receiver, error) {
 	_, hosts, err := m.blockedBy(ctx, Instance)
-	if err != nil || len(hosts) == 0 {
+	if err != nil {
 		return all, err
+	}
+	if len(hosts) == 0 {
+		return all, nil
 	}
 	slices.Sort(hosts)
 	return slices.DeleteFunc(slices.Clone(all), func(r follows.Receiver) bool {

@@ -89,8 +89,11 @@ func (m *Moderation) blockWithdrawals(block func(context.Context, Block) (Block,
 // tightenRules never opens the registration, because anyone who can write a list could then sign up.
 func (m *Moderation) tightenRules(ctx context.Context, _ string, _, newer *Rules) error {
 	own, err := m.Rules(ctx)
-	if err != nil || newer == nil {
+	if err != nil {
 		return err
+	}
+	if newer == nil {
+		return nil
 	}
 	if own.Registration == Open || newer.Registration == Closed {
 		own.Registration = newer.Registration

@@ -49,9 +49,13 @@ func (n *Notices) listAll(ctx context.Context, user Reader) (all []Notice, err e
 			return err
 		}
 		exists, err := state.HasTable(ctx, q, "subscription")
-		if err != nil || !exists {
+		if err != nil {
 			all = stored
 			return err
+		}
+		if !exists {
+			all = stored
+			return nil
 		}
 		videos, err := queryNotices(ctx, q, publishedSQL, user.User, now.Add(-maxVideoAge).UnixMilli(), now.UnixMilli(), maxVideos)
 		all = append(stored, videos...)
@@ -64,7 +68,8 @@ func (n *Notices) listAll(ctx context.Context, user Reader) (all []Notice, err e
 func queryNotices(ctx context.Context, q state.Querier, query string, args ...any) ([]Notice, error) {
 	return state.List(ctx, q, "notifications", func(r state.Row) (notice Notice, err error) {
 		var at int64
-		err = r.Scan(&notice.ID, &notice.Kind, &notice.Read, &at, &notice.Who, &notice.Ref, &notice.State, &notice.Video, &notice.Thread, &notice.Name)
+		err = r.Scan(&notice.ID, &notice.Kind, &notice.Read, &at,
+			&notice.Who, &notice.Ref, &notice.State, &notice.Video, &notice.Thread, &notice.Name)
 		notice.At = time.UnixMilli(at).UTC()
 		return notice, err
 	}, query, args...)
@@ -80,11 +85,13 @@ func queryNotices(ctx context.Context, q state.Querier, query string, args ...an
 const storedSQL = `SELECT n.id * 2, n.kind, n.at <= coalesce((SELECT at FROM notice_reader WHERE user = ?1), 0)
 		OR EXISTS (SELECT 1 FROM notice_read WHERE user = ?1 AND id = n.id * 2)
 		OR n.kind IN (3, 20, 100) AND coalesce(m.state, q.state, h.state) <> 1,
-		n.at, n.who, n.ref, coalesce(r.state, f.state, m.state, q.state, h.state, v.state, u.blocked, 0), coalesce(v.uuid, substr(l.about, 7), ''), coalesce(r.thread, 0),
+		n.at, n.who, n.ref, coalesce(r.state, f.state, m.state, q.state, h.state, v.state, u.blocked, 0),
+		coalesce(v.uuid, substr(l.about, 7), ''), coalesce(r.thread, 0),
 		coalesce(f.local, q.name, h.host, u.name, l.text, '')
 	FROM notice n
 	LEFT JOIN remark r ON n.kind IN (2, 11) AND r.id = n.ref AND r.state <> 2
-	LEFT JOIN video v ON v.id = CASE WHEN n.kind IN (6, 8, 101, 102, 103, 104, 105, 106, 107) THEN n.ref ELSE (SELECT id FROM video WHERE uuid = r.video) END
+	LEFT JOIN video v ON v.id = CASE WHEN n.kind IN (6, 8, 101, 102, 103, 104, 105, 106, 107) THEN n.ref
+		ELSE (SELECT id FROM video WHERE uuid = r.video) END
 	LEFT JOIN follow f ON n.kind IN (10, 13, 14) AND f.id = n.ref
 	LEFT JOIN moderation_report m ON n.kind IN (3, 15, 16) AND m.id = n.ref
 	LEFT JOIN moderation_request q ON n.kind = 20 AND q.id = n.ref
@@ -104,13 +111,18 @@ const storedSQL = `SELECT n.id * 2, n.kind, n.at <= coalesce((SELECT at FROM not
 // parameters are the user's ID, the oldest and newest publication times, and the maximum number of
 // rows.
 const publishedSQL = `SELECT id, kind, at <= coalesce((SELECT at FROM notice_reader WHERE user = ?1), 0)
-		OR EXISTS (SELECT 1 FROM notice_read r WHERE r.user = ?1 AND r.id = new.id AND r.at >= new.at), at, who, ref, state, uuid, 0, channel
-	FROM (SELECT v.id * 2 + 1 AS id, CASE v.is_live WHEN 0 THEN 1 ELSE 21 END AS kind, max(v.published, v.created) AS at, a.name AS who, v.id AS ref,
+		OR EXISTS (SELECT 1 FROM notice_read r WHERE r.user = ?1 AND r.id = new.id AND r.at >= new.at),
+		at, who, ref, state, uuid, 0, channel
+	FROM (SELECT v.id * 2 + 1 AS id, CASE v.is_live WHEN 0 THEN 1 ELSE 21 END AS kind,
+		max(v.published, v.created) AS at, a.name AS who, v.id AS ref,
 			v.state AS state, v.uuid AS uuid, c.name AS channel
 		FROM subscription s CROSS JOIN channel c ON c.name = s.channel CROSS JOIN account a ON a.id = c.account_id
 		CROSS JOIN tally t ON t.kind = 2 AND t.of = c.id AND t.class IN (260, 261, 262, 263, 1028, 1029, 1030, 1031, 2308, 2309, 2310, 2311)
-		CROSS JOIN video v INDEXED BY video_channel ON v.channel_id = c.id AND v.class = t.class AND v.published > max(s.since, ?2) AND v.published <= ?3
-		WHERE s.user = ?1 AND a.user_id IS NOT ?1 AND CASE v.is_live WHEN 0 THEN 1 ELSE 21 END NOT IN (SELECT kind FROM notice_unwanted WHERE user = ?1)
+		CROSS JOIN video v INDEXED BY video_channel ON v.channel_id = c.id AND v.class = t.class
+			AND v.published > max(s.since, ?2) AND v.published <= ?3
+		WHERE s.user = ?1 AND a.user_id IS NOT ?1
+			AND CASE v.is_live WHEN 0 THEN 1 ELSE 21 END NOT IN (SELECT kind FROM notice_unwanted WHERE user = ?1)
 			AND NOT EXISTS (SELECT 1 FROM moderation_block WHERE (owner, account, host) IN
-				(VALUES (?1, a.name, ''), (?1, '', CASE instr(a.name, '@') WHEN 0 THEN '@' ELSE substr(a.name, instr(a.name, '@') + 1) END)))
+				(VALUES (?1, a.name, ''),
+					(?1, '', CASE instr(a.name, '@') WHEN 0 THEN '@' ELSE substr(a.name, instr(a.name, '@') + 1) END)))
 		ORDER BY 3 DESC, 1 DESC LIMIT ?4) new`

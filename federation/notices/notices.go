@@ -37,8 +37,9 @@ const (
 
 // Kinds lists all kinds.
 var Kinds = []Kind{
-	NewVideo, NewLive, NewComment, Answer, NewFollower, Ready, Failed, Removed, ReportJudged, ReportMessage, NewReport, NewRequest, NewUser, NewInstance,
-	FollowedBack, HostWaiting, NoSource, Silence, RungDropped, LinksReplaced, PullUnlisted, Suspended, TrackLeftOut,
+	NewVideo, NewLive, NewComment, Answer, NewFollower, Ready, Failed, Removed, ReportJudged, ReportMessage,
+	NewReport, NewRequest, NewUser, NewInstance, FollowedBack, HostWaiting,
+	NoSource, Silence, RungDropped, LinksReplaced, PullUnlisted, Suspended, TrackLeftOut,
 }
 
 // Reader identifies the user whose notifications are read.

@@ -54,8 +54,12 @@ func (m markRead) Apply(tx *state.Tx) (any, error) {
 // ReadAll marks all of a user's notifications as read.
 func (n *Notices) ReadAll(ctx context.Context, user Reader) error {
 	unread := false
-	if _, total, err := n.List(ctx, user, Filter{Read: &unread}); err != nil || total == 0 {
+	_, total, err := n.List(ctx, user, Filter{Read: &unread})
+	if err != nil {
 		return err
+	}
+	if total == 0 {
+		return nil
 	}
 	return n.propose(ctx, markAllRead{user.User})
 }
@@ -79,7 +83,8 @@ func (m markAllRead) Apply(tx *state.Tx) (any, error) {
 // Unwanted lists the notification kinds that a user has disabled.
 func (n *Notices) Unwanted(ctx context.Context, user int64) ([]Kind, error) {
 	return state.Get(ctx, n.reader, func(q state.Querier) ([]Kind, error) {
-		return state.List(ctx, q, "notification types", state.ScanColumn[Kind], `SELECT kind FROM notice_unwanted WHERE user = ? ORDER BY kind`, user)
+		query := `SELECT kind FROM notice_unwanted WHERE user = ? ORDER BY kind`
+		return state.List(ctx, q, "notification types", state.ScanColumn[Kind], query, user)
 	})
 }
 

@@ -98,7 +98,8 @@ var audioBatchTrigger = fmt.Sprintf(`
 CREATE TRIGGER notice_audio_batch AFTER INSERT ON recording
 WHEN NEW.has_video = 0 AND EXISTS (SELECT 1 FROM upload WHERE video_id = NEW.video_id)
 	AND EXISTS (SELECT 1 FROM recording r INDEXED BY recording_account CROSS JOIN upload u ON u.video_id = r.video_id
-		WHERE r.account_id = NEW.account_id AND r.made BETWEEN NEW.made - %d AND NEW.made AND r.has_video = 0 AND r.video_id <> NEW.video_id) BEGIN
+		WHERE r.account_id = NEW.account_id AND r.made BETWEEN NEW.made - %d AND NEW.made `+
+	`AND r.has_video = 0 AND r.video_id <> NEW.video_id) BEGIN
 	DELETE FROM notice WHERE user = (SELECT user_id FROM account WHERE id = NEW.account_id) AND kind = %d AND ref = NEW.video_id;
 END;
 `, time.Hour.Milliseconds(), Ready)
@@ -123,36 +124,47 @@ var triggers = func() (all string) {
 			`video v JOIN account a ON a.id = v.account_id WHERE v.uuid = NEW.video AND a.name <> NEW.name`,
 		},
 		{
-			"comment_held", `UPDATE OF state ON remark WHEN OLD.state = 0 AND NEW.state = 1`, NewComment, `NEW.id`, `NEW.name`, `NEW.updated`,
+			"comment_held", `UPDATE OF state ON remark WHEN OLD.state = 0 AND NEW.state = 1`,
+			NewComment, `NEW.id`, `NEW.name`, `NEW.updated`,
 			`video v JOIN account a ON a.id = v.account_id WHERE v.uuid = NEW.video`,
 		},
 		{"answer", `INSERT ON remark WHEN NEW.state = 0`, Answer, `NEW.id`, `NEW.name`, `NEW.created`, addresseesSQL},
-		{"answer_shown", `UPDATE OF state ON remark WHEN OLD.state = 1 AND NEW.state = 0`, Answer, `NEW.id`, `NEW.name`, `NEW.updated`, addresseesSQL},
+		{
+			"answer_shown", `UPDATE OF state ON remark WHEN OLD.state = 1 AND NEW.state = 0`,
+			Answer, `NEW.id`, `NEW.name`, `NEW.updated`, addresseesSQL,
+		},
 
 		{
-			"follower", `INSERT ON follow WHEN NEW.ours = 0 AND NEW.state <> 2`, NewFollower, `NEW.id`, `NEW.name || '@' || NEW.host`, `NEW.created`,
-			`account a WHERE a.id = coalesce((SELECT id FROM account WHERE name = NEW.local), (SELECT account_id FROM channel WHERE name = NEW.local))`,
+			"follower", `INSERT ON follow WHEN NEW.ours = 0 AND NEW.state <> 2`,
+			NewFollower, `NEW.id`, `NEW.name || '@' || NEW.host`, `NEW.created`,
+			`account a WHERE a.id = coalesce((SELECT id FROM account WHERE name = NEW.local), ` +
+				`(SELECT account_id FROM channel WHERE name = NEW.local))`,
 		},
 		{
-			"instance", `INSERT ON follow WHEN NEW.ours = 0 AND NEW.state <> 2 AND NEW.local = '` + activitypub.InstanceName + `'`, NewInstance,
-			`NEW.id`, `NEW.name || '@' || NEW.host`, `NEW.created`, ``,
+			"instance", `INSERT ON follow WHEN NEW.ours = 0 AND NEW.state <> 2 AND NEW.local = '` + activitypub.InstanceName + `'`,
+			NewInstance, `NEW.id`, `NEW.name || '@' || NEW.host`, `NEW.created`, ``,
 		},
 		// An automatic follow-back comes right after the incoming follow.
 		{
 			"followed_back", `INSERT ON follow WHEN NEW.ours = 1 AND NEW.local = '` + activitypub.InstanceName + `'
-				AND EXISTS (SELECT 1 FROM follow WHERE remote = NEW.remote AND local = NEW.local AND ours = 0 AND created > NEW.created - 60000)`,
+				AND EXISTS (SELECT 1 FROM follow WHERE remote = NEW.remote AND local = NEW.local AND ours = 0 ` +
+				`AND created > NEW.created - 60000)`,
 			FollowedBack, `NEW.id`, `NEW.name || '@' || NEW.host`, `NEW.created`, ``,
 		},
 
-		{"replay", `INSERT ON video WHEN NEW.state = 1 AND NEW.is_live = 0 AND NEW.privacy <> 9`, Ready, `NEW.id`, `''`, `NEW.updated`, ownerSQL},
 		{
-			"ready", `UPDATE OF state, is_live ON video WHEN NEW.state = 1 AND NEW.is_live = 0 AND NEW.privacy <> 9 AND (OLD.state <> 1 OR OLD.is_live <> 0)`, Ready,
-			`NEW.id`, `''`, `NEW.updated`, ownerSQL,
+			"replay", `INSERT ON video WHEN NEW.state = 1 AND NEW.is_live = 0 AND NEW.privacy <> 9`,
+			Ready, `NEW.id`, `''`, `NEW.updated`, ownerSQL,
+		},
+		{
+			"ready", `UPDATE OF state, is_live ON video WHEN NEW.state = 1 AND NEW.is_live = 0 AND NEW.privacy <> 9 ` +
+				`AND (OLD.state <> 1 OR OLD.is_live <> 0)`,
+			Ready, `NEW.id`, `''`, `NEW.updated`, ownerSQL,
 		},
 		{"failed", `UPDATE OF state ON video WHEN NEW.state = 7 AND OLD.state <> 7`, Failed, `NEW.id`, `''`, `NEW.updated`, ownerSQL},
 		{
-			"unsaved", `UPDATE OF end_at ON session WHEN OLD.end_at = 0 AND NEW.end_at <> 0 AND NEW.replay = '' AND NEW.error <> ''`, Failed,
-			`NEW.video_id`, `''`, `NEW.end_at`, `video v JOIN account a ON a.id = v.account_id WHERE v.id = NEW.video_id`,
+			"unsaved", `UPDATE OF end_at ON session WHEN OLD.end_at = 0 AND NEW.end_at <> 0 AND NEW.replay = '' AND NEW.error <> ''`,
+			Failed, `NEW.video_id`, `''`, `NEW.end_at`, `video v JOIN account a ON a.id = v.account_id WHERE v.id = NEW.video_id`,
 		},
 
 		{
@@ -162,7 +174,8 @@ var triggers = func() (all string) {
 		{"report", `INSERT ON moderation_report`, NewReport, `NEW.id`, `NEW.reporter`, `NEW.created`, ``},
 		// Moderators are not notified of decisions on their own reports.
 		{
-			"judged", `UPDATE OF state ON moderation_report WHEN NEW.state <> OLD.state AND NEW.state <> 1`, ReportJudged, `NEW.id`, `''`, `NEW.updated`,
+			"judged", `UPDATE OF state ON moderation_report WHEN NEW.state <> OLD.state AND NEW.state <> 1`,
+			ReportJudged, `NEW.id`, `''`, `NEW.updated`,
 			`account a JOIN user u ON u.id = a.user_id WHERE a.name = NEW.reporter AND u.role > 1`,
 		},
 		{
@@ -173,7 +186,8 @@ var triggers = func() (all string) {
 		{"request", `INSERT ON moderation_request`, NewRequest, `NEW.id`, `''`, `NEW.created`, ``},
 		// Skip users that a moderator approved or an admin created.
 		{
-			"user", `INSERT ON user WHEN NEW.role = 2 AND NEW.must_change = 0 AND NOT EXISTS (SELECT 1 FROM moderation_request WHERE state = 1 AND name = NEW.name)`,
+			"user", `INSERT ON user WHEN NEW.role = 2 AND NEW.must_change = 0 ` +
+				`AND NOT EXISTS (SELECT 1 FROM moderation_request WHERE state = 1 AND name = NEW.name)`,
 			NewUser, `NEW.id`, `NEW.name`, `NEW.created`, ``,
 		},
 		{"host", `INSERT ON moderation_host WHEN NEW.state = 1`, HostWaiting, `0`, `'@' || NEW.host`, `NEW.created`, ``},
@@ -199,7 +213,8 @@ const (
 			FROM json_each('[' || replace(json_quote(lower(NEW.text)), '@', '","') || ']') WINDOW parts AS (ORDER BY key))
 		WHERE before = rtrim(before, ` + nameChars + `) AND CASE
 			WHEN after IS NULL OR ltrim(said, ` + nameChars + ` || '.') <> '' THEN NEW.host = ''
-			ELSE rtrim(substr(after, 1, length(after) - length(ltrim(after, ` + nameChars + ` || '.:'))), '.:') = (SELECT host FROM follow_domain) END
+			ELSE rtrim(substr(after, 1, length(after) - length(ltrim(after, ` + nameChars + ` || '.:'))), '.:') ` +
+		`= (SELECT host FROM follow_domain) END
 		LIMIT 10`
 	nameChars = `'abcdefghijklmnopqrstuvwxyz0123456789_-'`
 )

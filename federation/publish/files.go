@@ -32,7 +32,13 @@ func (p *Publisher) files(v *catalog.Video) []activitypub.FileFacts {
 	listedBytes := main.Size + audio.Size
 	if p.Qualities != nil {
 		for _, q := range p.Qualities(v) {
-			files = append(files, activitypub.FileFacts{URL: p.absoluteURL(links.File(q.Of(v))), Width: q.Width, Height: q.Height, FPS: q.FPS, Size: q.Size})
+			files = append(files, activitypub.FileFacts{
+				URL:    p.absoluteURL(links.File(q.Of(v))),
+				Width:  q.Width,
+				Height: q.Height,
+				FPS:    q.FPS,
+				Size:   q.Size,
+			})
 			listedBytes += q.Size
 		}
 	}

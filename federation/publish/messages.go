@@ -125,7 +125,8 @@ func (p *Publisher) deleteActor(change *catalog.News) ([]Message, error) {
 		name, actor = change.Channel, p.At().Channel(change.Channel)
 	}
 	batch := messageBatch{publisher: p}
-	batch.add(p.build.Delete(actor, actor, activitypub.Followers(p.At().Instance()), activitypub.Followers(actor)), nil, activitypub.InstanceName, name)
+	deletion := p.build.Delete(actor, actor, activitypub.Followers(p.At().Instance()), activitypub.Followers(actor))
+	batch.add(deletion, nil, activitypub.InstanceName, name)
 	return batch.messages, batch.err
 }
 

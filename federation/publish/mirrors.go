@@ -16,8 +16,11 @@ import (
 // PeerTube's scheduler can then make a new copy.
 func (p *Publisher) DropCopies(ctx context.Context, uuid string) ([]Message, error) {
 	v, err := p.store.Video(ctx, uuid)
-	if err != nil || v.Privacy != catalog.Public || p.IsMP3 == nil || !p.IsMP3(&v) {
+	if err != nil {
 		return nil, catalog.IgnoreNotFound(err)
+	}
+	if v.Privacy != catalog.Public || p.IsMP3 == nil || !p.IsMP3(&v) {
+		return nil, nil
 	}
 	// Backdate the first Update. Shoal instances need no reset, and they ignore an Update that is
 	// older than their stored version.

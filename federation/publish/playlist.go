@@ -27,8 +27,12 @@ func (p *Publisher) playlistMessages(ctx context.Context, change *catalog.News, 
 	if err != nil {
 		return nil, catalog.IgnoreNotFound(mapNotFound(err))
 	}
-	if latest, err := p.debounce(ctx, change, list.Updated); err != nil || !latest {
+	latest, err := p.debounce(ctx, change, list.Updated)
+	if err != nil {
 		return nil, err
+	}
+	if !latest {
+		return nil, nil
 	}
 	o, err := p.Playlist(ctx, uuid)
 	if err != nil {
@@ -92,10 +96,14 @@ func (p *Publisher) Playlist(ctx context.Context, uuid string) (*activitypub.Pla
 // playlistVideo returns a video by numeric ID if it may appear in a federated playlist.
 func (p *Publisher) playlistVideo(ctx context.Context, id int64) (catalog.Video, error) {
 	v, err := p.store.Video(ctx, strconv.FormatInt(id, 10))
-	if err == nil && (v.Privacy != catalog.Public && v.Privacy != catalog.Unlisted && v.Privacy != catalog.RemotePublic || v.State == catalog.Processing || v.State == catalog.ProcessingFailed) {
-		err = catalog.ErrNotFound
+	if err != nil {
+		return v, err
 	}
-	return v, err
+	isVisible := v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted || v.Privacy == catalog.RemotePublic
+	if !isVisible || v.State == catalog.Processing || v.State == catalog.ProcessingFailed {
+		return v, catalog.ErrNotFound
+	}
+	return v, nil
 }
 
 // PlaylistVideos returns the element IDs in a page of a playlist, and the total number of elements.

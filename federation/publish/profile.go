@@ -24,8 +24,11 @@ func (p *Publisher) debounce(ctx context.Context, n *catalog.News, changedAt tim
 	age, start := max(p.now().Sub(changedAt), 0), time.Now()
 	for {
 		changes, err := p.store.News(ctx, n.Seq-1, 2)
-		if err != nil || len(changes) == 0 || changes[0].Seq != n.Seq {
+		if err != nil {
 			return false, err
+		}
+		if len(changes) == 0 || changes[0].Seq != n.Seq {
+			return false, nil
 		}
 		delay := debounceDelay
 		if len(changes) > 1 {
@@ -49,8 +52,12 @@ func (p *Publisher) updateProfile(ctx context.Context, n catalog.News) ([]Messag
 	if err != nil {
 		return nil, catalog.IgnoreNotFound(err)
 	}
-	if latest, err := p.debounce(ctx, &n, changedAt); err != nil || !latest {
+	latest, err := p.debounce(ctx, &n, changedAt)
+	if err != nil {
 		return nil, err
+	}
+	if !latest {
+		return nil, nil
 	}
 	actor, err := p.Actor(ctx, n.Video[strings.LastIndexByte(n.Video, '/')+1:])
 	if err != nil {

@@ -87,7 +87,14 @@ type Publisher struct {
 
 // New returns a Publisher. The now function must be the clock that timestamps the catalog's rows.
 func New(addrs activitypub.Addresses, store Catalog, images Avatars, lists Playlists, now func() time.Time) *Publisher {
-	return &Publisher{build: activitypub.Builder{At: addrs}, store: store, avatars: images, playlists: lists, now: now, keyLock: make(chan struct{}, 1)}
+	return &Publisher{
+		build:     activitypub.Builder{At: addrs},
+		store:     store,
+		avatars:   images,
+		playlists: lists,
+		now:       now,
+		keyLock:   make(chan struct{}, 1),
+	}
 }
 
 // At returns the instance's URL builder.
@@ -148,7 +155,12 @@ func (p *Publisher) Channel(ctx context.Context, name string) (*activitypub.Acto
 		return nil, err
 	}
 	input := activitypub.ActorFacts{
-		Name: c.Name, DisplayName: c.DisplayName, Description: c.Description, Support: c.Support, Created: c.Created, Account: c.Account.Name,
+		Name:        c.Name,
+		DisplayName: c.DisplayName,
+		Description: c.Description,
+		Support:     c.Support,
+		Created:     c.Created,
+		Account:     c.Account.Name,
 	}
 	if err := p.addKeyAndImages(ctx, &input, avatars.Channel, c.ID); err != nil {
 		return nil, err
@@ -180,7 +192,12 @@ func (p *Publisher) images(all map[avatars.Slot]avatars.Image, slot avatars.Slot
 		return nil
 	}
 	for _, size := range slot.Kind.Sizes() {
-		images = append(images, activitypub.Image{URL: p.absoluteURL(links.ActorImage(img, size.Width)), MediaType: "image/jpeg", Width: size.Width, Height: size.Height})
+		images = append(images, activitypub.Image{
+			URL:       p.absoluteURL(links.ActorImage(img, size.Width)),
+			MediaType: "image/jpeg",
+			Width:     size.Width,
+			Height:    size.Height,
+		})
 	}
 	return images
 }

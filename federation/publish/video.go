@@ -19,7 +19,8 @@ const aspectUnit = 10_000
 // Video builds the current object of a video or stream. It returns catalog.ErrNotFound unless the
 // video is public or unlisted and has been processed.
 func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.Video, error) {
-	if v.Privacy != catalog.Public && v.Privacy != catalog.Unlisted || v.State == catalog.Processing || v.State == catalog.ProcessingFailed {
+	isVisible := v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted
+	if !isVisible || v.State == catalog.Processing || v.State == catalog.ProcessingFailed {
 		return nil, catalog.ErrNotFound
 	}
 	input := activitypub.VideoFacts{
@@ -51,7 +52,10 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 		input.Published = v.Created
 	}
 	if v.Category != 0 {
-		input.Category = &activitypub.Identifier{ID: strconv.FormatInt(v.Category, 10), Name: shape.Named(shape.Categories, v.Category).Label}
+		input.Category = &activitypub.Identifier{
+			ID:   strconv.FormatInt(v.Category, 10),
+			Name: shape.Named(shape.Categories, v.Category).Label,
+		}
 	}
 	if v.Licence != 0 {
 		input.Licence = &activitypub.Identifier{ID: strconv.FormatInt(v.Licence, 10), Name: shape.Named(shape.Licences, v.Licence).Label}
@@ -65,7 +69,11 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 	}
 	input.Captions = p.subtitles(v, captions)
 	if v.IsLive {
-		input.Live = &activitypub.LiveFacts{Phase: phaseOf(v.State), Latency: activitypub.LatencyDefault, Rewind: min(settings.Replays.DVR, m3u8.MaxRewind)}
+		input.Live = &activitypub.LiveFacts{
+			Phase:   phaseOf(v.State),
+			Latency: activitypub.LatencyDefault,
+			Rewind:  min(settings.Replays.DVR, m3u8.MaxRewind),
+		}
 		if l := v.Live; l != nil {
 			input.Live.Permanent, input.Live.SaveReplay, input.Live.Latency = l.Permanent, l.SaveReplay, int(l.Latency)
 		}
@@ -82,7 +90,12 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 
 // addSharing adds what players need for rewinding, P2P and mirrors: the playlist's query, the
 // segment hashes, the tracker and the swarm IDs.
-func (p *Publisher) addSharing(ctx context.Context, v *catalog.Video, settings *catalog.Settings, input *activitypub.VideoFacts) (err error) {
+func (p *Publisher) addSharing(
+	ctx context.Context,
+	v *catalog.Video,
+	settings *catalog.Settings,
+	input *activitypub.VideoFacts,
+) (err error) {
 	if input.HLS == nil {
 		return nil
 	}

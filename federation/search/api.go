@@ -49,5 +49,8 @@ func SiteResolver(c *catalog.Catalog, originOf func(*http.Request) (string, erro
 // start to delete their replays only at half that much free space, so the index neither displaces
 // replays nor stops recordings.
 func HasRoom(d blob.Disk) bool {
-	return d.Err != nil || d.Free-d.Reserve >= min(2<<30, d.Total/10)
+	if d.Err != nil {
+		return true
+	}
+	return d.Free-d.Reserve >= min(2<<30, d.Total/10)
 }

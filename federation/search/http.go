@@ -72,7 +72,10 @@ func (s *Service) Handler(site func(*http.Request) (Site, error)) http.Handler {
 func (h handler) search(w http.ResponseWriter, r *http.Request, kind sepia.Kind) error {
 	q, err := readQuery(w, r)
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return &httpd.Error{Status: http.StatusRequestEntityTooLarge, Message: fmt.Sprintf("The request body is too large. The limit is %d bytes.", maxBodyBytes)}
+		return &httpd.Error{
+			Status:  http.StatusRequestEntityTooLarge,
+			Message: fmt.Sprintf("The request body is too large. The limit is %d bytes.", maxBodyBytes),
+		}
 	} else if err != nil {
 		return &httpd.Error{Status: http.StatusBadRequest, Message: "Incorrect request parameters: " + err.Error() + "."}
 	}
@@ -187,7 +190,11 @@ func (h handler) openSearch(w http.ResponseWriter, r *http.Request) error {
 
 func unavailable(w http.ResponseWriter, cause error) error {
 	w.Header().Set("Retry-After", "10")
-	return &httpd.Error{Status: http.StatusServiceUnavailable, Message: "The search index is unavailable. Try again in a moment.", Cause: cause}
+	return &httpd.Error{
+		Status:  http.StatusServiceUnavailable,
+		Message: "The search index is unavailable. Try again in a moment.",
+		Cause:   cause,
+	}
 }
 
 func writeJSON(w http.ResponseWriter, v any) error {

@@ -35,13 +35,20 @@ func parseWebURL(text string) (*url.URL, error) {
 		text = "https://" + text
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.User != nil {
+	if err != nil {
+		return nil, errNotWebURL
+	}
+	if u.Scheme != "https" && u.Scheme != "http" || u.User != nil {
 		return nil, errNotWebURL
 	}
 	host, port := strings.TrimSuffix(u.Hostname(), "."), u.Port()
 	if ip, err := netip.ParseAddr(host); err != nil {
 		host, err = idna.Lookup.ToASCII(host)
-		if labels := strings.Split(host, "."); err != nil || len(host) > 253 || slices.Contains(labels, "") || len(labels) == 1 && port == "" {
+		if err != nil {
+			return nil, errNotWebURL
+		}
+		labels := strings.Split(host, ".")
+		if len(host) > 253 || slices.Contains(labels, "") || len(labels) == 1 && port == "" {
 			return nil, errNotWebURL
 		}
 	} else if ip.Is6() {

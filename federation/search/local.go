@@ -126,7 +126,8 @@ func (l *localIndex) updateList(ctx context.Context) error {
 		interval = listRetryInterval
 	}
 	// Nothing is due if the URL is unchanged and is either empty or was checked recently.
-	if reload := l.reloadList.Swap(false); list.URL == settings.ListURL && (list.URL == "" || !reload && time.Since(list.Checked) < interval) {
+	reload := l.reloadList.Swap(false)
+	if list.URL == settings.ListURL && (list.URL == "" || !reload && time.Since(list.Checked) < interval) {
 		return nil
 	}
 	if list.URL != settings.ListURL {

@@ -121,8 +121,11 @@ func (s *Service) Prepare(ctx context.Context, settings Settings, old *Settings)
 // because rebuilding it takes days.
 func (s *Service) owner(ctx context.Context, settings *Settings) (string, error) {
 	nodes, err := s.o.Nodes(ctx)
-	if err != nil || len(nodes) == 0 {
+	if err != nil {
 		return s.o.Self, err
+	}
+	if len(nodes) == 0 {
+		return s.o.Self, nil
 	}
 	ids := make([]string, len(nodes))
 	for i, n := range nodes {
@@ -161,8 +164,13 @@ func (s *Service) Run(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			s.recordFailure(err, "")
 		}
-		if recheck = nil; mode == ModeIndex || err != nil {
+		switch {
+		case err != nil:
+			recheck = time.After(checkInterval) // try again
+		case mode == ModeIndex:
 			recheck = time.After(checkInterval)
+		default:
+			recheck = nil
 		}
 	}
 }

@@ -36,8 +36,11 @@ func (s *Syncer) Find(ctx context.Context, id string) error {
 		return fmt.Errorf("%w: the playlist's instance is not allowed", activitypub.ErrRefused)
 	}
 	p, err := s.fetchPlaylist(ctx, id)
-	if err != nil || s.upToDate(ctx, p) {
+	if err != nil {
 		return err
+	}
+	if s.upToDate(ctx, p) {
+		return nil
 	}
 	owner, err := s.importOwner(ctx, p)
 	if err != nil {

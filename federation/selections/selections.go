@@ -103,8 +103,12 @@ type fetchTask struct {
 // New returns a Syncer.
 func New(o Options) *Syncer {
 	return &Syncer{
-		o: o, limiter: rate.NewLimiter(requestsPerSecond, requestBurst),
-		waiting: map[string]*fetchTask{}, nextFetch: map[string]time.Time{}, importing: map[*fetchTask]bool{}, queued: make(chan struct{}, 1),
+		o:         o,
+		limiter:   rate.NewLimiter(requestsPerSecond, requestBurst),
+		waiting:   map[string]*fetchTask{},
+		nextFetch: map[string]time.Time{},
+		importing: map[*fetchTask]bool{},
+		queued:    make(chan struct{}, 1),
 	}
 }
 
@@ -232,14 +236,24 @@ func (s *Syncer) importPlaylist(ctx context.Context, t *fetchTask) error {
 	// The catalog stores remote accounts and channels only with their videos, so look them up
 	// through a video.
 	accountVideo, err := s.o.Videos.VideoOfElsewhere(ctx, t.account)
-	if err != nil || accountVideo.Channel.Account.URL != t.account {
+	if err != nil {
 		return catalog.IgnoreNotFound(err)
 	}
+	if accountVideo.Channel.Account.URL != t.account {
+		return nil
+	}
 	list := playlists.Playlist{
-		URL: remote.ID, UUID: remote.UUID, Account: accountVideo.Channel.Account.ID, Name: remote.Name, Description: remote.Content, Created: remote.Published.Time, Updated: remote.Updated.Time,
+		URL:         remote.ID,
+		UUID:        remote.UUID,
+		Account:     accountVideo.Channel.Account.ID,
+		Name:        remote.Name,
+		Description: remote.Content,
+		Created:     remote.Published.Time,
+		Updated:     remote.Updated.Time,
 	}
 	for _, a := range remote.AttributedTo[:min(len(remote.AttributedTo), 3)] {
-		if channelVideo, err := s.o.Videos.VideoOfElsewhere(ctx, a.ID); err == nil && channelVideo.Channel.URL == a.ID && channelVideo.Channel.Account.URL == t.account {
+		channelVideo, err := s.o.Videos.VideoOfElsewhere(ctx, a.ID)
+		if err == nil && channelVideo.Channel.URL == a.ID && channelVideo.Channel.Account.URL == t.account {
 			list.Channel = channelVideo.Channel.ID
 		}
 	}

@@ -39,7 +39,10 @@ func weight(params string) float64 {
 			continue
 		}
 		q, err := strconv.ParseFloat(value, 64)
-		if err != nil || !(q >= 0 && q <= 1) {
+		if err != nil {
+			return 0
+		}
+		if !(q >= 0 && q <= 1) {
 			return 0
 		}
 		return q

@@ -60,7 +60,10 @@ func (h *Handler) serveNodeInfo(w http.ResponseWriter, r *http.Request) error {
 func (h *Handler) serveWebFinger(w http.ResponseWriter, r *http.Request) error {
 	resource := r.URL.Query().Get("resource")
 	if resource == "" {
-		return &httpd.Error{Status: http.StatusBadRequest, Message: "missing or invalid resource parameter: use ?resource=acct:name@" + h.addrs.Host()}
+		return &httpd.Error{
+			Status:  http.StatusBadRequest,
+			Message: "missing or invalid resource parameter: use ?resource=acct:name@" + h.addrs.Host(),
+		}
 	}
 	a, err := h.actorFor(r, resource)
 	if err != nil {

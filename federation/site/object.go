@@ -148,8 +148,9 @@ func (h *Handler) serveMissingActor(w http.ResponseWriter, r *http.Request, p ac
 // crawl the outbox.
 func (h *Handler) serveOutbox(w http.ResponseWriter, r *http.Request, actor *activitypub.Actor) error {
 	filter := catalog.VideoFilter{
-		Privacies: []catalog.Privacy{catalog.Public}, States: []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},
-		Sort: "-createdAt",
+		Privacies: []catalog.Privacy{catalog.Public},
+		States:    []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},
+		Sort:      "-createdAt",
 	}
 	activityOf := func(_ context.Context, v *catalog.Video) (*activitypub.Activity, error) {
 		return h.Publisher.Announce(v, actor.PreferredUsername)
@@ -218,7 +219,13 @@ func (h *Handler) serveVideo(w http.ResponseWriter, r *http.Request, p activityp
 }
 
 // serveVideoResource serves a video's collections, chapters or Create activity.
-func (h *Handler) serveVideoResource(w http.ResponseWriter, r *http.Request, v *catalog.Video, object *activitypub.Video, resource string) error {
+func (h *Handler) serveVideoResource(
+	w http.ResponseWriter,
+	r *http.Request,
+	v *catalog.Video,
+	object *activitypub.Video,
+	resource string,
+) error {
 	switch resource {
 	case "likes", "dislikes":
 		return h.serveRatings(w, r, object.ID+"/"+resource, v.UUID, resource)
@@ -321,7 +328,12 @@ func (h *Handler) serveTotal(w http.ResponseWriter, r *http.Request, id string, 
 }
 
 // serveCollection serves a collection, or the requested page of it.
-func (h *Handler) serveCollection(w http.ResponseWriter, r *http.Request, id string, list func(start, count int) ([]activitypub.Item, int, error)) error {
+func (h *Handler) serveCollection(
+	w http.ResponseWriter,
+	r *http.Request,
+	id string,
+	list func(start, count int) ([]activitypub.Item, int, error),
+) error {
 	query := r.URL.Query()
 	if !query.Has("page") {
 		_, total, err := list(0, 1)
@@ -331,7 +343,10 @@ func (h *Handler) serveCollection(w http.ResponseWriter, r *http.Request, id str
 		return sendObject(w, r, h.build.Collection(id, int64(total), total > 0))
 	}
 	pageNumber, err := strconv.Atoi(query.Get("page"))
-	if err != nil || pageNumber < 1 || pageNumber > maxPage {
+	if err != nil {
+		return errPage
+	}
+	if pageNumber < 1 || pageNumber > maxPage {
 		return errPage
 	}
 	items, total, err := list((pageNumber-1)*perPage, perPage)

@@ -18,7 +18,10 @@ import (
 
 // Patterns are the ServeMux patterns for a Handler. Inbox patterns such as "POST
 // /accounts/{name}/inbox" overlap them and take precedence.
-var Patterns = []string{nodeInfoLinksPath, nodeInfoPath, webFingerPath, hostMetaPath, "/accounts/", "/video-channels/", "/videos/watch/", "/video-playlists/"}
+var Patterns = []string{
+	nodeInfoLinksPath, nodeInfoPath, webFingerPath, hostMetaPath,
+	"/accounts/", "/video-channels/", "/videos/watch/", "/video-playlists/",
+}
 
 // Catalog is the read-only catalog interface that a Handler uses. catalog.Catalog implements it.
 type Catalog interface {
@@ -174,7 +177,11 @@ func httpError(err error) error {
 	case errors.Is(err, catalog.ErrNotFound):
 		return errNotFound
 	case slices.ContainsFunc(temporaryErrors, func(e error) bool { return errors.Is(err, e) }):
-		return &httpd.Error{Status: http.StatusServiceUnavailable, Message: "server temporarily unavailable: try again in a moment", Cause: err}
+		return &httpd.Error{
+			Status:  http.StatusServiceUnavailable,
+			Message: "server temporarily unavailable: try again in a moment",
+			Cause:   err,
+		}
 	}
 	return err
 }

@@ -23,8 +23,11 @@ func (v *Views) Heard(ctx context.Context, sender string, a *activitypub.Activit
 			return nil
 		}
 		video, err := v.o.Videos.Video(ctx, localURL.Name)
-		if err != nil || video.Remote != nil || video.Privacy != catalog.Public && video.Privacy != catalog.Unlisted {
+		if err != nil {
 			return catalog.IgnoreNotFound(err)
+		}
+		if video.Remote != nil || video.Privacy != catalog.Public && video.Privacy != catalog.Unlisted {
+			return nil
 		}
 		host := activitypub.HostOf(sender)
 		if a.ViewForm() != activitypub.ViewCount {

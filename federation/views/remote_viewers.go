@@ -48,7 +48,12 @@ type entry struct {
 }
 
 func newRemoteCounts() remoteCounts {
-	return remoteCounts{seed: maphash.MakeSeed(), hosts: map[string]map[viewerKey]entry{}, totals: map[string]entry{}, views: map[string]int64{}}
+	return remoteCounts{
+		seed:   maphash.MakeSeed(),
+		hosts:  map[string]map[viewerKey]entry{},
+		totals: map[string]entry{},
+		views:  map[string]int64{},
+	}
 }
 
 // putViewers records n viewers that a host reports in the View activity viewID, replacing any

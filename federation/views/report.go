@@ -89,7 +89,8 @@ func (v *Views) sendReports(ctx context.Context) {
 	}
 	hosts := map[string]*hostBatch{}
 	remaining := maxVideos
-	for _, video := range slices.SortedFunc(maps.Keys(v.reports), func(a, b string) int { return cmp.Or(-cmp.Compare(viewers[a], viewers[b]), cmp.Compare(a, b)) }) {
+	mostViewersFirst := func(a, b string) int { return cmp.Or(-cmp.Compare(viewers[a], viewers[b]), cmp.Compare(a, b)) }
+	for _, video := range slices.SortedFunc(maps.Keys(v.reports), mostViewersFirst) {
 		r, n := v.reports[video], viewers[video]
 		dueSlots, viewsDue := r.dueSlots(n, now), r.views > 0 && now.Sub(r.viewsSentAt) >= minResendInterval
 		if len(dueSlots) == 0 && !viewsDue {
@@ -132,11 +133,18 @@ func (v *Views) reportFor(video string) *report {
 // contacted now.
 func (v *Views) originInbox(ctx context.Context, video string, now time.Time) (remoteVideo catalog.Video, inbox string, ok bool) {
 	remoteVideo, err := v.o.Videos.Video(ctx, video)
-	if err != nil || remoteVideo.Remote == nil || now.Before(v.backoffUntil[remoteVideo.Remote.Host]) {
+	if err != nil {
+		return remoteVideo, "", false
+	}
+	if remoteVideo.Remote == nil || now.Before(v.backoffUntil[remoteVideo.Remote.Host]) {
 		return remoteVideo, "", false
 	}
 	if v.o.Muted != nil {
-		if muted, err := v.o.Muted(ctx, remoteVideo.Remote.Host); err != nil || muted {
+		muted, err := v.o.Muted(ctx, remoteVideo.Remote.Host)
+		if err != nil {
+			return remoteVideo, "", false
+		}
+		if muted {
 			return remoteVideo, "", false
 		}
 	}
@@ -160,7 +168,14 @@ func (v *Views) backOff(host string, err error, now time.Time) {
 }
 
 // buildMessages builds the Views that are due for a video.
-func (v *Views) buildMessages(remoteVideo *catalog.Video, r *report, viewers int, dueSlots []int, viewsDue bool, now time.Time) (all []message) {
+func (v *Views) buildMessages(
+	remoteVideo *catalog.Video,
+	r *report,
+	viewers int,
+	dueSlots []int,
+	viewsDue bool,
+	now time.Time,
+) (all []message) {
 	build := activitypub.Builder{At: v.o.At}
 	videoID, owner := fmt.Sprint(remoteVideo.ID), remoteVideo.Channel.Account.URL
 	for _, i := range dueSlots {

@@ -57,7 +57,13 @@ type webhookList struct {
 func (s *Store) Operations() []api.Operation {
 	const itemPath = "/webhooks/{webhook}"
 	return []api.Operation{
-		api.Handle(api.Operation{ID: "listWebhooks", Method: "GET", Path: "/webhooks", Access: api.Admin, Summary: "List webhooks and their latest deliveries."}, s.listWebhooks),
+		api.Handle(api.Operation{
+			ID:      "listWebhooks",
+			Method:  "GET",
+			Path:    "/webhooks",
+			Access:  api.Admin,
+			Summary: "List webhooks and their latest deliveries.",
+		}, s.listWebhooks),
 		api.Handle(api.Operation{ID: "createWebhook", Method: "POST", Path: "/webhooks", Access: api.Admin, Summary: "Add a webhook."},
 			func(c *api.Call, _ *api.None, b *newWebhook) (webhookSecret, error) {
 				id, secret, err := s.Create(c.Context(), b.Name, b.URL, b.Events, c.Origin.String())
@@ -67,21 +73,26 @@ func (s *Store) Operations() []api.Operation {
 				}
 				return webhookSecret{id, secret}, s.recordAuthor(c, id, grants.Grant{})
 			}),
-		api.Handle(api.Operation{ID: "updateWebhook", Method: "PUT", Path: itemPath, Access: api.Admin, Summary: "Change a webhook. Omitted fields keep their value."},
-			func(c *api.Call, _ *api.None, b *webhookChange) (api.None, error) {
-				change := Change{Name: b.Name, URL: b.URL, Enabled: b.Enabled}
-				if b.Events != nil {
-					change.Events = append([]string{}, *b.Events...)
-				}
-				before, err := s.grant(c.Context(), webhookID(c))
-				if err != nil {
-					return api.None{}, err
-				}
-				if err := s.Update(c.Context(), webhookID(c), change); err != nil {
-					return api.None{}, asFieldError(err)
-				}
-				return api.None{}, s.recordAuthor(c, webhookID(c), before)
-			}),
+		api.Handle(api.Operation{
+			ID:      "updateWebhook",
+			Method:  "PUT",
+			Path:    itemPath,
+			Access:  api.Admin,
+			Summary: "Change a webhook. Omitted fields keep their value.",
+		}, func(c *api.Call, _ *api.None, b *webhookChange) (api.None, error) {
+			change := Change{Name: b.Name, URL: b.URL, Enabled: b.Enabled}
+			if b.Events != nil {
+				change.Events = append([]string{}, *b.Events...)
+			}
+			before, err := s.grant(c.Context(), webhookID(c))
+			if err != nil {
+				return api.None{}, err
+			}
+			if err := s.Update(c.Context(), webhookID(c), change); err != nil {
+				return api.None{}, asFieldError(err)
+			}
+			return api.None{}, s.recordAuthor(c, webhookID(c), before)
+		}),
 		api.Handle(api.Operation{ID: "deleteWebhook", Method: "DELETE", Path: itemPath, Access: api.Admin, Summary: "Delete a webhook."},
 			func(c *api.Call, _, _ *api.None) (api.None, error) {
 				if err := s.Delete(c.Context(), webhookID(c)); err != nil {
@@ -89,15 +100,26 @@ func (s *Store) Operations() []api.Operation {
 				}
 				return api.None{}, c.Server.SiteConfig.Delete(c.Context(), authorPrefix+webhookID(c))
 			}),
-		api.Handle(api.Operation{ID: "testWebhook", Method: "POST", Path: itemPath + "/test", Access: api.Admin, Status: http.StatusAccepted, Summary: "Queue a webhook.test event."},
-			func(c *api.Call, _, _ *api.None) (api.None, error) {
-				return api.None{}, s.SendTest(c.Context(), webhookID(c))
-			}),
-		api.Handle(api.Operation{ID: "rotateWebhookSecret", Method: "POST", Path: itemPath + "/secret", Access: api.Admin, Summary: "Replace a webhook's signing secret."},
-			func(c *api.Call, _, _ *api.None) (webhookSecret, error) {
-				secret, err := s.RotateSecret(c.Context(), webhookID(c))
-				return webhookSecret{webhookID(c), secret}, err
-			}),
+		api.Handle(api.Operation{
+			ID:      "testWebhook",
+			Method:  "POST",
+			Path:    itemPath + "/test",
+			Access:  api.Admin,
+			Status:  http.StatusAccepted,
+			Summary: "Queue a webhook.test event.",
+		}, func(c *api.Call, _, _ *api.None) (api.None, error) {
+			return api.None{}, s.SendTest(c.Context(), webhookID(c))
+		}),
+		api.Handle(api.Operation{
+			ID:      "rotateWebhookSecret",
+			Method:  "POST",
+			Path:    itemPath + "/secret",
+			Access:  api.Admin,
+			Summary: "Replace a webhook's signing secret.",
+		}, func(c *api.Call, _, _ *api.None) (webhookSecret, error) {
+			secret, err := s.RotateSecret(c.Context(), webhookID(c))
+			return webhookSecret{webhookID(c), secret}, err
+		}),
 	}
 }
 

@@ -92,7 +92,8 @@ func (sendTest) Kind() string { return "webhooks.test/1" }
 
 func (c sendTest) Apply(tx *state.Tx) (any, error) {
 	return nil, execChange(tx, catalog.ErrNotFound, `INSERT INTO webhook_delivery (id, webhook, event, data, at, version)
-		SELECT 1 + `+lastDeliveryID+`, id, ?1, json_object('name', name), ?2, ?2 FROM webhook WHERE id = ?3`, Test, tx.Now().UnixMilli(), c.ID)
+		SELECT 1 + `+lastDeliveryID+`, id, ?1, json_object('name', name), ?2, ?2 FROM webhook WHERE id = ?3`,
+		Test, tx.Now().UnixMilli(), c.ID)
 }
 
 // reportDeadAir is the command that queues a dead air event, which means that a radio station has

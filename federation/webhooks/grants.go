@@ -48,8 +48,11 @@ func scanGrant(row state.Row) (g grants.Grant, err error) {
 
 func listGrants(ctx context.Context, v grants.View) ([]grants.Grant, error) {
 	all, err := grants.Rows(ctx, v, "webhook", scanGrant, grantsQuery+` ORDER BY created, id`)
-	if err != nil || len(all) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if len(all) == 0 {
+		return nil, nil
 	}
 	listAuthors := grants.InSite(authorPrefix+"*", func(a authorship) []grants.Grant {
 		return []grants.Grant{{Item: a.URL, Author: a.AddedBy}}
@@ -79,9 +82,12 @@ func (s *Store) grant(ctx context.Context, id string) (grants.Grant, error) {
 func (s *Store) recordAuthor(c *api.Call, id string, before grants.Grant) error {
 	ctx := context.WithoutCancel(c.Context())
 	after, err := s.grant(ctx, id)
-	isResumed := before.Off && !after.Off
-	if err != nil || after.Item == before.Item && !isResumed {
+	if err != nil {
 		return err
+	}
+	isResumed := before.Off && !after.Off
+	if after.Item == before.Item && !isResumed {
+		return nil
 	}
 	err = c.Server.SiteConfig.Set(ctx, authorPrefix+id, authorship{AddedBy: c.User.ID, URL: after.Item})
 	if err == nil {

@@ -34,8 +34,12 @@ var retryDelays = []time.Duration{
 // the body or send it to another host.
 func newClient() *http.Client {
 	return &http.Client{
-		Timeout:       requestTimeout,
-		Transport:     &http.Transport{DialContext: fetch.Dialer(true).DialContext, DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10},
+		Timeout: requestTimeout,
+		Transport: &http.Transport{
+			DialContext:            fetch.Dialer(true).DialContext,
+			DisableKeepAlives:      true,
+			MaxResponseHeaderBytes: 64 << 10,
+		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }

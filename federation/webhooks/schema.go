@@ -9,7 +9,8 @@ import (
 // Register adds the tables and commands. The catalog and moderation must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "webhooks", Steps: []string{tables + triggers}})
-	reg.AddSince(state.CommandSetSecondRelease, createWebhook{}, updateWebhook{}, removeWebhook{}, sendTest{}, reportDeadAir{}, setNodeState{}, attempt{})
+	reg.AddSince(state.CommandSetSecondRelease,
+		createWebhook{}, updateWebhook{}, removeWebhook{}, sendTest{}, reportDeadAir{}, setNodeState{}, attempt{})
 }
 
 // tables is schema version 1. Times are Unix milliseconds.
@@ -83,7 +84,8 @@ func onAirSQL(row string) string {
 func videoDataSQL(row, extraArgs string) string {
 	return fmt.Sprintf(`json_object('uuid', %[1]s.uuid, 'name', %[1]s.name, 'url', '/w/' || %[1]s.uuid,
 		'channel', (SELECT name FROM channel WHERE id = %[1]s.channel_id),
-		'privacy', CASE %[1]s.privacy WHEN 1 THEN 'public' WHEN 2 THEN 'unlisted' WHEN 4 THEN 'internal' WHEN 5 THEN 'password' ELSE 'private' END%[2]s)`,
+		'privacy', CASE %[1]s.privacy WHEN 1 THEN 'public' WHEN 2 THEN 'unlisted' `+
+		`WHEN 4 THEN 'internal' WHEN 5 THEN 'password' ELSE 'private' END%[2]s)`,
 		row, extraArgs)
 }
 

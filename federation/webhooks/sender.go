@@ -102,7 +102,10 @@ func (s *Sender) due(m message) bool {
 func (s *Sender) drain(ctx context.Context, webhook string) {
 	for ctx.Err() == nil && s.Cluster.Consistent(ctx) == nil && s.Cluster.Leads() {
 		next, err := query(ctx, s.Store, scanMessage, messageQuery+` WHERE w.id = ?`, webhook)
-		if err != nil || len(next) == 0 || !s.due(next[0]) {
+		if err != nil {
+			return
+		}
+		if len(next) == 0 || !s.due(next[0]) {
 			return
 		}
 		s.send(ctx, next[0])

@@ -142,8 +142,12 @@ func (s *Store) SendTest(ctx context.Context, id string) error { return s.propos
 
 // ReportDeadAir queues a dead air event. It writes nothing unless a webhook subscribes to it.
 func (s *Store) ReportDeadAir(ctx context.Context, stream, reason string) error {
-	if ok, err := s.hasSubscriber(ctx, DeadAir); err != nil || !ok {
+	ok, err := s.hasSubscriber(ctx, DeadAir)
+	if err != nil {
 		return err
+	}
+	if !ok {
+		return nil
 	}
 	return s.propose(ctx, reportDeadAir{stream, reason})
 }
@@ -212,10 +216,20 @@ func newSecret() string {
 
 func cleanURL(text string) (string, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || strings.Contains(u.RawQuery, " ") {
+	if err != nil {
 		return "", ErrURL
 	}
-	if port, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || port == 0) {
+	if u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || strings.Contains(u.RawQuery, " ") {
+		return "", ErrURL
+	}
+	if u.Port() == "" {
+		return u.String(), nil
+	}
+	port, err := strconv.ParseUint(u.Port(), 10, 16)
+	if err != nil {
+		return "", ErrURL
+	}
+	if port == 0 {
 		return "", ErrURL
 	}
 	return u.String(), nil

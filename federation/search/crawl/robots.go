@@ -12,7 +12,9 @@ import (
 const maxRobotsRules = 4 << 10
 
 // robotsLine matches the lines that the crawler obeys.
-var robotsLine = regexp.MustCompile(`(?i)^(?:user-agent\s*:\s*([^\s#]+)|((?:dis)?allow)\s*:\s*([^\s#]*)|crawl-delay\s*:\s*(\d{1,9}(?:\.\d+)?)\s*(?:#|$))`)
+var robotsLine = regexp.MustCompile(`(?i)^(?:user-agent\s*:\s*([^\s#]+)|` +
+	`((?:dis)?allow)\s*:\s*([^\s#]*)|` +
+	`crawl-delay\s*:\s*(\d{1,9}(?:\.\d+)?)\s*(?:#|$))`)
 
 // parseRobots returns the rules for Agent. It passes only the valid rules of the applicable group
 // to the robotstxt library, for two reasons. The library rejects a whole file for one invalid line,
@@ -34,7 +36,8 @@ func parseRobots(body []byte) *robotstxt.Group {
 			if inRules { // a user-agent line after rules starts a new group
 				inAgentGroup, inWildcardGroup, inRules = false, false, false
 			}
-			inAgentGroup, inWildcardGroup = inAgentGroup || strings.HasPrefix(strings.ToLower(Agent), agent), inWildcardGroup || agent == "*"
+			inAgentGroup = inAgentGroup || strings.HasPrefix(strings.ToLower(Agent), agent)
+			inWildcardGroup = inWildcardGroup || agent == "*"
 			hasAgentGroup = hasAgentGroup || inAgentGroup
 			continue
 		}

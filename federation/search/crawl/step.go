@@ -56,10 +56,14 @@ func (e remoteError) Unwrap() error { return e.error }
 func (c *Crawler) step(ctx context.Context, s *site) (err error) {
 	var video *sepia.Video
 	if !s.Running {
-		if video, err = c.o.Index.NextIncomplete(ctx, s.ID); err != nil || video == nil {
+		video, err = c.o.Index.NextIncomplete(ctx, s.ID)
+		if err != nil {
+			return err
+		}
+		if video == nil {
 			s.clearFailures() // nothing is left to retry
 			s.hasAllDetails = true
-			return err
+			return nil
 		}
 	}
 	switch {
@@ -219,7 +223,10 @@ func (c *Crawler) store(ctx context.Context, s *site, items []json.RawMessage) e
 	var entries []index.Entry
 	for _, data := range items {
 		item, err := sepia.Parse(s.Kind, data)
-		if err != nil || item.Owner().Host != s.Host {
+		if err != nil {
+			continue
+		}
+		if item.Owner().Host != s.Host {
 			continue
 		}
 		e := index.Entry{Item: item}

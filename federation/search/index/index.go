@@ -109,13 +109,17 @@ func open(ctx context.Context, dir string) (*Index, error) {
 	}
 	err = x.write(ctx, func(tx *sql.Tx) error {
 		var version int
-		if err := tx.QueryRowContext(ctx, `PRAGMA user_version`).Scan(&version); err != nil || version == Version {
+		err := tx.QueryRowContext(ctx, `PRAGMA user_version`).Scan(&version)
+		if err != nil {
 			return err
+		}
+		if version == Version {
+			return nil
 		}
 		if version != 0 {
 			return errVersion
 		}
-		_, err := tx.ExecContext(ctx, schema+fmt.Sprintf(`PRAGMA user_version = %d`, Version))
+		_, err = tx.ExecContext(ctx, schema+fmt.Sprintf(`PRAGMA user_version = %d`, Version))
 		return err
 	})
 	if err != nil {

@@ -26,7 +26,8 @@ const (
 )
 
 // ErrSort is returned for an unknown sort field.
-var ErrSort = errors.New("sort must be match, name, displayName, duration, createdAt, publishedAt, originallyPublishedAt, views or likes, with - for descending order")
+var ErrSort = errors.New("sort must be match, name, displayName, duration, createdAt, publishedAt, " +
+	"originallyPublishedAt, views or likes, with - for descending order")
 
 // candidate is a matching item that takes part in the ranking.
 type candidate struct {
@@ -122,8 +123,11 @@ func (x *Index) Search(ctx context.Context, kind sepia.Kind, q *sepia.Query, sco
 func (s *search) collect(terms []string, field string, descending bool) error {
 	byDate := field == "publishedAt" || field == "createdAt"
 	n, err := s.addCandidates("text", terms, MaxResults, byDate && !descending)
-	if err != nil || n < MaxResults || byDate {
+	if err != nil {
 		return err
+	}
+	if n < MaxResults || byDate {
+		return nil
 	}
 	if field != "match" {
 		return s.addMostViewed(terms, 0, MaxResults)
@@ -132,8 +136,12 @@ func (s *search) collect(terms []string, field string, descending bool) error {
 	for i, term := range terms {
 		titleTerms[i] = titlePrefix + term
 	}
-	if n, err = s.addCandidates("text", titleTerms, extraCandidates, false); err != nil || n < extraCandidates {
+	n, err = s.addCandidates("text", titleTerms, extraCandidates, false)
+	if err != nil {
 		return err
+	}
+	if n < extraCandidates {
+		return nil
 	}
 	return s.addMostViewed(titleTerms, popularBucket, extraCandidates)
 }

@@ -192,8 +192,11 @@ func (x *Index) Sweep(ctx context.Context, instance int64, kind sepia.Kind, pass
 			return err
 		}, `SELECT key FROM source WHERE instance = ? AND kind = ? AND key > ? AND pass < ? ORDER BY key LIMIT ?`,
 			instance, kind, after, pass, deleteBatch)
-		if err != nil || len(keys) == 0 {
+		if err != nil {
 			return err
+		}
+		if len(keys) == 0 {
+			return nil
 		}
 		if err := x.Delete(ctx, instance, kind, keys...); err != nil {
 			return err

@@ -270,7 +270,10 @@ func checkOrigin(address string, actors ...*Actor) (string, error) {
 // parseURL returns an absolute HTTP(S) URL with its host in lower case, or nil.
 func parseURL(address string) *url.URL {
 	u, err := url.Parse(address)
-	if err != nil || len(address) > maxURL || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil {
+	if err != nil {
+		return nil
+	}
+	if len(address) > maxURL || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil {
 		return nil
 	}
 	u.Host = strings.ToLower(u.Host)
