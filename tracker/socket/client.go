@@ -112,8 +112,11 @@ func (c *client) readMessage() ([]byte, error) {
 	}
 	_ = c.conn.SetReadDeadline(time.Now().Add(messageTimeout))
 	text, err := io.ReadAll(io.LimitReader(r, typicalMessageSize))
-	if err != nil || len(text) < typicalMessageSize {
+	if err != nil {
 		return text, err
+	}
+	if len(text) < typicalMessageSize {
+		return text, nil
 	}
 	if !c.server.largeMessageBudget.reserve(wire.MaxMessage) {
 		return nil, errTooManyLarge

@@ -120,7 +120,10 @@ func (s *Server) Sockets() int {
 
 var (
 	errDisabled       = &httpd.Error{Status: http.StatusNotFound, Message: "P2P is disabled on this instance"}
-	errTooManyPlayers = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "too many players are connected: try again in a minute"}
+	errTooManyPlayers = &httpd.Error{
+		Status:  http.StatusServiceUnavailable,
+		Message: "too many players are connected: try again in a minute",
+	}
 )
 
 // ServeHTTP upgrades a player's request to a WebSocket and serves it in a new goroutine.
@@ -163,7 +166,10 @@ func (h hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 // all players share an address and forwarding headers can be forged.
 func locationOf(r *http.Request) swarm.Location {
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil || len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0 {
+	if err != nil {
+		return swarm.Location{}
+	}
+	if len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0 {
 		return swarm.Location{}
 	}
 	if nodes.OnLink(r, remote.Addr()) {

@@ -120,7 +120,8 @@ func (s *Swarms) Hear(now time.Time, from Socket, location Location, m *wire.Mes
 	if len(sw.list) < smallSwarmSize {
 		interval = smallSwarmInterval
 	}
-	messages := []Envelope{{To: from, Text: wire.AppendAnnounced(nil, sw.id, interval, wire.Count{Whole: sw.seederCount, Partial: len(sw.list) - sw.seederCount})}}
+	count := wire.Count{Whole: sw.seederCount, Partial: len(sw.list) - sw.seederCount}
+	messages := []Envelope{{To: from, Text: wire.AppendAnnounced(nil, sw.id, interval, count)}}
 	for i, recipient := range sw.chooseRecipients(now, p, len(m.Offers), localOnly) {
 		recipient.addPending(pendingOffer{p, m.Offers[i].ID})
 		messages = append(messages, Envelope{To: recipient.socket, Text: wire.AppendOffer(nil, sw.id, p.id, &m.Offers[i])})
@@ -289,7 +290,13 @@ func (sw *swarm) chooseRecipients(now time.Time, sender *peer, n int, localOnly 
 	}
 	chosen := make([]*peer, 0, n)
 	eligible := func(candidate *peer) bool {
-		return candidate.socket != sender.socket && !candidate.atLinkLimit(now) && (!localOnly || sameNetwork(&sender.location, &candidate.location)) && !slices.Contains(chosen, candidate)
+		if candidate.socket == sender.socket || candidate.atLinkLimit(now) {
+			return false
+		}
+		if localOnly && !sameNetwork(&sender.location, &candidate.location) {
+			return false
+		}
+		return !slices.Contains(chosen, candidate)
 	}
 	// Pick the random share first. A random pick may be ineligible, so allow four tries for each
 	// slot.

@@ -146,7 +146,8 @@ func (j *jsonMessage) announce() (*Message, error) {
 // valid reports whether d has the given type and a non-empty SDP of at most maxSDPSize bytes, with
 // no character below U+0020 other than CR, LF and tab.
 func (d *Description) valid(kind string) bool {
-	return d.Type == kind && d.SDP != "" && len(d.SDP) <= maxSDPSize && !strings.ContainsFunc(d.SDP, func(r rune) bool { return r < ' ' && r != '\r' && r != '\n' && r != '\t' })
+	isControl := func(r rune) bool { return r < ' ' && r != '\r' && r != '\n' && r != '\t' }
+	return d.Type == kind && d.SDP != "" && len(d.SDP) <= maxSDPSize && !strings.ContainsFunc(d.SDP, isControl)
 }
 
 // scrape validates and converts a scrape, whose info_hash is either one ID or a list of IDs.
@@ -155,7 +156,11 @@ func (j *jsonMessage) scrape() (*Message, error) {
 	if json.Unmarshal(j.Hash, &m.Scrape[0]) == nil {
 		return m, nil
 	}
-	if err := json.Unmarshal(j.Hash, &m.Scrape); err != nil || len(m.Scrape) == 0 || len(m.Scrape) > maxScrapeSwarms {
+	err := json.Unmarshal(j.Hash, &m.Scrape)
+	if err != nil {
+		return nil, fmt.Errorf("%w: scrape must list 1 to %d info hashes", ErrMessage, maxScrapeSwarms)
+	}
+	if len(m.Scrape) == 0 || len(m.Scrape) > maxScrapeSwarms {
 		return nil, fmt.Errorf("%w: scrape must list 1 to %d info hashes", ErrMessage, maxScrapeSwarms)
 	}
 	return m, nil
