@@ -252,7 +252,9 @@ func (c *Cutter) startAlternate(a *alternate) bool {
 	}
 	// Discard the queued frames up to the first keyframe that the main rendition has not reached
 	// yet.
-	firstKept := slices.IndexFunc(a.queue, func(u media.Unit) bool { return u.Independent() && u.PTS > newest.maxPTS-a.ticks(keyTolerance) })
+	firstKept := slices.IndexFunc(a.queue, func(u media.Unit) bool {
+		return u.Independent() && u.PTS > newest.maxPTS-a.ticks(keyTolerance)
+	})
 	if firstKept < 0 {
 		firstKept = len(a.queue)
 	}

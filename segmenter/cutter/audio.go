@@ -112,7 +112,8 @@ func (c *Cutter) emitAudioOnly(u *media.Unit, length, target int64) error {
 		return nil
 	}
 	endsPart := full || isLongEnough(filled, target) && filled+int64(c.framesPerAudioOnlyChunk)*audio.frameTicks > target
-	return c.emitAudio(len(c.audioQueue.samples), c.framesPerAudioOnlyChunk, endFlags{part: endsPart, segment: endsPart && c.segmentEnds(audio.duration(filled))})
+	ends := endFlags{part: endsPart, segment: endsPart && c.segmentEnds(audio.duration(filled))}
+	return c.emitAudio(len(c.audioQueue.samples), c.framesPerAudioOnlyChunk, ends)
 }
 
 // endAudioOnly closes the open part of a run without video. If final is set, it also ends the

@@ -107,7 +107,10 @@ func (r *Recorder) run(release func()) {
 			pollOnChange, wasIdle = wasIdle || newMedia == 0 || newMedia >= fastPollThreshold, newMedia == 0
 			measuredSince, newMedia = now, 0
 		}
-		if !pollOnChange || r.openErr != nil {
+		if r.openErr != nil {
+			changed = nil
+		}
+		if !pollOnChange {
 			changed = nil
 		}
 		timer.Reset(now.Truncate(pollInterval).Add(pollInterval).Sub(now))
@@ -165,7 +168,12 @@ func (r *Recorder) pollWindow(rw *renditionWriter, w *live.Window, now time.Time
 // updateProgress updates the progress, and calls r.onFault when a fault starts or ends.
 func (r *Recorder) updateProgress() {
 	fault, gaps := r.openErr, 0
-	p := Progress{Bytes: r.base.Bytes, Duration: r.base.Duration, Lost: r.writers[0].lost, HasFallback: r.base.HasFallback || r.writers[0].hasFallback}
+	p := Progress{
+		Bytes:       r.base.Bytes,
+		Duration:    r.base.Duration,
+		Lost:        r.writers[0].lost,
+		HasFallback: r.base.HasFallback || r.writers[0].hasFallback,
+	}
 	p.Unrecorded = r.writers[0].unrecorded
 	for _, rw := range r.writers {
 		bytes, duration := rw.progress()

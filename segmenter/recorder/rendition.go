@@ -12,7 +12,8 @@ import (
 )
 
 // ErrNoRoom means that the disk is full or has reached its usage limit.
-var ErrNoRoom = errors.New("the disk is full: delete recordings to free up space; the stream continues, and recording resumes when space is available")
+var ErrNoRoom = errors.New("the disk is full: delete recordings to free up space; " +
+	"the stream continues, and recording resumes when space is available")
 
 // renditionWriter records one rendition as a series of runs. A run is a set of files that holds
 // contiguous segments with one init segment. Only its recorder's goroutine uses it.
@@ -148,8 +149,11 @@ func (rw *renditionWriter) writeParts(w *live.Window, final bool) (newMedia time
 			return newMedia, nil
 		}
 		if s.Unrecorded {
-			if err := rw.omit(s); err != nil || !s.Complete {
+			if err := rw.omit(s); err != nil {
 				return newMedia, err
+			}
+			if !s.Complete {
+				return newMedia, nil
 			}
 			newMedia += s.Duration
 			continue
@@ -332,7 +336,10 @@ func (rw *renditionWriter) close() error {
 	w := rw.w
 	rw.w, rw.init = nil, nil
 	err := w.Close()
-	rw.latest.unsynced = err != nil || rw.filesFailed
+	rw.latest.unsynced = rw.filesFailed
+	if err != nil {
+		rw.latest.unsynced = true
+	}
 	if w.Len() > 0 {
 		rw.bytes += w.Bytes()
 		rw.duration += w.Duration()

@@ -56,7 +56,13 @@ func (r Recorder) Join(ctx context.Context, src, dst string) error {
 
 // Record starts or resumes recording a session at the given segment number. It implements
 // broadcast.Recorder.
-func (r Recorder) Record(ctx context.Context, stream *live.Stream, liveInfo *broadcast.Live, session string, firstSegment uint64) (broadcast.Recording, error) {
+func (r Recorder) Record(
+	ctx context.Context,
+	stream *live.Stream,
+	liveInfo *broadcast.Live,
+	session string,
+	firstSegment uint64,
+) (broadcast.Recording, error) {
 	if err := r.undoRollover(ctx, session); err != nil {
 		r.Log.Error("failed to restore the end of a recording; its files were kept", "session", session, "error", err)
 	}
@@ -104,8 +110,11 @@ func (r Recorder) undoRollover(ctx context.Context, session string) error {
 		return err
 	}
 	status, err := r.Catalog.RecordingStatus(ctx, session)
-	if err != nil || status.Untracked || status.State == catalog.RecordingDiscarded {
+	if err != nil {
 		return err
+	}
+	if status.Untracked || status.State == catalog.RecordingDiscarded {
+		return nil
 	}
 	return r.Replicas.Join(ctx, next, session)
 }
@@ -230,7 +239,14 @@ func (a *activeRecording) Finish(ctx context.Context) (*broadcast.Recorded, erro
 // Progress implements broadcast.Recording.
 func (a *activeRecording) Progress() broadcast.Progress {
 	p := a.Recorder.Progress()
-	return broadcast.Progress{Bytes: p.Bytes, Duration: p.Duration, Unrecorded: p.Unrecorded, Gaps: a.Gaps(), Fallback: p.HasFallback, Err: p.Err}
+	return broadcast.Progress{
+		Bytes:      p.Bytes,
+		Duration:   p.Duration,
+		Unrecorded: p.Unrecorded,
+		Gaps:       a.Gaps(),
+		Fallback:   p.HasFallback,
+		Err:        p.Err,
+	}
 }
 
 // cutTimeout is how long FinishBefore waits for the next session's recorder to catch up.
