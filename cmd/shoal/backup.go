@@ -51,7 +51,8 @@ func backUp(ctx context.Context, c *invocation) (err error) {
 	if summary.Missing > 0 {
 		missing = fmt.Sprintf(" (%d omitted: on unreachable nodes or over the limit)", summary.Missing)
 	}
-	_, err = fmt.Fprintf(c.out, "Wrote %s: state at index %d, %d thumbnails%s, %d of %d recording files on this node.\nThe backup contains keys and password hashes. Keep it private.\n",
+	_, err = fmt.Fprintf(c.out, "Wrote %s: state at index %d, %d thumbnails%s, %d of %d recording files on this node.\n"+
+		"The backup contains keys and password hashes. Keep it private.\n",
 		c.args[0], summary.Index, summary.Pictures, missing, summary.Included, len(summary.Recordings))
 	return err
 }
@@ -101,12 +102,14 @@ func restore(ctx context.Context, c *invocation) (err error) {
 		return err
 	}
 	if restored.Included == 0 {
-		fmt.Fprintln(c.errOut, "The backup has no recordings. Any replays, uploaded videos and music are marked as missing until their disk or bucket is connected.")
+		fmt.Fprintln(c.errOut, "The backup has no recordings. "+
+			"Any replays, uploaded videos and music are marked as missing until their disk or bucket is connected.")
 	} else if restored.Included < len(restored.Recordings) {
 		fmt.Fprintln(c.errOut, "The backup lacks some recordings. They are marked as missing until their disk or bucket is connected.")
 	}
 	// Made is the backup's creation time.
-	_, err = fmt.Fprintf(c.out, "Restored the state at index %d (backed up %s) to %s as a new single-node cluster.\n%s\nStart the node, then join any other nodes to it.\n",
+	_, err = fmt.Fprintf(c.out, "Restored the state at index %d (backed up %s) to %s as a new single-node cluster.\n%s\n"+
+		"Start the node, then join any other nodes to it.\n",
 		restored.Index, restored.Made.Local().Format("2006-01-02 15:04"), c.cfg.Data, restoreWarning)
 	if err != nil {
 		return err

@@ -63,13 +63,21 @@ func clusterToken(ctx context.Context, c *invocation) error {
 	req := control.TokenRequest{Role: c.opts["role"]}
 	var err error
 	if s, ok := c.opts["ttl"]; ok {
-		if req.TTL, err = time.ParseDuration(s); err != nil || req.TTL <= 0 {
-			return fmt.Errorf("%w: --ttl must be a positive duration such as 1h, not %q", errUsage, s)
+		invalid := fmt.Errorf("%w: --ttl must be a positive duration such as 1h, not %q", errUsage, s)
+		if req.TTL, err = time.ParseDuration(s); err != nil {
+			return invalid
+		}
+		if req.TTL <= 0 {
+			return invalid
 		}
 	}
 	if s, ok := c.opts["uses"]; ok {
-		if req.Uses, err = strconv.Atoi(s); err != nil || req.Uses < 1 {
-			return fmt.Errorf("%w: --uses must be 1 or more, not %q", errUsage, s)
+		invalid := fmt.Errorf("%w: --uses must be 1 or more, not %q", errUsage, s)
+		if req.Uses, err = strconv.Atoi(s); err != nil {
+			return invalid
+		}
+		if req.Uses < 1 {
+			return invalid
 		}
 	}
 	token, err := c.node.Token(ctx, req)
@@ -80,7 +88,8 @@ func clusterToken(ctx context.Context, c *invocation) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(c.errOut, "%s\nOn the new node:  shoal cluster join %s %s\nValid until %s. Keep it secret: anyone who has it can join the cluster.\n",
+	fmt.Fprintf(c.errOut, "%s\nOn the new node:  shoal cluster join %s %s\n"+
+		"Valid until %s. Keep it secret: anyone who has it can join the cluster.\n",
 		qr, token.Token, strings.Join(token.Addresses, " "), token.Expires.Local().Format(time.DateTime))
 	_, err = fmt.Fprintln(c.out, token.Token)
 	return err
@@ -91,7 +100,8 @@ func clusterJoin(ctx context.Context, c *invocation) error {
 	if len(c.args) == 0 {
 		return fmt.Errorf("%w: expected a token; create one with \"shoal cluster token\" on a cluster node", errUsage)
 	}
-	if err := c.node.Join(ctx, control.JoinRequest{Token: c.args[0], Addresses: c.args[1:], Discard: c.opts["discard"] == "true"}); err != nil {
+	req := control.JoinRequest{Token: c.args[0], Addresses: c.args[1:], Discard: c.opts["discard"] == "true"}
+	if err := c.node.Join(ctx, req); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintln(c.out, "The node has joined. It is restarting to download the cluster state.")
@@ -116,7 +126,8 @@ func clusterAdd(ctx context.Context, c *invocation) error {
 	if len(c.args) < 1 || len(c.args) > 2 {
 		return fmt.Errorf("%w: expected a code and at most one address; get the code with \"shoal cluster pair\" on the new node", errUsage)
 	}
-	if err := c.node.Add(ctx, control.AddRequest{Code: c.args[0], Address: strings.Join(c.args[1:], ""), Role: c.opts["role"]}); err != nil {
+	req := control.AddRequest{Code: c.args[0], Address: strings.Join(c.args[1:], ""), Role: c.opts["role"]}
+	if err := c.node.Add(ctx, req); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintln(c.out, "The node was added. It is restarting to download the cluster state.")
@@ -216,7 +227,8 @@ func clusterPromote(ctx context.Context, c *invocation) error {
 		if err := c.node.PromoteAlone(ctx); err != nil {
 			return err
 		}
-		_, err := fmt.Fprintln(c.out, "The node is restarting as the only voter. To add the old nodes back, empty their data directories and join them again.")
+		_, err := fmt.Fprintln(c.out, "The node is restarting as the only voter. "+
+			"To add the old nodes back, empty their data directories and join them again.")
 		return err
 	}
 	return c.runOnNamedNode(ctx, c.node.Promote, "promoted to voter")
@@ -254,11 +266,14 @@ func clusterRevoke(ctx context.Context, c *invocation) error {
 		return err
 	}
 	if result.Pending {
-		fmt.Fprintln(c.out, `The node is still replacing the secrets, and may restart. "shoal cluster status" reports this until it is done.`)
+		fmt.Fprintln(c.out, `The node is still replacing the secrets, and may restart. `+
+			`"shoal cluster status" reports this until it is done.`)
 	} else {
 		fmt.Fprintln(c.out, "The secrets were replaced, and everyone is logged out.")
 	}
-	fmt.Fprintf(c.out, "Removed nodes: %s\nRemaining nodes: %s\n\nWhat you must do yourself:\n", cmp.Or(strings.Join(result.Removed, ", "), "none"), strings.Join(result.Kept, ", "))
+	removed := cmp.Or(strings.Join(result.Removed, ", "), "none")
+	kept := strings.Join(result.Kept, ", ")
+	fmt.Fprintf(c.out, "Removed nodes: %s\nRemaining nodes: %s\n\nWhat you must do yourself:\n", removed, kept)
 	for _, item := range result.Checklist {
 		fmt.Fprintln(c.out, "  -", item.Text)
 	}

@@ -117,7 +117,8 @@ var clusterCommand = command{
 	}, {
 		name: "shoal cluster drain", args: "NODE", run: clusterDrain,
 		summary: "Prepare a node for shutdown or removal",
-		details: "The node stops accepting encoders. The command waits until its streams have ended and\nother nodes hold its recordings. " + nodeArgument,
+		details: "The node stops accepting encoders. The command waits until its streams have ended and\n" +
+			"other nodes hold its recordings. " + nodeArgument,
 		example: "shoal cluster drain stage-left",
 	}, {
 		name: "shoal cluster undrain", args: "NODE", run: clusterUndrain,
@@ -132,7 +133,8 @@ var clusterCommand = command{
 	}, {
 		name: "shoal cluster revoke", args: "[NODE...]", run: clusterRevoke,
 		summary: "Remove a stolen node and replace the secrets that it held",
-		details: "Replaces the cluster CA, join tokens, signing secrets, stream keys and secret links.\nRevokes all relays and logs everyone out.\nWithout NODE, it removes no node. " + nodeArgument,
+		details: "Replaces the cluster CA, join tokens, signing secrets, stream keys and secret links.\n" +
+			"Revokes all relays and logs everyone out.\nWithout NODE, it removes no node. " + nodeArgument,
 		example: "shoal cluster revoke stage-left",
 		flags: []option{
 			{"force", "", "also remove the nodes that cannot get new credentials now"},

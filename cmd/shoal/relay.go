@@ -43,9 +43,13 @@ func relay(ctx context.Context, c *invocation) error {
 		settings.Invitation = string(text)
 	}
 	if text, ok := c.opts["upload-limit"]; ok {
+		invalid := fmt.Errorf("%w: --upload-limit must be a number of Mbit/s, such as 20", errUsage)
 		mbit, err := strconv.ParseFloat(text, 64)
-		if err != nil || !(mbit >= 0) { // also rejects NaN
-			return fmt.Errorf("%w: --upload-limit must be a number of Mbit/s, such as 20", errUsage)
+		if err != nil {
+			return invalid
+		}
+		if !(mbit >= 0) { // also rejects NaN
+			return invalid
 		}
 		settings.UploadLimit = int64(min(mbit, 1e9) * 1e6)
 	}
@@ -53,10 +57,14 @@ func relay(ctx context.Context, c *invocation) error {
 		settings.MapPort, settings.Port = true, volunteer.DefaultPort
 	}
 	if text, ok := c.opts["port"]; ok {
+		invalid := fmt.Errorf("%w: --port must be a number from 1024 to 65535", errUsage)
 		var err error
 		settings.Port, err = strconv.Atoi(text)
-		if err != nil || settings.Port == 0 {
-			return fmt.Errorf("%w: --port must be a number from 1024 to 65535", errUsage)
+		if err != nil {
+			return invalid
+		}
+		if settings.Port == 0 {
+			return invalid
 		}
 	}
 	if _, err := settings.Parse(); err != nil {
@@ -84,7 +92,8 @@ func runRelay(ctx context.Context, c *invocation, o app.RelayOptions, wd *watchd
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(c.out, "Relaying at up to %g Mbit/s. Status page: http://%s/\n", float64(o.Settings.UploadLimit)/1e6, displayAddress(r.Addr("http")))
+	limitMbit := float64(o.Settings.UploadLimit) / 1e6
+	fmt.Fprintf(c.out, "Relaying at up to %g Mbit/s. Status page: http://%s/\n", limitMbit, displayAddress(r.Addr("http")))
 	wd.Ready(func(context.Context) error { return nil })
 	return r.Run(ctx)
 }

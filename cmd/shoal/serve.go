@@ -72,7 +72,8 @@ func serve(ctx context.Context, c *invocation) error {
 	}
 	n, err := newNode(ctx, cfg, app.Options{Log: log, OnProgress: wd.Progress, OnRootCreated: func(http net.Addr, password string) {
 		// Keep the password out of the log, which is stored and may be read by others.
-		fmt.Fprintf(stdout, "\nCreated the admin account. Log in at http://%s/login\n  user      root\n  password  %s\nThe password is shown only once.\n\n",
+		fmt.Fprintf(stdout, "\nCreated the admin account. Log in at http://%s/login\n"+
+			"  user      root\n  password  %s\nThe password is shown only once.\n\n",
 			displayAddress(http), password)
 	}})
 	if err != nil && ctx.Err() != nil {
@@ -96,7 +97,8 @@ func runRecovery(ctx context.Context, c *invocation, cause *damage.Error, log *s
 		return errors.Join(cause, err)
 	}
 	// Like the first password, the code stays out of the log.
-	fmt.Fprintf(c.out, "\nThis node's data is damaged. Recover it at http://%s/\n  recovery code  %s\n\n", displayAddress(r.Addr("http")), r.Code)
+	fmt.Fprintf(c.out, "\nThis node's data is damaged. Recover it at http://%s/\n  recovery code  %s\n\n",
+		displayAddress(r.Addr("http")), r.Code)
 	wd.Ready(func(context.Context) error { return nil }) // a restart by systemd would not help
 	return r.Run(ctx)
 }
