@@ -88,7 +88,10 @@ func (n *Node) checkBaseCopy() {
 		} else if err := verifyBaseCopy(path); err != nil {
 			n.log.Warn("the copy of the database is damaged; replacing it", "file", path, "error", err)
 			report = damage.Repair{
-				Part: damage.Database, File: filepath.Join(dirName, filepath.Base(path)), Source: damage.FromDatabase, Kept: damage.Keep(n.dataDir(), path),
+				Part:   damage.Database,
+				File:   filepath.Join(dirName, filepath.Base(path)),
+				Source: damage.FromDatabase,
+				Kept:   damage.Keep(n.dataDir(), path),
 			}
 			_ = os.Remove(path)
 		}

@@ -27,7 +27,8 @@ func (c *stateClock) now(systemTime, stateTime time.Time) time.Time {
 		if s != nil && stateTime.After(s.stateTime) {
 			// If this change was seen late, backdate the sample to the time when the change should
 			// have arrived, so that the extrapolated time does not fall behind.
-			if expectedAt := s.seenAt.Add(stateTime.Sub(s.stateTime)); expectedAt.Before(next.seenAt) && next.seenAt.Sub(expectedAt) < clock.Tolerance {
+			expectedAt := s.seenAt.Add(stateTime.Sub(s.stateTime))
+			if expectedAt.Before(next.seenAt) && next.seenAt.Sub(expectedAt) < clock.Tolerance {
 				next.seenAt = expectedAt
 			}
 		}

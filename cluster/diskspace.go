@@ -54,7 +54,8 @@ func (n *Node) requireSpace(needBytes, extraBytes int64) error {
 	}
 	free, err := freeSpace(n.dir)
 	if err == nil && free+extraBytes < needBytes {
-		return fmt.Errorf("%w: %d MiB free in %s, but %d MiB required. Free up disk space", ErrDiskFull, free>>20, n.dir, (needBytes+1<<20-1)>>20)
+		needMiB := (needBytes + 1<<20 - 1) >> 20
+		return fmt.Errorf("%w: %d MiB free in %s, but %d MiB required. Free up disk space", ErrDiskFull, free>>20, n.dir, needMiB)
 	}
 	return err
 }

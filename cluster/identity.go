@@ -78,7 +78,8 @@ func loadIdentity(dir string, isNew bool) (identityRecord, error) {
 		return identityRecord{}, identityError(path, err)
 	}
 	if record.Version > record.formatVersion() {
-		return identityRecord{}, fmt.Errorf("read %s: format version is %d, but this binary supports %d. Install a newer version of Shoal", path, record.Version, identityVersion)
+		return identityRecord{}, fmt.Errorf("read %s: format version is %d, but this binary supports %d. Install a newer version of Shoal",
+			path, record.Version, identityVersion)
 	}
 	if err := uuid.Validate(record.ID); err != nil {
 		return identityRecord{}, identityError(path, fmt.Errorf("invalid node ID: %w", err))

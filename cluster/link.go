@@ -107,7 +107,12 @@ func (t *raftTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
 func (t *raftTransport) Consumer() <-chan raft.RPC { return t.rpcs }
 
 // AppendEntries implements raft.Transport. It delays heartbeats until the pacer's next beat.
-func (t *raftTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *raftTransport) AppendEntries(
+	id raft.ServerID,
+	to raft.ServerAddress,
+	req *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse,
+) error {
 	if len(req.Entries) == 0 && req.PrevLogEntry == 0 && req.LeaderCommitIndex == 0 {
 		if previous, ok := t.heartbeats.Load(id); ok {
 			t.pacer.wait(previous.(time.Time), beatInterval, math.MaxUint64)
@@ -119,7 +124,12 @@ func (t *raftTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, r
 
 // TimeoutNow implements raft.Transport. A request to this node's own address is injected into the
 // local Raft instance, which then starts an election (see campaign).
-func (t *raftTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (t *raftTransport) TimeoutNow(
+	id raft.ServerID,
+	to raft.ServerAddress,
+	req *raft.TimeoutNowRequest,
+	resp *raft.TimeoutNowResponse,
+) error {
 	if to != t.LocalAddr() {
 		return t.NetworkTransport.TimeoutNow(id, to, req, resp)
 	}

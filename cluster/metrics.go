@@ -24,7 +24,8 @@ func newMetrics(r prometheus.Registerer, n *Node) metrics {
 			prometheus.ExponentialBuckets(0.001, 2, 14)),
 		proposals: f.CounterVec("shoal_cluster_proposals_total",
 			"Raft proposals by result: applied, refused (failed validation), unavailable (not applied), unknown or failed.", "result"),
-		stalls: f.CounterVec("shoal_cluster_disk_stalls_total", "Disk writes that took longer than two seconds, by target (log or state).", "writing"),
+		stalls: f.CounterVec("shoal_cluster_disk_stalls_total",
+			"Disk writes that took longer than two seconds, by target (log or state).", "writing"),
 	}
 	f.GaugeFunc("shoal_cluster_applied_index", "Index of the last Raft log entry applied to the database.",
 		func() float64 { return float64(n.Index()) })

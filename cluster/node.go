@@ -206,7 +206,8 @@ func (n *Node) Run(ctx context.Context) error {
 	case <-n.logFailed:
 	case <-n.machine.Failed():
 	}
-	n.log.Error("changes are rejected until the node restarts; running streams continue, but logins and new streams will fail", "error", n.Err())
+	n.log.Error("changes are rejected until the node restarts; running streams continue, but logins and new streams will fail",
+		"error", n.Err())
 	<-ctx.Done()
 	return nil
 }

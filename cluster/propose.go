@@ -165,7 +165,9 @@ func (o outcome) value() (any, error) {
 
 // notApplied reports whether a Raft error means that the entry never entered the log.
 func notApplied(err error) bool {
-	return errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrEnqueueTimeout) || errors.Is(err, raft.ErrLeadershipTransferInProgress)
+	return errors.Is(err, raft.ErrNotLeader) ||
+		errors.Is(err, raft.ErrEnqueueTimeout) ||
+		errors.Is(err, raft.ErrLeadershipTransferInProgress)
 }
 
 var _ state.Proposer = (*Node)(nil)

@@ -95,8 +95,11 @@ func (r *repairer) rebuildLog() error {
 	if err := createLogAt(r.path(scratchName), members, r.term+1, reference); err != nil {
 		return err
 	}
-	if err := r.install(logFile); err != nil || !r.abstains() {
+	if err := r.install(logFile); err != nil {
 		return err
+	}
+	if !r.abstains() {
+		return nil
 	}
 	return r.updateRecord(func(record *identityRecord) { record.Resync = nil })
 }

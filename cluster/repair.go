@@ -59,7 +59,8 @@ func (r *repairer) explain(cause, err error) error {
 		return nil
 	}
 	e := &damage.Error{Part: r.report.Part, File: filepath.Join(r.dataDir(), r.report.File), Member: r.hasPeers()}
-	final := errors.Is(err, errUnrepairable) || errors.Is(err, fsm.ErrDamaged) || errors.Is(err, logstore.ErrDamaged) || damage.IsUnreadable(err)
+	isDamage := errors.Is(err, fsm.ErrDamaged) || errors.Is(err, logstore.ErrDamaged) || damage.IsUnreadable(err)
+	final := errors.Is(err, errUnrepairable) || isDamage
 	advice := "Restore a backup; if the disk is failing, replace it first"
 	switch {
 	case logstore.IsFull(err), !final && errors.Is(r.requireSpace(1<<20, 0), ErrDiskFull):
@@ -99,9 +100,9 @@ type repairer struct {
 
 // salvage reads what is left of the log.
 func (r *repairer) salvage() {
-	skipUpTo := r.db.Applied
-	if r.logErr == nil || r.dbErr != nil {
-		skipUpTo = ^uint64(0) // only rebuildLog needs the commands
+	skipUpTo := ^uint64(0)
+	if r.logErr != nil && r.dbErr == nil { // only rebuildLog needs the commands
+		skipUpTo = r.db.Applied
 	}
 	r.salvaged, r.members = logstore.Salvage(r.path(logFile), skipUpTo), r.record.Load().Members
 	// Earlier releases change the membership without updating node.json.
@@ -168,7 +169,10 @@ func (r *repairer) begin(source damage.Source, names ...string) error {
 	if r.decidesAlone() || !r.hasPeers() {
 		return nil
 	}
-	stale := r.isStale() || r.db.Applied == 0 || r.dbErr != nil || r.db.WALDamaged
+	stale := r.isStale() || r.db.Applied == 0 || r.db.WALDamaged
+	if r.dbErr != nil {
+		stale = true
+	}
 	next := &resyncState{Abstain: r.abstains() || slices.Contains(names, logFile), Stale: stale, Repair: r.report}
 	return r.updateRecord(func(record *identityRecord) { record.Members, record.Resync = r.members, next })
 }

@@ -61,7 +61,8 @@ func Restore(dataDir, path string, generation uint64, reg *state.Registry) (id s
 	if err := ident.save(dir); err != nil {
 		return "", 0, err
 	}
-	if err := createLogAt(filepath.Join(dir, logFile), membership{Index: index, Servers: singleVoter(ident.ID)}, firstTerm, reference); err != nil {
+	voters := membership{Index: index, Servers: singleVoter(ident.ID)}
+	if err := createLogAt(filepath.Join(dir, logFile), voters, firstTerm, reference); err != nil {
 		return "", 0, fmt.Errorf("initialize raft log: %w", err)
 	}
 	return ident.ID, index, nil

@@ -105,7 +105,9 @@ func (n *Node) resync(ctx context.Context, normal raft.ReloadableConfig) error {
 			return err
 		}
 		// The node may have voted in this term already, so use up its vote.
-		if err := errors.Join(n.store.Set(keyVoteCandidate, []byte(n.id)), n.store.SetUint64(keyVoteTerm, n.raft.CurrentTerm())); err != nil {
+		candidateErr := n.store.Set(keyVoteCandidate, []byte(n.id))
+		termErr := n.store.SetUint64(keyVoteTerm, n.raft.CurrentTerm())
+		if err := errors.Join(candidateErr, termErr); err != nil {
 			return err
 		}
 	}
@@ -136,7 +138,8 @@ func (n *Node) awaitWholeLog(ctx context.Context) error {
 	// The leader may still count this node's lost copies of uncommitted entries, so its commit index
 	// is not enough. Raft rejects a request of term 0, but reports its last index.
 	var probe raft.AppendEntriesResponse
-	req := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.id), Addr: []byte(n.id)}}
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.id), Addr: []byte(n.id)}
+	req := &raft.AppendEntriesRequest{RPCHeader: header}
 	if err := n.transport.NetworkTransport.AppendEntries(raft.ServerID(leader), raft.ServerAddress(leader), req, &probe); err != nil {
 		return err
 	}

@@ -91,7 +91,13 @@ func (c *outgoingCache) rebuild(n *Node) (err error) {
 
 // writeCompressedCopy is WriteCopy with compression.
 func (n *Node) writeCompressedCopy(w io.Writer) (index uint64, err error) {
-	compressor, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithWindowSize(copyWindow))
+	compressor, err := zstd.NewWriter(
+		w,
+		zstd.WithEncoderLevel(zstd.SpeedFastest),
+		zstd.WithEncoderConcurrency(1),
+		zstd.WithLowerEncoderMem(true),
+		zstd.WithWindowSize(copyWindow),
+	)
 	if err != nil {
 		return 0, err
 	}
@@ -206,8 +212,11 @@ func (s *snapshotSink) storeIncoming() error {
 // replaced the database.
 func (s snapshotStore) adoptIncoming() error {
 	stored, err := s.read(incomingKey)
-	if err != nil || stored == nil {
+	if err != nil {
 		return err
+	}
+	if stored == nil {
+		return nil
 	}
 	if err := s.n.recordMembers(membership{Index: stored.Meta.Index, Servers: stored.Meta.Configuration.Servers}); err != nil {
 		return err
@@ -260,8 +269,11 @@ func (s snapshotStore) resumeInstall() error {
 		}
 	}
 	snap, err := s.read(incomingKey)
-	if err != nil || snap == nil {
+	if err != nil {
 		return err
+	}
+	if snap == nil {
+		return nil
 	}
 	last, err := s.n.store.LastIndex()
 	if err != nil {

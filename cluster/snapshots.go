@@ -47,8 +47,11 @@ func (s snapshotStore) read(key []byte) (*storedSnapshot, error) { return readSn
 
 func readSnapshot(store *logstore.Store, key []byte) (*storedSnapshot, error) {
 	raw, err := store.Get(key)
-	if err != nil || len(raw) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if len(raw) == 0 {
+		return nil, nil
 	}
 	snap := new(storedSnapshot)
 	if err := json.Unmarshal(raw, snap); err != nil {
@@ -58,7 +61,13 @@ func readSnapshot(store *logstore.Store, key []byte) (*storedSnapshot, error) {
 }
 
 // Create implements raft.SnapshotStore.
-func (s snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, configIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
+func (s snapshotStore) Create(
+	v raft.SnapshotVersion,
+	index, term uint64,
+	c raft.Configuration,
+	configIndex uint64,
+	_ raft.Transport,
+) (raft.SnapshotSink, error) {
 	return &snapshotSink{snapshotStore: s, meta: raft.SnapshotMeta{
 		Version: v, ID: fmt.Sprintf("%d-%d", term, index), Index: index, Term: term, Configuration: c, ConfigurationIndex: configIndex,
 	}}, nil
@@ -67,8 +76,11 @@ func (s snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft
 // List implements raft.SnapshotStore. It returns at most one snapshot.
 func (s snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	snap, err := s.last()
-	if err != nil || snap == nil {
+	if err != nil {
 		return nil, err
+	}
+	if snap == nil {
+		return nil, nil
 	}
 	return []*raft.SnapshotMeta{&snap.Meta}, nil
 }

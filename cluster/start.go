@@ -60,7 +60,8 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 	servers := n.servers()
 	isMember := slices.ContainsFunc(servers, func(snapshots raft.Server) bool { return string(snapshots.ID) == n.id })
 	if n.link == nil && len(servers) > 0 && !isMember {
-		return errors.Join(identityError(n.path(identityFile), fmt.Errorf("the Raft log does not belong to node %s", n.id)), n.raft.Shutdown().Error())
+		mismatch := identityError(n.path(identityFile), fmt.Errorf("the Raft log does not belong to node %s", n.id))
+		return errors.Join(mismatch, n.raft.Shutdown().Error())
 	}
 	if err := n.recordMembers(membership{Index: n.raft.LastIndex(), Servers: servers}); err != nil {
 		n.log.Warn("failed to record the cluster's members", "error", err)
@@ -87,7 +88,8 @@ func (n *Node) promoteAlone(c *raft.Config, machine raft.FSM, log *guardedLog, s
 	case err != nil:
 		return fmt.Errorf("promote node to sole voter: %w", err)
 	case !hasState:
-		return errors.New("promote node to sole voter: it has not received any cluster state yet. Promote another node, or restore a backup")
+		return errors.New("promote node to sole voter: it has not received any cluster state yet. " +
+			"Promote another node, or restore a backup")
 	}
 	// Store the generation first. After a crash here, the old peers reject the node and the
 	// promotion is repeated.

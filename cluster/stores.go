@@ -49,8 +49,11 @@ func (n *Node) openStores() error {
 	if err == nil {
 		n.machine, err = n.openMachine(stateName)
 	}
-	if err != nil || record.Begun {
+	if err != nil {
 		return err
+	}
+	if record.Begun {
+		return nil
 	}
 	// A node that loses its log must not be mistaken for a new node, because its peers rely on its
 	// votes and entries.
@@ -79,8 +82,11 @@ func (n *Node) diagnose() (d diagnosis, err error) {
 	}
 	wg.Wait()
 	for _, err := range []error{d.logErr, d.dbErr} {
-		isDamage := errors.Is(err, logstore.ErrDamaged) || errors.Is(err, fsm.ErrDamaged) || err != nil && damage.IsUnreadable(err)
-		if err != nil && !isDamage {
+		if err == nil {
+			continue
+		}
+		isDamage := errors.Is(err, logstore.ErrDamaged) || errors.Is(err, fsm.ErrDamaged) || damage.IsUnreadable(err)
+		if !isDamage {
 			return d, err
 		}
 	}
@@ -90,14 +96,23 @@ func (n *Node) diagnose() (d diagnosis, err error) {
 			return d, err
 		}
 	}
-	if d.db.WALHasGap && (d.logErr != nil || n.lacksOldCommand(d.db.Applied, span.last)) {
-		d.db.WALDamaged = true
+	if d.db.WALHasGap {
+		if d.logErr != nil {
+			d.db.WALDamaged = true
+		} else if n.lacksOldCommand(d.db.Applied, span.last) {
+			d.db.WALDamaged = true
+		}
+	}
+	hadLog := span.last > 0
+	if d.logErr != nil {
+		hadLog = true
 	}
 	switch {
 	case d.dbErr != nil:
 	case d.db.Applied < span.durable:
-		d.dbErr = fmt.Errorf("%w: %s is at index %d, but the snapshot is at index %d", fsm.ErrBehind, n.path(stateName), d.db.Applied, span.durable)
-	case d.db.Missing && (span.last > 0 || d.logErr != nil), d.db.WALDamaged && d.db.Applied == 0:
+		d.dbErr = fmt.Errorf("%w: %s is at index %d, but the snapshot is at index %d",
+			fsm.ErrBehind, n.path(stateName), d.db.Applied, span.durable)
+	case d.db.Missing && hadLog, d.db.WALDamaged && d.db.Applied == 0:
 		d.dbErr = fmt.Errorf("%w: %s is missing or empty", fsm.ErrDamaged, n.path(stateName))
 	}
 	applied := d.db.Applied

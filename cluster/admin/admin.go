@@ -93,8 +93,11 @@ func (s *Service) Forget(ctx context.Context, id string, remaining []string) err
 
 // Drain implements control.Node.
 func (s *Service) Drain(ctx context.Context, id string, draining bool) error {
-	if err := s.Agent.SetDraining(ctx, id, draining); err != nil || !draining {
+	if err := s.Agent.SetDraining(ctx, id, draining); err != nil {
 		return err
+	}
+	if !draining {
+		return nil
 	}
 	return s.Broadcasts.Drain(ctx, id)
 }

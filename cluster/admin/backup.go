@@ -51,8 +51,11 @@ func (s *Service) backUpWithMusic(ctx context.Context, w io.Writer) error {
 		return s.BackupState(ctx, w)
 	}
 	music, err := s.Music(ctx)
-	if err != nil || len(music) == 0 { // the copy of the database reports its damage
+	if err != nil { // the copy of the database reports its damage
 		return errors.Join(s.BackupState(ctx, w), err)
+	}
+	if len(music) == 0 {
+		return s.BackupState(ctx, w)
 	}
 	remote, err := s.remoteRecordings(ctx, music)
 	if _, isOffline := errors.AsType[*replica.OfflineError](err); err != nil && !isOffline {

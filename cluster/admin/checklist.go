@@ -40,11 +40,18 @@ var (
 	firstAdvice = []grants.Advice{
 		{Item: "passwords", Text: "Change all passwords, the administrators' first. The node held their hashes."},
 		{Item: "accounts", Text: "Check the nodes, relays, administrators, plugins and webhooks for any that you did not add."},
-		{Item: "links", Text: "Change the passwords of protected videos, and share their new access links. Subscription feeds have new URLs."},
+		{
+			Item: "links",
+			Text: "Change the passwords of protected videos, and share their new access links. Subscription feeds have new URLs.",
+		},
 		{Item: "apiTokens", Text: "If scripts use API tokens, create new ones after changing the passwords."},
 	}
 	lastAdvice = []grants.Advice{
-		{Item: "configuration", Text: "Change the secrets in the node's settings: S3 keys, SRT passphrase, configured stream keys and the passwords of its Wi-Fi network and access point."},
+		{
+			Item: "configuration",
+			Text: "Change the secrets in the node's settings: S3 keys, SRT passphrase, " +
+				"configured stream keys and the passwords of its Wi-Fi network and access point.",
+		},
 		{Item: "dns", Text: "If the node kept a DNS name up to date, replace its token or update URL at the DNS service."},
 		{Item: "certificate", Text: "If the instance has a public HTTPS certificate, have it revoked. The node may have held its key."},
 		{Item: "backup", Text: "Make a new backup. Restoring an older one can bring the stolen secrets back."},

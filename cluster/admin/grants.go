@@ -47,7 +47,9 @@ func listSigningKeys(ctx context.Context, v grants.View) ([]grants.Grant, error)
 		if federates {
 			g.Advice = append(g.Advice, grants.Advice{
 				Item: ItemFederation,
-				Text: "Followers are sent the new signing key. Other instances may trust the old one for two days, so ask those that you follow to refresh your accounts and channels.",
+				Text: "Followers are sent the new signing key. " +
+					"Other instances may trust the old one for two days, " +
+					"so ask those that you follow to refresh your accounts and channels.",
 			})
 		}
 		return g, err

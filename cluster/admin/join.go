@@ -96,14 +96,64 @@ type JoinRoutes struct{ *Service }
 // Operations implements api.Routes.
 func (r JoinRoutes) Operations() []api.Operation {
 	return []api.Operation{
-		api.Handle(api.Operation{ID: "getJoinStatus", Method: "GET", Path: "/cluster/join", SkipAuth: true, Cache: "no-store", Summary: "Check whether this node has joined a cluster, which ends its own sessions."}, r.getJoin),
-		api.Handle(api.Operation{ID: "joinCluster", Method: "POST", Path: "/cluster/join", Access: api.Admin, Summary: "Join this node to the cluster that issued a token, and restart it."}, r.postJoin),
-		api.Handle(api.Operation{ID: "listNearbyInstances", Method: "GET", Path: "/cluster/nearby", Access: api.Admin, Summary: "Find other instances on the local network."}, r.getNearby),
-		api.Handle(api.Operation{ID: "startPairing", Method: "POST", Path: "/cluster/pairing", Access: api.Admin, Summary: "Get a pairing code with which a cluster can add this node."}, r.postPairing),
-		api.Handle(api.Operation{ID: "addNode", Method: "POST", Path: "/nodes", Access: api.Admin, Summary: "Add the node that shows a pairing code."}, r.postNode),
-		api.Handle(api.Operation{ID: "getVoter", Method: "GET", Path: "/cluster/voter", Access: api.Admin, Summary: "Get the node that was chosen as the only voter."}, r.getVoter),
-		api.Handle(api.Operation{ID: "chooseVoter", Method: "PUT", Path: "/cluster/voter", Access: api.Admin, Summary: "Make one node the only voter, so that it accepts changes while the others are off."}, r.putVoter),
-		api.Handle(api.Operation{ID: "takeOver", Method: "POST", Path: "/cluster/takeover", Access: api.Admin, Summary: "Restart this node as the only voter, and remove the voter that is lost for good. Stream keys and sessions stay valid."}, r.postTakeover),
+		api.Handle(api.Operation{
+			ID:       "getJoinStatus",
+			Method:   "GET",
+			Path:     "/cluster/join",
+			SkipAuth: true,
+			Cache:    "no-store",
+			Summary:  "Check whether this node has joined a cluster, which ends its own sessions.",
+		}, r.getJoin),
+		api.Handle(api.Operation{
+			ID:      "joinCluster",
+			Method:  "POST",
+			Path:    "/cluster/join",
+			Access:  api.Admin,
+			Summary: "Join this node to the cluster that issued a token, and restart it.",
+		}, r.postJoin),
+		api.Handle(api.Operation{
+			ID:      "listNearbyInstances",
+			Method:  "GET",
+			Path:    "/cluster/nearby",
+			Access:  api.Admin,
+			Summary: "Find other instances on the local network.",
+		}, r.getNearby),
+		api.Handle(api.Operation{
+			ID:      "startPairing",
+			Method:  "POST",
+			Path:    "/cluster/pairing",
+			Access:  api.Admin,
+			Summary: "Get a pairing code with which a cluster can add this node.",
+		}, r.postPairing),
+		api.Handle(api.Operation{
+			ID:      "addNode",
+			Method:  "POST",
+			Path:    "/nodes",
+			Access:  api.Admin,
+			Summary: "Add the node that shows a pairing code.",
+		}, r.postNode),
+		api.Handle(api.Operation{
+			ID:      "getVoter",
+			Method:  "GET",
+			Path:    "/cluster/voter",
+			Access:  api.Admin,
+			Summary: "Get the node that was chosen as the only voter.",
+		}, r.getVoter),
+		api.Handle(api.Operation{
+			ID:      "chooseVoter",
+			Method:  "PUT",
+			Path:    "/cluster/voter",
+			Access:  api.Admin,
+			Summary: "Make one node the only voter, so that it accepts changes while the others are off.",
+		}, r.putVoter),
+		api.Handle(api.Operation{
+			ID:     "takeOver",
+			Method: "POST",
+			Path:   "/cluster/takeover",
+			Access: api.Admin,
+			Summary: "Restart this node as the only voter, and remove the voter that is lost for good. " +
+				"Stream keys and sessions stay valid.",
+		}, r.postTakeover),
 	}
 }
 
@@ -169,7 +219,8 @@ func parseAddress(text *string) (string, error) {
 func joinError(err error) error {
 	switch {
 	case errors.Is(err, agent.ErrStandalone):
-		return api.CodeErrorf(http.StatusConflict, "cluster_disabled", "Clustering is disabled on this node. Set cluster.listen in its configuration and restart it.")
+		return api.CodeErrorf(http.StatusConflict, "cluster_disabled",
+			"Clustering is disabled on this node. Set cluster.listen in its configuration and restart it.")
 	case errors.Is(err, join.ErrOtherCluster):
 		return &state.Refusal{Code: "other_cluster", Text: err.Error()}
 	}

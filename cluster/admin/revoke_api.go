@@ -30,9 +30,27 @@ type (
 func (r *Revoker) Operations() []api.Operation {
 	const path = "/cluster/revocation"
 	return []api.Operation{
-		api.Handle(api.Operation{ID: "getRevocation", Method: "GET", Path: path, Access: api.Admin, Summary: "Get the last revocation that was started on this node."}, r.get),
-		api.Handle(api.Operation{ID: "revokeNodes", Method: "POST", Path: path, Access: api.Admin, Summary: "Remove stolen nodes and replace the cluster's secrets. This ends all sessions."}, r.post),
-		api.Handle(api.Operation{ID: "dismissRevocation", Method: "DELETE", Path: path, Access: api.Admin, Summary: "Dismiss the checklist of a revocation, if that is complete."}, r.dismiss),
+		api.Handle(api.Operation{
+			ID:      "getRevocation",
+			Method:  "GET",
+			Path:    path,
+			Access:  api.Admin,
+			Summary: "Get the last revocation that was started on this node.",
+		}, r.get),
+		api.Handle(api.Operation{
+			ID:      "revokeNodes",
+			Method:  "POST",
+			Path:    path,
+			Access:  api.Admin,
+			Summary: "Remove stolen nodes and replace the cluster's secrets. This ends all sessions.",
+		}, r.post),
+		api.Handle(api.Operation{
+			ID:      "dismissRevocation",
+			Method:  "DELETE",
+			Path:    path,
+			Access:  api.Admin,
+			Summary: "Dismiss the checklist of a revocation, if that is complete.",
+		}, r.dismiss),
 	}
 }
 
@@ -60,7 +78,8 @@ func (r *Revoker) get(*api.Call, *api.None, *api.None) (revocationReply, error) 
 
 func (r *Revoker) post(c *api.Call, _ *api.None, body *revokeRequest) (revocationReply, error) {
 	isSet := func(body *bool) bool { return body != nil && *body }
-	result, err := r.Revoke(c.Context(), control.RevokeRequest{Nodes: body.Nodes, Force: isSet(body.Force), KeepStreamKeys: isSet(body.KeepStreamKeys)})
+	request := control.RevokeRequest{Nodes: body.Nodes, Force: isSet(body.Force), KeepStreamKeys: isSet(body.KeepStreamKeys)}
+	result, err := r.Revoke(c.Context(), request)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.reply(result), asRefusal(err)

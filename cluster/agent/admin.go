@@ -21,8 +21,13 @@ import (
 func (a *Agent) Status(ctx context.Context, withHash bool) (control.Status, error) {
 	status := a.node.Status()
 	out := control.Status{
-		Node: status.ID, Leader: status.Leader, Quorum: status.Quorum, Term: status.Term, Applied: status.Applied, Generation: status.Generation,
-		Commands: a.node.Versions().Commands,
+		Node:       status.ID,
+		Leader:     status.Leader,
+		Quorum:     status.Quorum,
+		Term:       status.Term,
+		Applied:    status.Applied,
+		Generation: status.Generation,
+		Commands:   a.node.Versions().Commands,
 	}
 	switch {
 	case status.Err != nil:
@@ -43,7 +48,15 @@ func (a *Agent) Status(ctx context.Context, withHash bool) (control.Status, erro
 		}
 	}
 	if a.Standalone() {
-		out.Nodes = []control.Member{{ID: status.ID, Name: a.Name(), Role: string(members.Media), Voter: true, Alive: true, Version: a.opts.Registry.Program, Commands: a.node.SupportedVersions().Commands}}
+		out.Nodes = []control.Member{{
+			ID:       status.ID,
+			Name:     a.Name(),
+			Role:     string(members.Media),
+			Voter:    true,
+			Alive:    true,
+			Version:  a.opts.Registry.Program,
+			Commands: a.node.SupportedVersions().Commands,
+		}}
 		return out, nil
 	}
 	records, err := a.members.Nodes(ctx)
@@ -57,9 +70,20 @@ func (a *Agent) Status(ctx context.Context, withHash bool) (control.Status, erro
 	for _, n := range records {
 		link := links[n.ID]
 		m := control.Member{
-			ID: n.ID, Name: n.Name, Role: string(n.Role), Alive: link.Alive || n.ID == status.ID, Draining: n.Draining, Version: n.Version,
-			Site: n.Site, URL: n.URL, RTMP: n.RTMP, Address: link.Address, RTT: link.RTT.Seconds() * 1000, Expected: n.Expected && !link.Alive,
-			Voter: slices.Contains(status.Servers, cluster.Server{ID: n.ID, Voter: true}), Commands: n.SupportedVersions().Commands,
+			ID:       n.ID,
+			Name:     n.Name,
+			Role:     string(n.Role),
+			Alive:    link.Alive || n.ID == status.ID,
+			Draining: n.Draining,
+			Version:  n.Version,
+			Site:     n.Site,
+			URL:      n.URL,
+			RTMP:     n.RTMP,
+			Address:  link.Address,
+			RTT:      link.RTT.Seconds() * 1000,
+			Expected: n.Expected && !link.Alive,
+			Voter:    slices.Contains(status.Servers, cluster.Server{ID: n.ID, Voter: true}),
+			Commands: n.SupportedVersions().Commands,
 		}
 		out.Nodes = append(out.Nodes, m)
 	}
@@ -184,7 +208,8 @@ func (a *Agent) Token(ctx context.Context, req control.TokenRequest) (control.To
 	if err := server.CreateCluster(ctx, a.selfRecord()); err != nil {
 		return control.Token{}, err
 	}
-	t, expires, err := server.Token(ctx, members.Role(cmp.Or(req.Role, string(members.Media))), cmp.Or(req.TTL, time.Hour), cmp.Or(req.Uses, 1))
+	role := members.Role(cmp.Or(req.Role, string(members.Media)))
+	t, expires, err := server.Token(ctx, role, cmp.Or(req.TTL, time.Hour), cmp.Or(req.Uses, 1))
 	if err != nil {
 		return control.Token{}, err
 	}

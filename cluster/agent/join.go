@@ -89,11 +89,17 @@ func (a *Agent) checkCanJoin(ctx context.Context) error {
 		return ErrStandalone
 	}
 	if creds, ok := a.creds.Have(); ok {
-		if all, err := a.members.Nodes(ctx); err != nil || len(all) > 1 || creds.Joined {
-			return &state.Refusal{
-				Code: "in_cluster",
-				Text: fmt.Sprintf("this node is already in a cluster (%.8s): remove it from that cluster and empty its data directory first", creds.Cluster),
-			}
+		inCluster := &state.Refusal{
+			Code: "in_cluster",
+			Text: fmt.Sprintf("this node is already in a cluster (%.8s): remove it from that cluster and empty its data directory first",
+				creds.Cluster),
+		}
+		all, err := a.members.Nodes(ctx)
+		if err != nil {
+			return inCluster
+		}
+		if len(all) > 1 || creds.Joined {
+			return inCluster
 		}
 	}
 	return nil
@@ -179,7 +185,8 @@ func IsJoinRefused(err error) bool {
 func (a *Agent) discoverMembers(ctx context.Context) (addresses []string, err error) {
 	interfaces, ok := discover.Reach(a.Addr().IP)
 	if !ok {
-		return nil, errors.New("cannot discover nodes from the address in cluster.listen: pass the host:port printed by \"shoal cluster token\"")
+		return nil, errors.New("cannot discover nodes from the address in cluster.listen: " +
+			"pass the host:port printed by \"shoal cluster token\"")
 	}
 	found, err := discover.Find(ctx, interfaces...)
 	if err != nil {
@@ -198,7 +205,14 @@ func (a *Agent) discoverMembers(ctx context.Context) (addresses []string, err er
 
 // requestJoin presents the token at each address until a node responds. If discovered is set, the
 // addresses come from discovery, and nodes of other clusters are skipped.
-func requestJoin(ctx context.Context, token ca.Token, addresses []string, discovered bool, key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
+func requestJoin(
+	ctx context.Context,
+	token ca.Token,
+	addresses []string,
+	discovered bool,
+	key *ecdsa.PrivateKey,
+	self join.Self,
+) (join.Credentials, error) {
 	var errs []error
 	for _, address := range addresses {
 		creds, err := requestJoinAt(ctx, token, address, key, self)
@@ -217,8 +231,9 @@ func requestJoin(ctx context.Context, token ca.Token, addresses []string, discov
 		}
 	}
 	if discovered {
-		return join.Credentials{}, unreachableError(errors.Join(fmt.Errorf("none of the %d node addresses on the local network belongs to the cluster that issued this token: "+
-			"start one of its nodes, or pass the host:port printed by \"shoal cluster token\"", len(addresses)), errors.Join(errs...)))
+		noMatch := fmt.Errorf("none of the %d node addresses on the local network belongs to the cluster that issued this token: "+
+			"start one of its nodes, or pass the host:port printed by \"shoal cluster token\"", len(addresses))
+		return join.Credentials{}, unreachableError(errors.Join(noMatch, errors.Join(errs...)))
 	}
 	return join.Credentials{}, unreachableError(fmt.Errorf("no cluster node responded: %w", errors.Join(errs...)))
 }
@@ -261,7 +276,8 @@ func completeJoin(dataDir string) (promote bool, err error) {
 		return promote, nil
 	}
 	// Old data is moved aside, never deleted. After a crash, the next start resumes here.
-	discarded := filepath.Join(dataDir, damage.DiscardedDirPrefix+strings.ReplaceAll(time.Now().UTC().Format("20060102-150405.000"), ".", "-"))
+	stamp := strings.ReplaceAll(time.Now().UTC().Format("20060102-150405.000"), ".", "-")
+	discarded := filepath.Join(dataDir, damage.DiscardedDirPrefix+stamp)
 	if err := os.Mkdir(discarded, 0o700); err != nil {
 		return false, fmt.Errorf("move old data aside: %w", err)
 	}

@@ -94,7 +94,10 @@ func (a *Agent) MediaNode(id string) (members.Node, bool) {
 // state instead of a cached list. It returns true if the read fails.
 func (a *Agent) MayBeMember(ctx context.Context, id string) bool {
 	all, err := a.Members(ctx)
-	return err != nil || slices.ContainsFunc(all, func(n members.Node) bool { return n.ID == id })
+	if err != nil {
+		return true
+	}
+	return slices.ContainsFunc(all, func(n members.Node) bool { return n.ID == id })
 }
 
 // RefusesEncoders reports whether this node must reject new encoder connections, because it is

@@ -36,7 +36,8 @@ const (
 
 var errNotWaiting = &state.Refusal{
 	Code: "pairing_failed",
-	Text: "No node is waiting with this pairing code. Check the code, which is valid for an hour, and give the node's address if it is on another network.",
+	Text: "No node is waiting with this pairing code. " +
+		"Check the code, which is valid for an hour, and give the node's address if it is on another network.",
 }
 
 // pairingOffer is a node's offer to be added to a cluster.
@@ -184,7 +185,8 @@ func (a *Agent) addAt(ctx context.Context, address string, code join.Code, role 
 		return false, errNotWaiting
 	}
 	if err != nil {
-		return false, unreachableError(fmt.Errorf("%w; check the address, and that the firewalls at both ends allow this UDP port or the node's web port", err))
+		return false, unreachableError(fmt.Errorf("%w; check the address, and that the firewalls at both ends "+
+			"allow this UDP port or the node's web port", err))
 	}
 	defer func() { _ = conn.Close() }()
 	err = a.server.Pair(ctx, conn, code, address, func() (ca.Token, error) {
@@ -214,10 +216,14 @@ func NormalizeAddress(address string) (string, error) {
 	if err != nil {
 		host, port = strings.Trim(address, "[]"), strconv.Itoa(defaultPort)
 	}
+	invalid := fmt.Errorf("invalid node address %q: expected a host name or IP address, with an optional UDP port", address)
 	portNumber, err := strconv.ParseUint(port, 10, 16)
+	if err != nil {
+		return "", invalid
+	}
 	isName := host != "" && len(host) <= 253 && !strings.ContainsAny(host, ":/@?#[] \t\r\n")
-	if err != nil || portNumber == 0 || !isName && net.ParseIP(host) == nil {
-		return "", fmt.Errorf("invalid node address %q: expected a host name or IP address, with an optional UDP port", address)
+	if portNumber == 0 || !isName && net.ParseIP(host) == nil {
+		return "", invalid
 	}
 	return net.JoinHostPort(host, port), nil
 }

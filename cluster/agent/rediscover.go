@@ -68,7 +68,13 @@ func addressHints(found []discover.Result, cluster string, subnets []net.Addr) m
 // coming from a non-member and apply stricter limits.
 func onLink(address string, subnets []net.Addr) bool {
 	addrPort, err := netip.ParseAddrPort(address)
-	return err == nil && !addrPort.Addr().IsLoopback() && addrPort.Addr().Zone() == "" && slices.ContainsFunc(subnets, func(a net.Addr) bool {
+	if err != nil {
+		return false
+	}
+	if addrPort.Addr().IsLoopback() || addrPort.Addr().Zone() != "" {
+		return false
+	}
+	return slices.ContainsFunc(subnets, func(a net.Addr) bool {
 		subnet, _ := netip.ParsePrefix(a.String())
 		return subnet.Contains(addrPort.Addr())
 	})
@@ -92,7 +98,10 @@ func (a *Agent) IsMember(id string) bool {
 // Rejected reports whether the other nodes reject this node, because it was removed or belongs to
 // an older generation.
 func (a *Agent) Rejected() bool {
-	return a.newerGeneration.Load() != 0 || len(a.Reachable()) == 0 && slices.ContainsFunc(a.network.Status(), func(p transport.PeerStatus) bool {
+	if a.newerGeneration.Load() != 0 {
+		return true
+	}
+	return len(a.Reachable()) == 0 && slices.ContainsFunc(a.network.Status(), func(p transport.PeerStatus) bool {
 		return errors.Is(p.Err, transport.ErrNotMember) || errors.Is(p.Err, transport.ErrOldGeneration)
 	})
 }

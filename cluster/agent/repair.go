@@ -71,7 +71,8 @@ func (a *Agent) newestPeers(index uint64, peers []join.Peer) []join.Peer {
 	if index < a.savedPeers.Index {
 		return a.savedPeers.Peers
 	}
-	if slices.EqualFunc(peers, a.savedPeers.Peers, func(p, q join.Peer) bool { return p.ID == q.ID && slices.Equal(p.Addresses, q.Addresses) }) {
+	samePeer := func(p, q join.Peer) bool { return p.ID == q.ID && slices.Equal(p.Addresses, q.Addresses) }
+	if slices.EqualFunc(peers, a.savedPeers.Peers, samePeer) {
 		return peers
 	}
 	a.savedPeers, a.peersUnsaved = savedPeers{Index: a.node.Index(), Peers: peers}, true

@@ -76,14 +76,16 @@ func (a *Agent) PlanRotation(ctx context.Context, stolen []string, force bool) (
 	if len(offlineNames) > 0 && !force {
 		return nil, nil, &state.Refusal{Code: "nodes_offline", Text: fmt.Sprintf(
 			"These nodes cannot get new credentials, because they or a majority of the voters are unreachable: %s. "+
-				"Bring all nodes online, or use --force to remove these too, which loses the recordings that only they store.", strings.Join(offlineNames, ", "))}
+				"Bring all nodes online, or use --force to remove these too, which loses the recordings that only they store.",
+			strings.Join(offlineNames, ", "))}
 	}
 	return keep, drop, nil
 }
 
 func errOutdated(name string) error {
 	return &state.Refusal{Code: "node_outdated", Text: fmt.Sprintf(
-		"Node %s runs an older version of Shoal, or an update that is not confirmed yet. Finish upgrading the remaining nodes first.", name)}
+		"Node %s runs an older version of Shoal, or an update that is not confirmed yet. Finish upgrading the remaining nodes first.",
+		name)}
 }
 
 // isMajority reports whether the nodes include a majority of the voters.
@@ -106,8 +108,11 @@ func (a *Agent) isMajority(ids []string) bool {
 // can be called again.
 func (a *Agent) Rotate(ctx context.Context, keep, drop []string) error {
 	records, err := a.Members(ctx)
-	if err != nil || len(records) == 0 { // without members there is no CA
+	if err != nil {
 		return err
+	}
+	if len(records) == 0 { // without members there is no CA
+		return nil
 	}
 	if len(keep) > 1 || a.isMajority(keep) {
 		if err := a.catchUp(ctx); err != nil {
@@ -202,8 +207,11 @@ func (a *Agent) catchUp(ctx context.Context) error {
 // closes the connections that were authenticated only by the old CA.
 func (a *Agent) switchToCurrentCA(ctx context.Context) error {
 	authority, ok, err := a.members.Authority(ctx)
-	if err != nil || !ok {
+	if err != nil {
 		return err
+	}
+	if !ok {
+		return nil
 	}
 	switched, err := a.creds.SwitchAuthority(authority.Certificate)
 	if switched {

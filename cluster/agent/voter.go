@@ -101,10 +101,13 @@ func (a *Agent) votes(id string) bool {
 // without a public address has added a server on another network, that server becomes the voter.
 func (a *Agent) choosePublicServer(ctx context.Context, address net.Addr) error {
 	all, err := a.Members(ctx)
+	if err != nil {
+		return err
+	}
 	others := slices.DeleteFunc(all, func(n members.Node) bool { return n.ID == a.id })
 	isPair := len(others) == 1 && others[0].Role == members.Media
-	if err != nil || !isPair || nodes.HasPublicAddress(a.addresses()) {
-		return err
+	if !isPair || nodes.HasPublicAddress(a.addresses()) {
+		return nil
 	}
 	if nodes.IsOnLink(listen.HostOf(address)) {
 		return nil

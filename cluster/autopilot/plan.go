@@ -205,19 +205,25 @@ func Advice(members []Member, servers []Server) string {
 	}
 	switch nodeCount := len(members); {
 	case voterCount >= 3 && len(unreachable) > 0 && voterCount-len(unreachable) == voterCount/2+1:
-		return fmt.Sprintf("The cluster has %d voters and cannot reach %d (%s). One more failure will break quorum and block all changes. Bring unreachable nodes back online. "+
-			"To replace a node permanently, join a new node, then remove the old one (shoal cluster remove).", voterCount, len(unreachable), strings.Join(unreachable, ", "))
+		return fmt.Sprintf("The cluster has %d voters and cannot reach %d (%s). "+
+			"One more failure will break quorum and block all changes. Bring unreachable nodes back online. "+
+			"To replace a node permanently, join a new node, then remove the old one (shoal cluster remove).",
+			voterCount, len(unreachable), strings.Join(unreachable, ", "))
 	case nodeCount <= 1:
 		return ""
 	case slices.ContainsFunc(members, func(m Member) bool { return m.Chosen }):
 		return "One node was chosen as the only voter under Admin > System > Servers, so the others may be switched off. " +
-			"If it is lost for good, choose \"The server is gone for good\" on that page of another node, or run \"shoal cluster promote --force\" there."
+			"If it is lost for good, choose \"The server is gone for good\" on that page of another node, " +
+			"or run \"shoal cluster promote --force\" there."
 	case nodeCount == 2 && voterCount < 3:
-		return "This cluster has one voter and one standby. If the voter fails, live streams continue, but changes are blocked until you run " +
-			"\"shoal cluster promote --force\" on the standby. A second voter would not help, because quorum would need both. Add a third node for automatic failover; " +
+		return "This cluster has one voter and one standby. " +
+			"If the voter fails, live streams continue, but changes are blocked until you run " +
+			"\"shoal cluster promote --force\" on the standby. " +
+			"A second voter would not help, because quorum would need both. Add a third node for automatic failover; " +
 			"a small witness node is enough (shoal cluster token --role witness)."
 	case voterCount < 3:
-		return fmt.Sprintf("The cluster has one voter and %d nodes awaiting promotion. Promotion starts once two of them have been reachable for 30 seconds.", nodeCount-1)
+		return fmt.Sprintf("The cluster has one voter and %d nodes awaiting promotion. "+
+			"Promotion starts once two of them have been reachable for 30 seconds.", nodeCount-1)
 	}
 	return ""
 }
@@ -253,7 +259,8 @@ func Promotion(node string, members []Member, servers []Server) (nodes []string,
 	case voterCount%2 == 0:
 		return nodes, ""
 	case len(otherCandidates) == 0:
-		return nil, fmt.Sprintf("Cannot have %d voters: an even number needs a larger quorum and tolerates no more failures. Add one more node "+
+		return nil, fmt.Sprintf("Cannot have %d voters: "+
+			"an even number needs a larger quorum and tolerates no more failures. Add one more node "+
 			"(a small witness node is enough), and both will be promoted.", voterCount+1)
 	}
 	return append(nodes, otherCandidates[0]), ""

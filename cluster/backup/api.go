@@ -143,7 +143,8 @@ func (r *Routes) Restore(ctx context.Context, in io.Reader) error {
 	requireNew := func() error {
 		isNew, err := r.IsNew(ctx)
 		if err == nil && !isNew {
-			err = api.CodeErrorf(http.StatusConflict, "restore_not_new", "A backup can be restored only on a new node without videos, users or a cluster.")
+			err = api.CodeErrorf(http.StatusConflict, "restore_not_new",
+				"A backup can be restored only on a new node without videos, users or a cluster.")
 		}
 		return err
 	}

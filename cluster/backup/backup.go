@@ -74,7 +74,14 @@ type Summary struct {
 // the meantime. Each recording file is copied with the contents that it has when Write reaches it,
 // and is omitted if it has been deleted by then. The backup is complete only if the error is nil.
 func Write(ctx context.Context, out io.Writer, s Source) (summary Summary, err error) {
-	summary.Header = Header{Format: formatVersion, Cluster: s.Cluster, Generation: s.Generation, Made: s.Now.UTC().Truncate(time.Second), Program: s.Program, Settings: s.Settings}
+	summary.Header = Header{
+		Format:     formatVersion,
+		Cluster:    s.Cluster,
+		Generation: s.Generation,
+		Made:       s.Now.UTC().Truncate(time.Second),
+		Program:    s.Program,
+		Settings:   s.Settings,
+	}
 	// The buffer holds back the header, so that nothing is written if the database cannot be copied.
 	buffered := bufio.NewWriter(out)
 	records, err := newWriter(ctx, buffered)
@@ -237,9 +244,11 @@ func readBackup(ctx context.Context, r io.Reader, openSection func(section) (io.
 		switch {
 		case rank < 0:
 			return nil, damagedError("unknown section %q", s.What)
-		// The state must come first, the sections must be in order, and only files and thumbnails
-		// may repeat.
-		case lastRank < 0 && rank != 0, lastRank >= 0 && rank < lastRank, rank == lastRank && s.What != fileSection && s.What != thumbnailSection:
+		case lastRank < 0 && rank != 0,
+			lastRank >= 0 && rank < lastRank,
+			rank == lastRank && s.What != fileSection && s.What != thumbnailSection:
+			// The state must come first, the sections must be in order, and only files and thumbnails
+			// may repeat.
 			return nil, damagedError("section %q is out of order", s.What)
 		}
 		lastRank = rank

@@ -208,7 +208,10 @@ func newReader(ctx context.Context, r io.Reader) (*reader, Header, error) {
 	if version.Format > formatVersion {
 		return nil, h, fmt.Errorf("%w (format %d; this version supports up to %d)", ErrTooNew, version.Format, formatVersion)
 	}
-	if err := json.Unmarshal(content, &h); err != nil || h.Format < 1 {
+	if err := json.Unmarshal(content, &h); err != nil {
+		return nil, h, damagedError("invalid header")
+	}
+	if h.Format < 1 {
 		return nil, h, damagedError("invalid header")
 	}
 	return br, h, nil
@@ -318,7 +321,10 @@ func (br *reader) copySection(w io.Writer) error {
 			}
 		case kind == kindEnd:
 			var end sectionEnd
-			if err := json.Unmarshal(content, &end); err != nil || end.Bytes != size {
+			if err := json.Unmarshal(content, &end); err != nil {
+				return damagedError("invalid section trailer")
+			}
+			if end.Bytes != size {
 				return damagedError("invalid section trailer")
 			}
 			if e, ok := w.(interface{ end(sectionEnd) }); ok {

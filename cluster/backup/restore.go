@@ -95,7 +95,12 @@ func Restore(ctx context.Context, in io.Reader, t Target) (result Restored, err 
 		_ = os.RemoveAll(t.mediaDir) // a failed disk matters only if the backup has media
 		defer os.RemoveAll(t.mediaDir)
 	}
-	u := unpacker{stage: stage, mediaDir: cmp.Or(t.mediaDir, filepath.Join(stage, mediaDirName)), restoreRecordings: t.Recordings != "", restoreThumbnails: t.Pictures != ""}
+	u := unpacker{
+		stage:             stage,
+		mediaDir:          cmp.Or(t.mediaDir, filepath.Join(stage, mediaDirName)),
+		restoreRecordings: t.Recordings != "",
+		restoreThumbnails: t.Pictures != "",
+	}
 	if result.Summary, err = readBackup(ctx, in, u.open); err != nil {
 		return result, err
 	}
@@ -130,7 +135,8 @@ func checkEmpty(dir, recordings string) error {
 		switch f.Name() {
 		case "lost+found", "lock", stagingDir, recordings:
 		default:
-			return fmt.Errorf("%w; %s contains %s. Stop the node and move its contents, or choose another directory with --data", ErrNotEmpty, dir, f.Name())
+			return fmt.Errorf("%w; %s contains %s. Stop the node and move its contents, or choose another directory with --data",
+				ErrNotEmpty, dir, f.Name())
 		}
 	}
 	return nil
@@ -265,7 +271,14 @@ func (t Target) resetMembership(ctx context.Context, stage string, result Restor
 
 // registerSelf registers the node as a member and stores new credentials for it. It follows the
 // normal admission procedure, using a join token that it creates for itself.
-func (t Target) registerSelf(ctx context.Context, membership *members.Members, authority members.Authority, dir string, result Restored, secret []byte) error {
+func (t Target) registerSelf(
+	ctx context.Context,
+	membership *members.Members,
+	authority members.Authority,
+	dir string,
+	result Restored,
+	secret []byte,
+) error {
 	issuer, err := ca.Open(authority.Certificate, authority.Sealed, secret)
 	if err != nil {
 		return err

@@ -82,7 +82,10 @@ func (sp *summaryParser) Write(p []byte) (int, error) {
 
 func (sp *summaryParser) Close() error {
 	var s thumbnailSummary
-	if err := json.Unmarshal(sp.text.Bytes(), &s); err != nil || s.Missing < 0 {
+	if err := json.Unmarshal(sp.text.Bytes(), &s); err != nil {
+		return damagedError("invalid image summary")
+	}
+	if s.Missing < 0 {
 		return damagedError("invalid image summary")
 	}
 	*sp.missingCount = s.Missing

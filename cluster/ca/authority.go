@@ -147,9 +147,13 @@ func (a *Authority) Issue(csr []byte, node string, now time.Time) (der []byte, e
 		notAfter = end
 	}
 	template := &x509.Certificate{
-		SerialNumber: newSerialNumber(), Subject: pkix.Name{CommonName: node}, URIs: []*url.URL{{Scheme: uriScheme, Host: uriHost, Path: "/" + node}},
-		NotBefore: a.Certificate.NotBefore, NotAfter: notAfter,
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		SerialNumber: newSerialNumber(),
+		Subject:      pkix.Name{CommonName: node},
+		URIs:         []*url.URL{{Scheme: uriScheme, Host: uriHost, Path: "/" + node}},
+		NotBefore:    a.Certificate.NotBefore,
+		NotAfter:     notAfter,
+		KeyUsage:     x509.KeyUsageDigitalSignature,
+		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	if der, err = x509.CreateCertificate(rand.Reader, template, a.Certificate, publicKey, a.key); err != nil {
 		return nil, fmt.Errorf("sign node certificate: %w", err)
@@ -176,7 +180,10 @@ func (a *Authority) Seal(secret []byte) ([]byte, error) {
 // does not decrypt the key.
 func Open(certificate, sealed, secret []byte) (*Authority, error) {
 	aead, err := chacha20poly1305.NewX(secret)
-	if err != nil || len(sealed) < chacha20poly1305.NonceSizeX {
+	if err != nil {
+		return nil, ErrSealed
+	}
+	if len(sealed) < chacha20poly1305.NonceSizeX {
 		return nil, ErrSealed
 	}
 	raw, err := aead.Open(nil, sealed[:aead.NonceSize()], sealed[aead.NonceSize():], certificate)

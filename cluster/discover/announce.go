@@ -90,7 +90,14 @@ type Announcer struct {
 // that responses change as soon as the node creates or joins a cluster. It answers on the named
 // interfaces, or on all multicast interfaces if names is empty, and rescans them every 5 s.
 func New(node func() Node, names []string, log *slog.Logger) *Announcer {
-	return &Announcer{node: node, interfaces: interfaceLister(names), log: log, servers: map[int]*responder{}, failureLogged: map[int]bool{}, hadIPv4: map[int]bool{}}
+	return &Announcer{
+		node:          node,
+		interfaces:    interfaceLister(names),
+		log:           log,
+		servers:       map[int]*responder{},
+		failureLogged: map[int]bool{},
+		hadIPv4:       map[int]bool{},
+	}
 }
 
 // interfaceLister returns a function that lists the named interfaces that are up, or all multicast
@@ -191,7 +198,10 @@ func (z *zone) Records(q dns.Question) []dns.RR {
 		return nil
 	}
 	ips, err := addresses(z.iface)
-	if err != nil || len(ips) == 0 {
+	if err != nil {
+		return nil
+	}
+	if len(ips) == 0 {
 		return nil
 	}
 	s, err := mdns.NewMDNSService(n.ID, service, domain+".", host, n.Port, ips, n.txtRecord())

@@ -73,7 +73,10 @@ func find(ctx context.Context, ifaces []net.Interface, timeout time.Duration) ([
 						failures = append(failures, fmt.Errorf("on %s: %w", i.Name, err))
 					}
 					mu.Unlock()
-					if err != nil || ctx.Err() != nil {
+					if err != nil {
+						return
+					}
+					if ctx.Err() != nil {
 						return
 					}
 				}
@@ -94,7 +97,12 @@ func find(ctx context.Context, ifaces []net.Interface, timeout time.Duration) ([
 // compareFound is the sort order of Find's results.
 func compareFound(a, b Result) int {
 	ipv6Rank := func(f Result) int { return strings.Count(f.Address, "[") }
-	return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Node, b.Node), ipv6Rank(a)-ipv6Rank(b), cmp.Compare(a.Address, b.Address))
+	return cmp.Or(
+		cmp.Compare(a.Cluster, b.Cluster),
+		cmp.Compare(a.Node, b.Node),
+		ipv6Rank(a)-ipv6Rank(b),
+		cmp.Compare(a.Address, b.Address),
+	)
 }
 
 // multicastGroups holds the mDNS group addresses (RFC 6762, section 3). The key is true for IPv6.

@@ -16,7 +16,8 @@ const (
 	suffix  = "." + service + "." + domain + "."
 )
 
-var errNoNetwork = errors.New("no multicast-capable network interface is up: connect this node to a network, or specify the other node's address")
+var errNoNetwork = errors.New("no multicast-capable network interface is up: " +
+	"connect this node to a network, or specify the other node's address")
 
 // interfaces lists the multicast interfaces that are up, except loopback.
 func interfaces() ([]net.Interface, error) {

@@ -57,8 +57,11 @@ func (r *responder) serve(conn *net.UDPConn, group *net.UDPAddr) {
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
+		if err != nil {
+			continue
+		}
 		var query dns.Msg
-		if err != nil || query.Unpack(buf[:n]) != nil {
+		if query.Unpack(buf[:n]) != nil {
 			continue
 		}
 		reply, to := r.zone.reply(&query, from, group)

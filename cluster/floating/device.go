@@ -81,7 +81,10 @@ func findInterface(addr netip.Addr) (*net.Interface, error) {
 // It returns true if that cannot be determined.
 func isRegularAddr(a net.Addr) bool {
 	own, err := listen.OwnAddrs()
-	return err != nil || slices.ContainsFunc(own, func(o net.Addr) bool { return o.String() == a.String() })
+	if err != nil {
+		return true
+	}
+	return slices.ContainsFunc(own, func(o net.Addr) bool { return o.String() == a.String() })
 }
 
 // isHostOf reports whether addr is in subnet and is neither its first nor its last address.

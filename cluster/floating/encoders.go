@@ -90,7 +90,11 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 	if err := s.manager.agent.Node().Consistent(ctx); err != nil {
 		return
 	}
-	if current, err := s.loadStored(ctx); err != nil || current != value {
+	current, err := s.loadStored(ctx)
+	if err != nil {
+		return
+	}
+	if current != value {
 		return // the stored list has changed; the next step handles it
 	}
 	if err := s.manager.settings.Set(ctx, encodersSetting, localConns); err != nil {

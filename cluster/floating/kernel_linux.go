@@ -23,7 +23,10 @@ type kernelDevice struct {
 func privileged() bool {
 	const required = 1<<unix.CAP_NET_ADMIN | 1<<unix.CAP_NET_RAW
 	var sets [2]unix.CapUserData
-	return unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &sets[0]) == nil && sets[0].Effective&required == required
+	if err := unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &sets[0]); err != nil {
+		return false
+	}
+	return sets[0].Effective&required == required
 }
 
 func (k *kernelDevice) do(op operation, addr netip.Addr) error {

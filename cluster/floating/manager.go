@@ -65,7 +65,12 @@ type Node struct {
 // NewManager returns a Manager that receives the other nodes' reports. The address and name
 // parameters come from the node's validated configuration, and may be empty.
 func NewManager(ctx context.Context, a *agent.Agent, settings *siteconfig.Store, address, name string, log *slog.Logger) (*Manager, error) {
-	m := &Manager{loadStored: siteconfig.Cached[storedSetting](settings, settingName), agent: a, settings: settings, acquired: make(chan struct{}, 1)}
+	m := &Manager{
+		loadStored: siteconfig.Cached[storedSetting](settings, settingName),
+		agent:      a,
+		settings:   settings,
+		acquired:   make(chan struct{}, 1),
+	}
 	if address != "" {
 		m.configured.Address, _ = listen.ParseFloatingIP(address)
 		m.configured.Name, _ = listen.ParseLocalName(name)
@@ -131,7 +136,10 @@ func (m *Manager) Run(ctx context.Context, n Node) error {
 // once the key is removed. If several nodes set the key, the first node to store its value wins.
 func (m *Manager) replicateConfig(ctx context.Context) {
 	stored, err := m.loadStored(ctx)
-	if err != nil || !m.agent.Node().Quorum() {
+	if err != nil {
+		return
+	}
+	if !m.agent.Node().Quorum() {
 		return
 	}
 	want := storedSetting{m.configured, m.agent.ID()}

@@ -190,7 +190,8 @@ func (b *batch) run(entries []entry, results []any) (err error) {
 	}
 	// The "sum" column holds the checksum of all rows. The "seal" column holds the checksum of this
 	// meta row itself.
-	if _, err := b.tx.Exec(`UPDATE meta SET applied = ?, time = ?, sum = ?, seal = ?`, int64(b.applied), b.time, b.rowSum.bytes(), b.checksum()); err != nil {
+	const update = `UPDATE meta SET applied = ?, time = ?, sum = ?, seal = ?`
+	if _, err := b.tx.Exec(update, int64(b.applied), b.time, b.rowSum.bytes(), b.checksum()); err != nil {
 		return fmt.Errorf("write applied index: %w", err)
 	}
 	b.committing = true
@@ -226,7 +227,10 @@ func (b *batch) applyEntry(e entry) (Result, error) {
 
 	refusal, isRefusal := errors.AsType[*state.Refusal](err)
 	if err != nil && !isRefusal && isConstraint(err) {
-		refusal, isRefusal = &state.Refusal{Code: "constraint", Text: "This change conflicts with existing data. Reload the page and try again."}, true
+		refusal, isRefusal = &state.Refusal{
+			Code: "constraint",
+			Text: "This change conflicts with existing data. Reload the page and try again.",
+		}, true
 	}
 	if err == nil {
 		next.rowSum, next.time = b.w.rowSum, tx.Now().UnixMilli()

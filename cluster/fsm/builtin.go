@@ -175,7 +175,8 @@ func (b *batch) recordSchema(s state.Schema, version int) error {
 		return fmt.Errorf("write schema version: %w", err)
 	}
 	for _, name := range s.Derived {
-		if _, err := b.tx.Exec(`INSERT OR IGNORE INTO derived (name) SELECT name FROM sqlite_schema WHERE type = 'table' AND name = ?`, name); err != nil {
+		const insert = `INSERT OR IGNORE INTO derived (name) SELECT name FROM sqlite_schema WHERE type = 'table' AND name = ?`
+		if _, err := b.tx.Exec(insert, name); err != nil {
 			return fmt.Errorf("register derived table: %w", err)
 		}
 	}
@@ -185,7 +186,8 @@ func (b *batch) recordSchema(s state.Schema, version int) error {
 		(SELECT name || ' defers a foreign key: violations would be detected only at commit' FROM sqlite_schema
 			WHERE sql LIKE '%INITIALLY DEFERRED%' ORDER BY name LIMIT 1),
 		(SELECT 'the virtual table ' || name || ' is not declared as derived' FROM pragma_table_list
-			WHERE schema = 'main' AND type = 'virtual' AND name NOT IN (SELECT name FROM derived) ORDER BY name LIMIT 1), '')`).Scan(&violation)
+WHERE schema = 'main' AND type = 'virtual' AND name NOT IN (SELECT name FROM derived)
+				ORDER BY name LIMIT 1), '')`).Scan(&violation)
 	if err != nil {
 		return fmt.Errorf("inspect migrated tables: %w", err)
 	}
@@ -211,7 +213,8 @@ func (b *batch) check(c Check) (any, error) {
 // compareHash returns ErrDiverged unless this node's hash equals the hash in c.
 func compareHash(c Check, hash string) (any, error) {
 	if hash != c.Hash {
-		return nil, fmt.Errorf("%w: hash after entry %d is %s, but the leader has %s. Stop this node, empty its data directory except for the recordings, and rejoin the cluster",
+		return nil, fmt.Errorf("%w: hash after entry %d is %s, but the leader has %s. "+
+			"Stop this node, empty its data directory except for the recordings, and rejoin the cluster",
 			ErrDiverged, c.Index, hash, c.Hash)
 	}
 	return true, nil

@@ -146,8 +146,13 @@ func (m *Machine) receive(r io.Reader) (err error) {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("restore database copy: %w", err)
 	}
-	if isNew, err := checkHeader(path); err != nil || isNew {
-		return errors.Join(err, errors.New("restore database copy: no data received"))
+	noData := errors.New("restore database copy: no data received")
+	isNew, err := checkHeader(path)
+	if err != nil {
+		return errors.Join(err, noData)
+	}
+	if isNew {
+		return noData
 	}
 	return readDBFile(path, func(q state.Querier) error { return verifyContents(context.Background(), q, path, m.reg) })
 }

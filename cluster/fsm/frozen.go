@@ -116,8 +116,11 @@ func (m *Machine) freezePreview() {
 	}
 	var size uint64
 	err := p.tx.QueryRow(`SELECT page_count * page_size FROM pragma_page_count, pragma_page_size`).Scan(&size)
+	if err != nil {
+		return
+	}
 	isSlower := float64(size)/freezeRate > m.previewCost.Seconds()
-	if err != nil || isSlower || freeSpace(m.path) < size+freezeMargin {
+	if isSlower || freeSpace(m.path) < size+freezeMargin {
 		return
 	}
 	path := m.path + frozenSuffix

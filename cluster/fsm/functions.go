@@ -18,8 +18,9 @@ func newDriver() *sqlite.Driver {
 	d.MustRegisterDeterministicScalarFunction("search_fold", 1, func(_ *sqlite.FunctionContext, args []driver.Value) (driver.Value, error) {
 		return state.SearchFold(text(args[0])), nil
 	})
-	d.MustRegisterDeterministicScalarFunction("search_match", 2, func(_ *sqlite.FunctionContext, args []driver.Value) (driver.Value, error) {
+	searchMatch := func(_ *sqlite.FunctionContext, args []driver.Value) (driver.Value, error) {
 		return state.SearchMatch(text(args[0]), text(args[1])), nil
-	})
+	}
+	d.MustRegisterDeterministicScalarFunction("search_match", 2, searchMatch)
 	return d
 }

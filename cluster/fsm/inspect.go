@@ -56,8 +56,10 @@ func Inspect(path string, reg *state.Registry) (Inspection, error) {
 	}
 	if wal, err := os.Open(path + "-wal"); err == nil {
 		defer wal.Close()
-		info, err := wal.Stat()
-		i.HasWAL = err != nil || info.Size() > 0
+		i.HasWAL = true // unless it is known to be empty
+		if info, err := wal.Stat(); err == nil {
+			i.HasWAL = info.Size() > 0
+		}
 		i.WALDamaged, i.WALHasGap = inspectWAL(wal)
 	}
 	return i, nil
@@ -67,8 +69,11 @@ func Inspect(path string, reg *state.Registry) (Inspection, error) {
 // checksum, and that this program supports its versions. A missing or empty file is valid.
 func verifyFile(path string, reg *state.Registry) (Inspection, error) {
 	isNew, err := checkHeader(path)
-	if err != nil || isNew {
+	if err != nil {
 		return Inspection{Missing: isNew}, err
+	}
+	if isNew {
+		return Inspection{Missing: true}, nil
 	}
 	// Open the file read-only, because closing a writable connection would checkpoint the WAL and
 	// so modify the file.
@@ -141,7 +146,8 @@ func checkHeader(path string) (isNew bool, err error) {
 // verifyContents verifies a database's contents and versions.
 func verifyContents(ctx context.Context, q state.Querier, path string, reg *state.Registry) error {
 	var tableCount, id, version int64
-	err := q.QueryRowContext(ctx, `SELECT (SELECT count(*) FROM sqlite_schema), application_id, user_version FROM pragma_application_id, pragma_user_version`).
+	err := q.QueryRowContext(ctx, `SELECT (SELECT count(*) FROM sqlite_schema), application_id, user_version
+		FROM pragma_application_id, pragma_user_version`).
 		Scan(&tableCount, &id, &version)
 	switch {
 	case err != nil:
@@ -175,14 +181,16 @@ func verifyContents(ctx context.Context, q state.Querier, path string, reg *stat
 		return nil
 	}
 	if versions.Commands > supported.Commands {
-		return tooNewError(path, fmt.Sprintf("command version is %d, but this binary supports up to %d", versions.Commands, supported.Commands), versions.Program)
+		reason := fmt.Sprintf("command version is %d, but this binary supports up to %d", versions.Commands, supported.Commands)
+		return tooNewError(path, reason, versions.Program)
 	}
 	for _, name := range slices.Sorted(maps.Keys(versions.Schemas)) {
 		switch storedVersion, supportedVersion := versions.Schemas[name], supported.Schemas[name]; {
 		case supportedVersion == 0:
 			return tooNewError(path, "unknown schema "+name, versions.Program)
 		case storedVersion > supportedVersion:
-			return tooNewError(path, fmt.Sprintf("schema %s has version %d, but this binary supports up to %d", name, storedVersion, supportedVersion), versions.Program)
+			reason := fmt.Sprintf("schema %s has version %d, but this binary supports up to %d", name, storedVersion, supportedVersion)
+			return tooNewError(path, reason, versions.Program)
 		}
 	}
 	return nil
@@ -228,7 +236,10 @@ func readCheckpoint(ctx context.Context, q state.Querier) (cp checkpoint, err er
 		return cp, state.RowError(err, "metadata", errCheckpointChecksum)
 	}
 	cp.applied = uint64(applied)
-	if cp.rowSum, err = parseSum(rawSum); err != nil || !cp.verify(checksum) {
+	if cp.rowSum, err = parseSum(rawSum); err != nil {
+		return cp, errCheckpointChecksum
+	}
+	if !cp.verify(checksum) {
 		return cp, errCheckpointChecksum
 	}
 	return cp, nil
@@ -265,7 +276,8 @@ func wrapDBError(path, action string, err error) error {
 	case isCorrupt(err), isSchemaMismatch(err), errors.Is(err, errCheckpointChecksum):
 		return damagedError(path, err.Error())
 	case isTransient(err, path):
-		return fmt.Errorf("%s: %w. Free up space on the disk that holds %s, stop any other process using the file, and restart", action, err, path)
+		return fmt.Errorf("%s: %w. Free up space on the disk that holds %s, stop any other process using the file, and restart",
+			action, err, path)
 	}
 	return fmt.Errorf("%s: %w", action, err)
 }

@@ -158,15 +158,20 @@ func (m *Machine) setCurrent(s *stateSummary) {
 func (m *Machine) create() error {
 	ctx := context.Background()
 	var exists bool
-	if err := m.w.conn.QueryRowContext(ctx, `SELECT count(*) > 0 FROM sqlite_schema`).Scan(&exists); err != nil || exists {
+	if err := m.w.conn.QueryRowContext(ctx, `SELECT count(*) > 0 FROM sqlite_schema`).Scan(&exists); err != nil {
 		return err
+	}
+	if exists {
+		return nil
 	}
 	tx, err := m.w.conn.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback() //nolint:errcheck // it has been committed, or the error is on its way
-	for _, q := range append(baseTables, fmt.Sprintf("PRAGMA application_id = %d", applicationID), fmt.Sprintf("PRAGMA user_version = %d", baseVersion)) {
+	setID := fmt.Sprintf("PRAGMA application_id = %d", applicationID)
+	setVersion := fmt.Sprintf("PRAGMA user_version = %d", baseVersion)
+	for _, q := range append(baseTables, setID, setVersion) {
 		if _, err := tx.Exec(q); err != nil {
 			return err
 		}
@@ -179,7 +184,8 @@ func (m *Machine) create() error {
 	if cp.rowSum, err = l.sumRows(ctx, tx); err != nil {
 		return err
 	}
-	if _, err := tx.Exec(`INSERT INTO meta (id, applied, time, sum, seal, synced) VALUES (1, 0, 0, ?, ?, 0)`, cp.rowSum.bytes(), cp.checksum()); err != nil {
+	const insert = `INSERT INTO meta (id, applied, time, sum, seal, synced) VALUES (1, 0, 0, ?, ?, 0)`
+	if _, err := tx.Exec(insert, cp.rowSum.bytes(), cp.checksum()); err != nil {
 		return err
 	}
 	if err := tx.Commit(); err != nil {

@@ -128,7 +128,10 @@ func (m *Machine) reusePreview(c state.Command, now time.Time) (earlier *preview
 	earlier = new(*p)
 	p.command = c
 	began := time.Now()
-	if err := p.applyCommand(rest, now); err != nil || p.result.Err != nil {
+	if err := p.applyCommand(rest, now); err != nil {
+		return nil, false
+	}
+	if p.result.Err != nil {
 		return nil, false
 	}
 	m.previewCost += time.Since(began)

@@ -20,7 +20,10 @@ func formatReference(index uint64) string { return fmt.Sprintf("%s%d\n", referen
 // parseReference is the inverse of formatReference, and accepts no other spelling.
 func parseReference(text string) (index uint64, err error) {
 	digits, _ := strings.CutPrefix(strings.TrimSuffix(text, "\n"), referencePrefix)
-	if index, err = strconv.ParseUint(digits, 10, 64); err != nil || formatReference(index) != text {
+	if index, err = strconv.ParseUint(digits, 10, 64); err != nil {
+		return 0, fmt.Errorf("invalid snapshot reference %q", text)
+	}
+	if formatReference(index) != text {
 		return 0, fmt.Errorf("invalid snapshot reference %q", text)
 	}
 	return index, nil

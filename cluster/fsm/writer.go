@@ -121,8 +121,11 @@ func (w *writer) close() error { return errors.Join(w.conn.Close(), w.db.Close()
 
 // onPreUpdate is SQLite's pre-update hook.
 func (w *writer) onPreUpdate(d sqlite.SQLitePreUpdateData) {
+	if w.err != nil {
+		return
+	}
 	t := w.layout[d.TableName]
-	if t == nil || d.DatabaseName != "main" || w.err != nil {
+	if t == nil || d.DatabaseName != "main" {
 		return
 	}
 	w.err = w.updateSum(t, &d)
@@ -168,7 +171,8 @@ func (t *table) hashedValues(values []any) []any {
 
 // nondeterministicFuncs lists the SQL functions whose results depend on more than the state.
 var nondeterministicFuncs = []string{
-	"random", "randomblob", "changes", "total_changes", "last_insert_rowid", "date", "time", "datetime", "julianday", "unixepoch", "strftime",
+	"random", "randomblob", "changes", "total_changes", "last_insert_rowid", "date",
+	"time", "datetime", "julianday", "unixepoch", "strftime",
 	"timediff", "current_date", "current_time", "current_timestamp",
 }
 
@@ -193,7 +197,8 @@ func (w *writer) authorize(action sqlite.AuthorizerActionCode, arg1, arg2, _, _ 
 		deny = arg1 == "meta" // its contents depend on how entries were batched
 	case sqlite.AuthFunction:
 		deny = slices.Contains(nondeterministicFuncs, arg2)
-	case sqlite.AuthCreateIndex, sqlite.AuthCreateTable, sqlite.AuthCreateTrigger, sqlite.AuthCreateView, sqlite.AuthCreateVTable, sqlite.AuthDropIndex,
+	case sqlite.AuthCreateIndex, sqlite.AuthCreateTable, sqlite.AuthCreateTrigger,
+		sqlite.AuthCreateView, sqlite.AuthCreateVTable, sqlite.AuthDropIndex,
 		// AuthReindex is part of CREATE INDEX.
 		sqlite.AuthDropTable, sqlite.AuthDropTrigger, sqlite.AuthDropView, sqlite.AuthDropVTable, sqlite.AuthAlterTable, sqlite.AuthReindex,
 		sqlite.AuthCreateTempIndex, sqlite.AuthCreateTempTable, sqlite.AuthCreateTempTrigger, sqlite.AuthCreateTempView,

@@ -77,7 +77,10 @@ func Ask(ctx context.Context, c Conn, token ca.Token, key *ecdsa.PrivateKey, sel
 		Authority: resp.Authority, Leaf: resp.Leaf, Key: key, Secret: resp.Secret,
 	}
 	caCert, err := x509.ParseCertificate(resp.Authority)
-	if err != nil || ca.Digest(caCert) != token.Digest {
+	if err != nil {
+		return Credentials{}, ErrOtherCluster
+	}
+	if ca.Digest(caCert) != token.Digest {
 		return Credentials{}, ErrOtherCluster
 	}
 	return creds, nil

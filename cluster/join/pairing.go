@@ -45,7 +45,10 @@ func (c Code) String() string {
 func ParseCode(s string) (Code, error) {
 	s = strings.NewReplacer("-", "", " ", "", "O", "0", "I", "1", "L", "1").Replace(strings.ToUpper(strings.TrimSpace(s)))
 	raw, err := codeEncoding.DecodeString(s)
-	if err != nil || len(s) != codeEncoding.EncodedLen(len(Code{})) || len(raw) != len(Code{}) {
+	if err != nil {
+		return Code{}, ErrCodeSyntax
+	}
+	if len(s) != codeEncoding.EncodedLen(len(Code{})) || len(raw) != len(Code{}) {
 		return Code{}, ErrCodeSyntax
 	}
 	return Code(raw), nil

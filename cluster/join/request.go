@@ -39,7 +39,8 @@ func Apply(dir string, t ca.Token) (*ecdsa.PrivateKey, error) {
 	case err == nil && pendingID == t.ID:
 		return key, nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("read key of pending join request: %s: %w. Delete the file to generate a new key", filepath.Join(dir, pendingFile), err)
+		return nil, fmt.Errorf("read key of pending join request: %s: %w. Delete the file to generate a new key",
+			filepath.Join(dir, pendingFile), err)
 	}
 	if key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
 		return nil, fmt.Errorf("generate private key: %w", err)

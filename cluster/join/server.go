@@ -60,7 +60,8 @@ func (s *Server) CreateCluster(ctx context.Context, self members.Node) error {
 	case hasCA && hasCreds:
 		return nil
 	case hasCA:
-		return fmt.Errorf("database belongs to cluster %s, but this node's cluster credentials are missing. Restore the data directory from a backup", authority.Cluster)
+		return fmt.Errorf("database belongs to cluster %s, but this node's cluster credentials are missing. "+
+			"Restore the data directory from a backup", authority.Cluster)
 	case hasCreds && creds.Joined:
 		return errNoState
 	case !hasCreds || len(creds.Sealed) == 0:
@@ -175,7 +176,10 @@ func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
 	if err := receive(c, &req, maxRequestSize); err != nil {
 		return nil, fmt.Errorf("read join request: %w", err)
 	}
-	if err := uuid.Validate(req.Self.ID); err != nil || len(req.CSR) > 4<<10 || len(req.Token) > 64 {
+	if err := uuid.Validate(req.Self.ID); err != nil {
+		return nil, members.ErrInvalid
+	}
+	if len(req.CSR) > 4<<10 || len(req.Token) > 64 {
 		return nil, members.ErrInvalid
 	}
 	key, err := s.verifyProof(ctx, c, &req)
@@ -211,7 +215,14 @@ func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
 		return nil, err
 	}
 	creds, _ := s.store.Have()
-	resp := &response{Leaf: leaf, Authority: creds.Authority, Secret: creds.Secret, Cluster: creds.Cluster, Generation: s.generation(), Now: now}
+	resp := &response{
+		Leaf:       leaf,
+		Authority:  creds.Authority,
+		Secret:     creds.Secret,
+		Cluster:    creds.Cluster,
+		Generation: s.generation(),
+		Now:        now,
+	}
 	for _, m := range records {
 		if m.ID != node.ID {
 			resp.Peers = append(resp.Peers, Peer{m.ID, m.Addresses})

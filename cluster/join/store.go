@@ -117,7 +117,8 @@ func Open(dir string) (*Store, error) {
 
 func (s *Store) damagedError(name string, err error) error {
 	path := filepath.Join(s.dir, name)
-	err = fmt.Errorf("read node credentials: %s: %w. Restore the data directory from a backup, or remove the node from the cluster, empty its data directory except for the recordings, and rejoin",
+	err = fmt.Errorf("read node credentials: %s: %w. Restore the data directory from a backup, "+
+		"or remove the node from the cluster, empty its data directory except for the recordings, and rejoin",
 		path, err)
 	if errors.Is(err, fs.ErrPermission) {
 		return err

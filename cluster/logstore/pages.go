@@ -172,14 +172,18 @@ func parseElements(b []byte) (kind uint16, elements []element, err error) {
 		headerOffset := pageHeaderSize + i*elementSize
 		var dataOffset, keySize, valueSize uint64
 		if kind == branchPage {
-			dataOffset, keySize, e.page = uint64(le.Uint32(b[headerOffset:])), uint64(le.Uint32(b[headerOffset+4:])), le.Uint64(b[headerOffset+8:])
+			dataOffset = uint64(le.Uint32(b[headerOffset:]))
+			keySize = uint64(le.Uint32(b[headerOffset+4:]))
+			e.page = le.Uint64(b[headerOffset+8:])
 		} else {
 			flags := le.Uint32(b[headerOffset:])
 			if flags > bucketElementFlag {
 				return 0, nil, fmt.Errorf("invalid element flags %#x", flags)
 			}
 			e.isBucket = flags == bucketElementFlag
-			dataOffset, keySize, valueSize = uint64(le.Uint32(b[headerOffset+4:])), uint64(le.Uint32(b[headerOffset+8:])), uint64(le.Uint32(b[headerOffset+12:]))
+			dataOffset = uint64(le.Uint32(b[headerOffset+4:]))
+			keySize = uint64(le.Uint32(b[headerOffset+8:]))
+			valueSize = uint64(le.Uint32(b[headerOffset+12:]))
 		}
 		if uint64(headerOffset)+dataOffset != uint64(end) || keySize+valueSize > uint64(len(b)-end) {
 			return 0, nil, fmt.Errorf("element %d has an invalid offset or length", i)

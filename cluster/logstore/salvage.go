@@ -99,7 +99,10 @@ type scanner struct {
 // scanLeaf collects the intact elements of a page or an inline bucket.
 func (s *scanner) scanLeaf(b []byte, inline bool) {
 	kind, elements, err := parseElements(b)
-	if err != nil || kind != leafPage {
+	if err != nil {
+		return
+	}
+	if kind != leafPage {
 		return
 	}
 	for _, e := range elements {
@@ -149,7 +152,11 @@ func CopyWithOtherMeta(from, to string) error {
 	if ok0 == ok1 {
 		return errors.New("the log does not have exactly one valid meta page")
 	}
-	if info, err := f.Stat(); err != nil || !damageEndsAtMeta(f, info.Size()) {
+	info, err := f.Stat()
+	if err != nil {
+		return errors.New("the damage extends beyond the meta page")
+	}
+	if !damageEndsAtMeta(f, info.Size()) {
 		return errors.New("the damage extends beyond the meta page")
 	}
 	if ok1 {

@@ -13,8 +13,12 @@ import (
 func (s *Store) Set(key, value []byte) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
-	if old, err := s.getStored(key); err != nil || old != nil && bytes.Equal(old, value) {
+	old, err := s.getStored(key)
+	if err != nil {
 		return err
+	}
+	if old != nil && bytes.Equal(old, value) {
+		return nil
 	}
 	return s.write(0, func(tx *bbolt.Tx) error { return put(tx, key, value) })
 }
@@ -74,9 +78,12 @@ func (s *Store) SetUint64(key []byte, value uint64) error {
 // GetUint64 returns the number stored under key, or 0 if there is none.
 func (s *Store) GetUint64(key []byte) (uint64, error) {
 	value, err := s.Get(key)
-	switch {
-	case err != nil || value == nil:
+	if err != nil {
 		return 0, err
+	}
+	switch {
+	case value == nil:
+		return 0, nil
 	case len(value) != 8:
 		return 0, fmt.Errorf("value %q is not a 64-bit integer", key)
 	}

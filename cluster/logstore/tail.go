@@ -34,7 +34,10 @@ func renewRecord(tx *bbolt.Tx) error {
 // rootProvesTail reports whether the current root records the last command or leads to it.
 func (t *pageTree) rootProvesTail() bool {
 	_, buckets, err := t.readElements(t.meta.root)
-	if err != nil || len(buckets) != 2 || len(buckets[0].value) < bucketHeaderSize {
+	if err != nil {
+		return false
+	}
+	if len(buckets) != 2 || len(buckets[0].value) < bucketHeaderSize {
 		return false
 	}
 	values := map[string][]byte{} // nil if damaged
@@ -76,7 +79,10 @@ func (t *pageTree) hasAllLeaves() (hasEntries bool) {
 			continue
 		}
 		kind, elements, err := t.readElements(id)
-		if err != nil || len(elements) == 0 {
+		if err != nil {
+			return false
+		}
+		if len(elements) == 0 {
 			return false
 		}
 		if kind == branchPage {

@@ -47,7 +47,8 @@ func (c createToken) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	expires := now.Add(time.Duration(c.TTL) * time.Millisecond)
-	_, err := tx.Exec(`INSERT INTO member_token (id, key, role, expires, uses) VALUES (?, ?, ?, ?, ?)`, c.ID, c.Key, c.Role, expires.UnixMilli(), c.Uses)
+	_, err := tx.Exec(`INSERT INTO member_token (id, key, role, expires, uses) VALUES (?, ?, ?, ?, ?)`,
+		c.ID, c.Key, c.Role, expires.UnixMilli(), c.Uses)
 	return expires, err
 }
 
@@ -101,7 +102,8 @@ func (a admitNode) Apply(tx *state.Tx) (any, error) {
 	if _, err := tx.Exec(`UPDATE member_token SET uses = uses - 1 WHERE id = ?`, a.Token); err != nil {
 		return nil, err
 	}
-	_, err = tx.Exec(`INSERT INTO member (id, facts, role, draining, joined) VALUES (?, ?, ?, 0, ?)`, a.ID, text, role, tx.Now().UnixMilli())
+	_, err = tx.Exec(`INSERT INTO member (id, facts, role, draining, joined) VALUES (?, ?, ?, 0, ?)`,
+		a.ID, text, role, tx.Now().UnixMilli())
 	return nil, err
 }
 

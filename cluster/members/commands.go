@@ -10,16 +10,36 @@ import (
 
 // These errors report why a membership command was refused. Their texts are shown to the operator.
 var (
-	ErrFounded      = &state.Refusal{Code: "founded", Text: "The cluster already has a certificate authority."}
-	ErrNoToken      = &state.Refusal{Code: "token_unknown", Text: "The join token is unknown or has been revoked. Create a new one with \"shoal cluster token\"."}
-	ErrTokenExpired = &state.Refusal{Code: "token_expired", Text: "The join token has expired. Create a new one with \"shoal cluster token\"."}
-	ErrTokenUsed    = &state.Refusal{Code: "token_used", Text: "The join token has reached its usage limit. Create a new one with \"shoal cluster token\"."}
-	ErrMember       = &state.Refusal{Code: "member", Text: "A node with this ID is already in the cluster. If this node was cloned from it, start this node with an empty data directory."}
-	ErrNoMember     = &state.Refusal{Code: "member_unknown", Text: "Node not found in the cluster."}
-	ErrInvalid      = &state.Refusal{Code: "invalid", Text: "The node's metadata is invalid."}
-	ErrTooOld       = &state.Refusal{Code: "too_old", Text: "The node's Shoal version is too old for the cluster. Upgrade the node and try again."}
-	ErrTooNew       = &state.Refusal{Code: "too_new", Text: "The node's Shoal version is too new for the cluster. Upgrade the cluster first, or install the cluster's version on this node."}
-	ErrFull         = &state.Refusal{Code: "full", Text: "The cluster has reached its limit of 64 nodes. Remove a node first."}
+	ErrFounded = &state.Refusal{Code: "founded", Text: "The cluster already has a certificate authority."}
+	ErrNoToken = &state.Refusal{
+		Code: "token_unknown",
+		Text: "The join token is unknown or has been revoked. Create a new one with \"shoal cluster token\".",
+	}
+	ErrTokenExpired = &state.Refusal{
+		Code: "token_expired",
+		Text: "The join token has expired. Create a new one with \"shoal cluster token\".",
+	}
+	ErrTokenUsed = &state.Refusal{
+		Code: "token_used",
+		Text: "The join token has reached its usage limit. Create a new one with \"shoal cluster token\".",
+	}
+	ErrMember = &state.Refusal{
+		Code: "member",
+		Text: "A node with this ID is already in the cluster. " +
+			"If this node was cloned from it, start this node with an empty data directory.",
+	}
+	ErrNoMember = &state.Refusal{Code: "member_unknown", Text: "Node not found in the cluster."}
+	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "The node's metadata is invalid."}
+	ErrTooOld   = &state.Refusal{
+		Code: "too_old",
+		Text: "The node's Shoal version is too old for the cluster. Upgrade the node and try again.",
+	}
+	ErrTooNew = &state.Refusal{
+		Code: "too_new",
+		Text: "The node's Shoal version is too new for the cluster. " +
+			"Upgrade the cluster first, or install the cluster's version on this node.",
+	}
+	ErrFull = &state.Refusal{Code: "full", Text: "The cluster has reached its limit of 64 nodes. Remove a node first."}
 )
 
 // maxNodes is the maximum number of nodes in a cluster.
@@ -35,7 +55,8 @@ func tooOldError(program string) *state.Refusal {
 	}
 	return &state.Refusal{
 		Code: ErrTooOld.Code,
-		Text: fmt.Sprintf("The node's Shoal version is too old for the cluster. Install Shoal %s or later on the node and try again.", program),
+		Text: fmt.Sprintf("The node's Shoal version is too old for the cluster. Install Shoal %s or later on the node and try again.",
+			program),
 	}
 }
 
@@ -82,8 +103,9 @@ type nodeInfo struct {
 }
 
 func (n nodeInfo) valid() bool {
-	if len(n.Name) == 0 || len(n.Name) > 63 || len(n.Site) > 63 || len(n.URL) > 300 || len(n.Version) > 100 || len(n.Addresses) > 16 || len(n.RTMP) > 16 ||
-		len(n.Schemas) > maxSchemas {
+	textTooLong := len(n.Name) > 63 || len(n.Site) > 63 || len(n.URL) > 300 || len(n.Version) > 100
+	listTooLong := len(n.Addresses) > 16 || len(n.RTMP) > 16 || len(n.Schemas) > maxSchemas
+	if len(n.Name) == 0 || textTooLong || listTooLong {
 		return false
 	}
 	for _, a := range append(n.Addresses[:len(n.Addresses):len(n.Addresses)], n.RTMP...) {
@@ -139,7 +161,8 @@ type foundCluster struct {
 func (foundCluster) Kind() string { return "members.cluster.found/1" }
 
 func (c foundCluster) Apply(tx *state.Tx) (any, error) {
-	n, err := tx.Exec(`INSERT INTO member_authority (one, cluster, certificate, sealed) VALUES (1, ?, ?, ?) ON CONFLICT DO NOTHING`, c.Cluster, c.Certificate, c.Sealed)
+	n, err := tx.Exec(`INSERT INTO member_authority (one, cluster, certificate, sealed) VALUES (1, ?, ?, ?) ON CONFLICT DO NOTHING`,
+		c.Cluster, c.Certificate, c.Sealed)
 	switch {
 	case err != nil:
 		return nil, err

@@ -108,7 +108,15 @@ func (m *Members) readNodes(ctx context.Context) ([]Node, error) {
 				return n, err
 			}
 			err = json.Unmarshal([]byte(text), &info)
-			n.Name, n.Addresses, n.Site, n.URL, n.RTMP, n.Version, n.Wire, n.Command, n.Schemas = info.Name, info.Addresses, info.Site, info.URL, info.RTMP, info.Version, info.Wire, info.Command, info.Schemas
+			n.Name = info.Name
+			n.Addresses = info.Addresses
+			n.Site = info.Site
+			n.URL = info.URL
+			n.RTMP = info.RTMP
+			n.Version = info.Version
+			n.Wire = info.Wire
+			n.Command = info.Command
+			n.Schemas = info.Schemas
 			n.Joined, n.Expected = time.UnixMilli(joined).UTC(), info.Token != ""
 			return n, err
 		}, `SELECT id, facts, role, draining, joined FROM member ORDER BY id`)
@@ -118,7 +126,8 @@ func (m *Members) readNodes(ctx context.Context) ([]Node, error) {
 // Authority returns the cluster's CA, or false if the cluster has not been founded.
 func (m *Members) Authority(ctx context.Context) (a Authority, ok bool, err error) {
 	err = m.reader.Read(ctx, func(q state.Querier) error {
-		return q.QueryRowContext(ctx, `SELECT cluster, certificate, sealed FROM member_authority`).Scan(&a.Cluster, &a.Certificate, &a.Sealed)
+		row := q.QueryRowContext(ctx, `SELECT cluster, certificate, sealed FROM member_authority`)
+		return row.Scan(&a.Cluster, &a.Certificate, &a.Sealed)
 	})
 	return a, err == nil, state.RowError(err, "cluster CA", nil)
 }

@@ -9,7 +9,10 @@ import (
 
 // ErrRotationConflict means that the CA or the members have changed since a replacement of the CA
 // began.
-var ErrRotationConflict = &state.Refusal{Code: "cluster", Text: "The cluster changed while its certificate authority was being replaced. Try again."}
+var ErrRotationConflict = &state.Refusal{
+	Code: "cluster",
+	Text: "The cluster changed while its certificate authority was being replaced. Try again.",
+}
 
 // RegisterRotation adds the command of ReplaceAuthority to reg.
 func RegisterRotation(reg *state.Registry) { reg.AddSince(state.CommandSet030, replaceAuthority{}) }
@@ -32,7 +35,8 @@ func (r replaceAuthority) Apply(tx *state.Tx) (any, error) {
 	if slices.ContainsFunc(ids, func(id string) bool { return !slices.Contains(r.Members, id) }) {
 		return nil, ErrRotationConflict
 	}
-	if err := tx.Change(ErrRotationConflict, `UPDATE member_authority SET certificate = ?, sealed = ? WHERE sealed = ?`, r.Certificate, r.Sealed, r.Old); err != nil {
+	const update = `UPDATE member_authority SET certificate = ?, sealed = ? WHERE sealed = ?`
+	if err := tx.Change(ErrRotationConflict, update, r.Certificate, r.Sealed, r.Old); err != nil {
 		return nil, err
 	}
 	_, err = tx.Exec(`DELETE FROM member_token`)

@@ -10,7 +10,8 @@ import (
 // ErrBehind rejects a migration that some member's program does not support.
 var ErrBehind = &state.Refusal{
 	Code: "behind",
-	Text: "Some nodes run a Shoal version that does not support this migration. Upgrade them, or remove any that are permanently offline (shoal cluster remove).",
+	Text: "Some nodes run a Shoal version that does not support this migration. " +
+		"Upgrade them, or remove any that are permanently offline (shoal cluster remove).",
 }
 
 // supported returns the highest versions that the node has announced. A node that announces no
@@ -26,7 +27,8 @@ func versionGuard(tx *state.Tx, target state.Versions, proposerID string) error 
 	if tx.Versions().Schemas["members"] == 0 {
 		return nil // the member table does not exist yet
 	}
-	members, err := state.List(context.Background(), tx, "node versions", scanNodeInfo, `SELECT facts FROM member WHERE id <> ? ORDER BY id`, proposerID)
+	const query = `SELECT facts FROM member WHERE id <> ? ORDER BY id`
+	members, err := state.List(context.Background(), tx, "node versions", scanNodeInfo, query, proposerID)
 	for _, info := range members {
 		if !info.supported().Covers(target) {
 			return ErrBehind

@@ -25,9 +25,13 @@ type claimRow struct {
 // readClaim returns a stream's row, with epoch 0 if the stream was never claimed.
 func readClaim(ctx context.Context, q state.Querier, live media.LiveID) (claimRow, error) {
 	row := claimRow{streamMark: streamMark{Live: live, Listed: true}}
-	err := q.QueryRowContext(ctx, `SELECT epoch, segment, discontinuities, part_target, audio_part_target, node, nonce, shadow, began, began_discontinuities
+	err := q.QueryRowContext(ctx, `SELECT epoch, segment, discontinuities, part_target, audio_part_target,
+		node, nonce, shadow, began, began_discontinuities
 		FROM claim WHERE live = ?`, live).
-		Scan(&row.Epoch, &row.Segment, &row.Discontinuities, &row.PartTarget, &row.AudioPartTarget, &row.owner, &row.nonce, &row.shadow, &row.startSegment, &row.startDiscontinuities)
+		Scan(
+			&row.Epoch, &row.Segment, &row.Discontinuities, &row.PartTarget, &row.AudioPartTarget, &row.owner,
+			&row.nonce, &row.shadow, &row.startSegment, &row.startDiscontinuities,
+		)
 	if errors.Is(err, sql.ErrNoRows) {
 		return claimRow{streamMark: streamMark{Live: live, Segment: firstSegment}}, nil
 	}

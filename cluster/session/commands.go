@@ -49,7 +49,15 @@ type streamMark struct {
 
 // newMark converts a position to a mark.
 func newMark(live media.LiveID, epoch uint64, pos media.Position) streamMark {
-	return streamMark{live, epoch, pos.Segment, pos.Discontinuity, pos.DiscontinuitySequence, int64(pos.PartTarget), int64(pos.AudioPartTarget)}
+	return streamMark{
+		Live:            live,
+		Epoch:           epoch,
+		Segment:         pos.Segment,
+		Listed:          pos.Discontinuity,
+		Discontinuities: pos.DiscontinuitySequence,
+		PartTarget:      int64(pos.PartTarget),
+		AudioPartTarget: int64(pos.AudioPartTarget),
+	}
 }
 
 // position is the inverse of newMark.

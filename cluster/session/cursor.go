@@ -101,8 +101,12 @@ func parseResponse(line []byte) (response, error) {
 	if err := json.Unmarshal(line, &resp); err != nil {
 		return response{}, fmt.Errorf("%w: %w", errInvalidMessage, err)
 	}
-	if resp.SilenceMillis < 0 || resp.SilenceMillis > int64(24*time.Hour/time.Millisecond) || resp.Position.PartTarget < 0 || resp.Position.AudioPartTarget < 0 ||
-		resp.N > maxSequence || max(resp.Omitted.Segments, resp.Omitted.Discontinuities, resp.Omitted.Fillers) > maxSequence || resp.Omitted.Away < 0 || resp.Position.Segment > maxSequence || resp.Position.Discontinuities > maxSequence || (resp.P == 0) != (resp.By == "") {
+	badSilence := resp.SilenceMillis < 0 || resp.SilenceMillis > int64(24*time.Hour/time.Millisecond)
+	badTarget := resp.Position.PartTarget < 0 || resp.Position.AudioPartTarget < 0
+	badPosition := resp.Position.Segment > maxSequence || resp.Position.Discontinuities > maxSequence
+	badOmitted := max(resp.Omitted.Segments, resp.Omitted.Discontinuities, resp.Omitted.Fillers) > maxSequence || resp.Omitted.Away < 0
+	badEpoch := resp.N > maxSequence || (resp.P == 0) != (resp.By == "")
+	if badSilence || badTarget || badPosition || badOmitted || badEpoch {
 		return response{}, fmt.Errorf("%w: out of range", errInvalidMessage)
 	}
 	return resp, nil
@@ -235,7 +239,8 @@ func (r *peerResponses) add(node string, resp *response) {
 	r.reachable = r.reachable || resp.Reachable
 	r.responded[node] = true
 	if resp.HasEncoder {
-		r.encoders = append(r.encoders, broadcast.Encoder{Node: node, Epoch: resp.epoch(), Silent: time.Duration(resp.SilenceMillis) * time.Millisecond})
+		silent := time.Duration(resp.SilenceMillis) * time.Millisecond
+		r.encoders = append(r.encoders, broadcast.Encoder{Node: node, Epoch: resp.epoch(), Silent: silent})
 	}
 	if !resp.HasStream {
 		return

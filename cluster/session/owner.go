@@ -135,8 +135,11 @@ func (s *Store) chooseShadow(live media.LiveID, row *claimRow) string {
 // if the stream has no shadow, or if the shadow is draining or has been unreachable for 5 s.
 func (s *Store) AssignShadow(ctx context.Context, live media.LiveID) error {
 	row, err := s.cachedClaim(ctx, live)
-	if err != nil || row.owner != s.self {
+	if err != nil {
 		return err
+	}
+	if row.owner != s.self {
+		return nil
 	}
 	nodes := s.shadowCandidates()
 	if slices.Contains(nodes, row.shadow) || len(nodes) == 0 || s.waitForShadow(live, row.shadow) {
@@ -149,7 +152,11 @@ func (s *Store) AssignShadow(ctx context.Context, live media.LiveID) error {
 // IsPeerAhead reports whether another node is more than five segments ahead in a stream that this
 // node owns. It asks the other nodes only once in 10 s, and returns false in between.
 func (s *Store) IsPeerAhead(ctx context.Context, live media.LiveID) bool {
-	if row, err := s.cachedClaim(ctx, live); err != nil || row.owner != s.self {
+	row, err := s.cachedClaim(ctx, live)
+	if err != nil {
+		return false
+	}
+	if row.owner != s.self {
 		return false
 	}
 	s.mu.Lock()

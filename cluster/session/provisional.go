@@ -104,7 +104,11 @@ func epochAtLeast(e, seen media.Epoch) media.Epoch {
 // claimed the stream in the meantime and has an encoder, that node keeps the stream. The veto
 // function, if set, can reject the claim based on the encoders at other nodes. CommitClaim
 // implements broadcast.Cluster.
-func (s *Store) CommitClaim(ctx context.Context, live media.LiveID, veto func([]broadcast.Encoder) error) (media.Epoch, media.Position, error) {
+func (s *Store) CommitClaim(
+	ctx context.Context,
+	live media.LiveID,
+	veto func([]broadcast.Encoder) error,
+) (media.Epoch, media.Position, error) {
 	for attempt := 1; ; attempt++ {
 		epoch, pos, err := s.tryCommitClaim(ctx, live, veto)
 		switch {
@@ -118,7 +122,11 @@ func (s *Store) CommitClaim(ctx context.Context, live media.LiveID, veto func([]
 }
 
 // tryCommitClaim makes one attempt for CommitClaim.
-func (s *Store) tryCommitClaim(ctx context.Context, live media.LiveID, veto func([]broadcast.Encoder) error) (media.Epoch, media.Position, error) {
+func (s *Store) tryCommitClaim(
+	ctx context.Context,
+	live media.LiveID,
+	veto func([]broadcast.Encoder) error,
+) (media.Epoch, media.Position, error) {
 	s.mu.Lock()
 	var held heldClaim
 	if current := s.held[live]; current != nil {
@@ -145,7 +153,14 @@ func (s *Store) tryCommitClaim(ctx context.Context, live media.LiveID, veto func
 			return media.Epoch{}, media.Position{}, err
 		}
 	}
-	c := claimCommand{Live: live, Node: s.self, Nonce: held.nonce, Last: &held.epoch.N, Spare: reservationSize, Shadow: s.chooseShadow(live, &row)}
+	c := claimCommand{
+		Live:   live,
+		Node:   s.self,
+		Nonce:  held.nonce,
+		Last:   &held.epoch.N,
+		Spare:  reservationSize,
+		Shadow: s.chooseShadow(live, &row),
+	}
 	if err := s.setCursor(&c, &row, &peers); err != nil {
 		return media.Epoch{}, media.Position{}, err
 	}

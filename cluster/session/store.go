@@ -103,8 +103,16 @@ type heldClaim struct {
 // Register.
 func New(o Options) *Store {
 	s := &Store{
-		proposer: o.Proposer, reader: o.Reader, self: o.Self, log: o.Log, peers: o.Peers, readBarrier: o.Certain, provisional: &provisionalFile{dir: o.Folder},
-		held: map[media.LiveID]*heldClaim{}, shadowDownSince: map[media.LiveID]time.Time{}, wake: make(chan struct{}, 1),
+		proposer:        o.Proposer,
+		reader:          o.Reader,
+		self:            o.Self,
+		log:             o.Log,
+		peers:           o.Peers,
+		readBarrier:     o.Certain,
+		provisional:     &provisionalFile{dir: o.Folder},
+		held:            map[media.LiveID]*heldClaim{},
+		shadowDownSince: map[media.LiveID]time.Time{},
+		wake:            make(chan struct{}, 1),
 	}
 	if s.peers != nil {
 		s.peers.Handle(Service, s.serve)

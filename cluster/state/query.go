@@ -69,7 +69,15 @@ func List[T any](ctx context.Context, q Querier, description string, scan func(R
 
 // One is like List for the first row. If the query returns no row, One returns the zero value and
 // the given "not found" error, which may be nil.
-func One[T any](ctx context.Context, q Querier, description string, errMissing error, scan func(Row) (T, error), query string, args ...any) (T, error) {
+func One[T any](
+	ctx context.Context,
+	q Querier,
+	description string,
+	errMissing error,
+	scan func(Row) (T, error),
+	query string,
+	args ...any,
+) (T, error) {
 	v, err := scan(q.QueryRowContext(ctx, query, args...))
 	if err != nil {
 		var zero T

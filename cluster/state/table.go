@@ -16,7 +16,8 @@ func HasTable(ctx context.Context, q Querier, name string) (exists bool, err err
 	if cache, ok := q.(tableCache); ok {
 		return cache.HasTable(ctx, name)
 	}
-	if err := q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?)`, name).Scan(&exists); err != nil {
+	const query = `SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?)`
+	if err := q.QueryRowContext(ctx, query, name).Scan(&exists); err != nil {
 		return false, fmt.Errorf("look up table %s: %w", name, err)
 	}
 	return exists, nil
@@ -24,8 +25,12 @@ func HasTable(ctx context.Context, q Querier, name string) (exists bool, err err
 
 // RequireTable returns ErrNotYet if a table does not exist yet.
 func (t *Tx) RequireTable(name string) error {
-	if ok, err := HasTable(context.Background(), t, name); err != nil || ok {
+	ok, err := HasTable(context.Background(), t, name)
+	if err != nil {
 		return err
+	}
+	if ok {
+		return nil
 	}
 	return ErrNotYet
 }
@@ -41,8 +46,12 @@ type tableReader struct {
 
 func (r tableReader) Read(ctx context.Context, f func(Querier) error) error {
 	return r.Reader.Read(ctx, func(q Querier) error {
-		if ok, err := HasTable(ctx, q, r.table); err != nil || !ok {
+		ok, err := HasTable(ctx, q, r.table)
+		if err != nil {
 			return err
+		}
+		if !ok {
+			return nil
 		}
 		return f(q)
 	})

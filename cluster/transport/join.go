@@ -155,7 +155,13 @@ func dialNonMember(ctx context.Context, pc net.PacketConn, addr, alpn string, ve
 
 // dialEitherCarrier tries each address over QUIC and then the URLs. A failed QUIC handshake does not
 // prove that the node has refused, because a proxy such as Caddy serves HTTP/3 on its HTTPS port.
-func dialEitherCarrier(ctx context.Context, transport *quic.Transport, addrs []net.Addr, urls []string, conf *tls.Config) (carrier.Conn, error) {
+func dialEitherCarrier(
+	ctx context.Context,
+	transport *quic.Transport,
+	addrs []net.Addr,
+	urls []string,
+	conf *tls.Config,
+) (carrier.Conn, error) {
 	quicCtx := ctx
 	if len(urls) > 0 { // leave time for TCP
 		var cancel context.CancelFunc

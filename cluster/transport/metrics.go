@@ -26,12 +26,15 @@ func newMetrics(r prometheus.Registerer, t *Transport) metrics {
 }
 
 var (
-	descAlive    = prometheus.NewDesc("shoal_transport_peer_alive", "1 if heartbeats from the node are arriving, otherwise 0.", []string{"node"}, nil)
+	descAlive = prometheus.NewDesc("shoal_transport_peer_alive",
+		"1 if heartbeats from the node are arriving, otherwise 0.", []string{"node"}, nil)
 	descRTT      = prometheus.NewDesc("shoal_transport_peer_rtt_seconds", "Smoothed round-trip time to a node.", []string{"node"}, nil)
 	descSent     = prometheus.NewDesc("shoal_transport_peer_sent_bytes_total", "Bytes sent to a node.", []string{"node"}, nil)
 	descReceived = prometheus.NewDesc("shoal_transport_peer_received_bytes_total", "Bytes received from a node.", []string{"node"}, nil)
-	descTCP      = prometheus.NewDesc("shoal_transport_peer_tcp_enabled", "1 if media to and from the node uses TCP instead of QUIC, otherwise 0.", []string{"node"}, nil)
-	descGSO      = prometheus.NewDesc("shoal_transport_peer_gso_enabled", "1 if UDP generic segmentation offload (GSO) is enabled for the connection, otherwise 0.", []string{"node"}, nil)
+	descTCP      = prometheus.NewDesc("shoal_transport_peer_tcp_enabled",
+		"1 if media to and from the node uses TCP instead of QUIC, otherwise 0.", []string{"node"}, nil)
+	descGSO = prometheus.NewDesc("shoal_transport_peer_gso_enabled",
+		"1 if UDP generic segmentation offload (GSO) is enabled for the connection, otherwise 0.", []string{"node"}, nil)
 )
 
 // collector reads the peers' status at each scrape.

@@ -62,7 +62,14 @@ type peer struct {
 }
 
 func newPeer(t *Transport, id string) *peer {
-	p := &peer{t: t, id: id, dictionary: newDictionary(t.opts.ID, id), since: time.Now(), activeChanged: make(chan struct{}), linkAdded: make(chan struct{}, 1)}
+	p := &peer{
+		t:             t,
+		id:            id,
+		dictionary:    newDictionary(t.opts.ID, id),
+		since:         time.Now(),
+		activeChanged: make(chan struct{}),
+		linkAdded:     make(chan struct{}, 1),
+	}
 	for k := range p.wake {
 		p.wake[k] = make(chan struct{}, 1)
 	}

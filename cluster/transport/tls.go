@@ -42,8 +42,12 @@ func (t *Transport) serverTLS() *tls.Config {
 				// Call Public's own GetConfigForClient here, because crypto/tls does not call it on
 				// a config that this callback returns.
 				if choose := t.opts.Public.GetConfigForClient; choose != nil {
-					if chosen, err := choose(h); chosen != nil || err != nil {
+					chosen, err := choose(h)
+					if err != nil {
 						return chosen, err
+					}
+					if chosen != nil {
+						return chosen, nil
 					}
 				}
 				return t.opts.Public, nil

@@ -75,8 +75,11 @@ func parseHello(b []byte) (hello, error) {
 // of at most MaxSoft bytes.
 func readFrame(r *bufio.Reader) (kind byte, body []byte, err error) {
 	kind, err = r.ReadByte()
-	if err != nil || kind == frameHeartbeat {
+	if err != nil {
 		return kind, nil, err
+	}
+	if kind == frameHeartbeat {
+		return kind, nil, nil
 	}
 	n, err := binary.ReadUvarint(r)
 	if err != nil {

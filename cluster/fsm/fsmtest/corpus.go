@@ -126,8 +126,11 @@ func replay(t testing.TB, path string, register func(*state.Registry)) (kinds []
 	lines := bytes.Split(bytes.TrimSuffix(text, []byte("\n")), []byte("\n"))
 	entries := lines[:len(lines)-1]
 	var want expected
-	if err := json.Unmarshal(lines[len(entries)], &want); err != nil || len(want.Results) != len(entries) {
+	if err := json.Unmarshal(lines[len(entries)], &want); err != nil {
 		t.Fatalf("%s: the last line is not what is expected of %d entries: %v", path, len(entries), err)
+	}
+	if len(want.Results) != len(entries) {
+		t.Fatalf("%s: the last line has %d results for %d entries", path, len(want.Results), len(entries))
 	}
 	reg := newRegistry(register)
 	for i, e := range entries {
