@@ -46,8 +46,11 @@ type Clock struct {
 // Restore advances the system clock to the saved time. It never moves the clock back.
 func (c *Clock) Restore(ctx context.Context) error {
 	saved, err := c.saved()
-	if err != nil || !saved.After(time.Now()) {
+	if err != nil {
 		return err
+	}
+	if !saved.After(time.Now()) {
+		return nil
 	}
 	c.Log.Info("restoring the last known time", "to", saved.UTC())
 	return c.setSystemClock(ctx, saved)

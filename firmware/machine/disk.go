@@ -56,7 +56,8 @@ func (d DiskRoutes) setUp(c *api.Call, _ *diskQuery, r *provision.DiskRequest) (
 		return api.None{}, api.CodeErrorf(http.StatusConflict, "board_unsupported", "Only the appliance can set up a USB disk.")
 	}
 	if d.Processing(c.Context()) {
-		return api.None{}, api.CodeErrorf(http.StatusConflict, "disk_refused", "An uploaded video is being processed. Try again when it is ready.")
+		return api.None{}, api.CodeErrorf(http.StatusConflict, "disk_refused",
+			"An uploaded video is being processed. Try again when it is ready.")
 	}
 	return api.None{}, diskError(d.Helper.Call(c.Context(), provision.CallDiskSetUp, r, nil))
 }

@@ -72,9 +72,19 @@ func (m Machine) Status(ctx context.Context) appliance.Board {
 		disks = append(disks, appliance.BoardDisk{Name: name, Written: report.WrittenBytes[name]})
 	}
 	return appliance.Board{
-		HelperError: helperError, Model: report.Model, System: report.System, Image: report.Image, Kernel: report.Kernel,
-		Uptime: int64(report.Uptime / time.Second), Temperature: report.Celsius, Undervoltage: report.Undervoltage, Throttled: report.Throttled,
-		Disks: disks, Time: time.Now().UTC(), Synchronized: report.Synchronized, Streams: m.Streams(),
+		HelperError:  helperError,
+		Model:        report.Model,
+		System:       report.System,
+		Image:        report.Image,
+		Kernel:       report.Kernel,
+		Uptime:       int64(report.Uptime / time.Second),
+		Temperature:  report.Celsius,
+		Undervoltage: report.Undervoltage,
+		Throttled:    report.Throttled,
+		Disks:        disks,
+		Time:         time.Now().UTC(),
+		Synchronized: report.Synchronized,
+		Streams:      m.Streams(),
 	}
 }
 

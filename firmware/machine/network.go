@@ -84,7 +84,10 @@ func networkReply(s provision.NetworkStatus) appliance.Network {
 func PortalPage(c *catalog.Catalog) func(*http.Request) string {
 	return func(r *http.Request) string {
 		liveVideos, _, err := c.Videos(r.Context(), catalog.VideoFilter{IsLive: new(true), Count: 2})
-		if err != nil || len(liveVideos) != 1 {
+		if err != nil {
+			return "/"
+		}
+		if len(liveVideos) != 1 {
 			return "/"
 		}
 		return "/w/" + liveVideos[0].UUID

@@ -84,7 +84,8 @@ func (s *System) usbDisks(ctx context.Context) ([]blockDevice, error) {
 
 // usbDevices lists the USB disks that have a medium.
 func (s *System) usbDevices(ctx context.Context) ([]blockDevice, error) {
-	out, err := s.runWithTimeout(ctx, "lsblk", "--json", "--bytes", "--tree", "--output", "PATH,TRAN,SIZE,LABEL,MOUNTPOINT,MODEL,SERIAL,FSTYPE,UUID")
+	out, err := s.runWithTimeout(ctx, "lsblk", "--json", "--bytes", "--tree",
+		"--output", "PATH,TRAN,SIZE,LABEL,MOUNTPOINT,MODEL,SERIAL,FSTYPE,UUID")
 	if err != nil {
 		return nil, err
 	}
@@ -99,14 +100,21 @@ func (s *System) usbDevices(ctx context.Context) ([]blockDevice, error) {
 
 // awaitDevices polls the USB disks until the choose function selects a device or the given time has
 // passed.
-func (s *System) awaitDevices(ctx context.Context, timeout time.Duration, choose func(blockDevice) []blockDevice) (found []blockDevice, err error) {
+func (s *System) awaitDevices(
+	ctx context.Context,
+	timeout time.Duration,
+	choose func(blockDevice) []blockDevice,
+) (found []blockDevice, err error) {
 	for deadline := time.Now().Add(timeout); ; {
 		disks, err := s.usbDisks(ctx)
 		for _, d := range disks {
 			found = append(found, choose(d)...)
 		}
-		if err != nil || len(found) > 0 || !time.Now().Before(deadline) || retry.Sleep(ctx, diskPollInterval) != nil {
+		if err != nil {
 			return found, err
+		}
+		if len(found) > 0 || !time.Now().Before(deadline) || retry.Sleep(ctx, diskPollInterval) != nil {
+			return found, nil
 		}
 	}
 }
@@ -120,7 +128,8 @@ func (s *System) findDisk(ctx context.Context, timeout time.Duration) (string, e
 	case err != nil:
 		return "", err
 	case len(found) != 1:
-		return "", fmt.Errorf(`found %d disks labeled %s; connect exactly one, or prepare a new disk with "usb_disk: format"`, len(found), diskLabel)
+		return "", fmt.Errorf(`found %d disks labeled %s; connect exactly one, or prepare a new disk with "usb_disk: format"`,
+			len(found), diskLabel)
 	}
 	return found[0].Path, nil
 }
@@ -136,7 +145,8 @@ func (s *System) formatDisk(ctx context.Context, timeout time.Duration) (string,
 		return "", err
 	}
 	if len(disks) != 1 {
-		return "", fmt.Errorf(`found %d USB disks, so nothing was formatted; connect exactly one and enter "usb_disk: format" again`, len(disks))
+		return "", fmt.Errorf(`found %d USB disks, so nothing was formatted; connect exactly one and enter "usb_disk: format" again`,
+			len(disks))
 	}
 	return disks[0].Path, s.eraseDisk(ctx, disks[0].Path, disks[0].Size)
 }
@@ -171,7 +181,8 @@ func (s *System) withDisk(ctx context.Context, device string, use func() error) 
 	if err := os.MkdirAll(s.path(diskMount), 0o700); err != nil {
 		return err
 	}
-	if _, err := s.runWithTimeout(ctx, "mount", "-t", "ext4", "-o", "noatime,nodev,nosuid,noexec,errors=remount-ro", device, s.path(diskMount)); err != nil {
+	const options = "noatime,nodev,nosuid,noexec,errors=remount-ro"
+	if _, err := s.runWithTimeout(ctx, "mount", "-t", "ext4", "-o", options, device, s.path(diskMount)); err != nil {
 		return err
 	}
 	defer func() {
@@ -191,8 +202,12 @@ func (s *System) bindRecordings(ctx context.Context) error {
 		}
 		// The unprivileged node owns the parent of onCard, and could have replaced the directory
 		// with a symbolic link.
-		if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
+		info, err := os.Lstat(dir)
+		if err != nil {
 			return errors.Join(fmt.Errorf("%s is not a directory", dir), err)
+		}
+		if !info.IsDir() {
+			return fmt.Errorf("%s is not a directory", dir)
 		}
 	}
 	if _, err := s.runWithTimeout(ctx, "chown", "-h", "shoal:shoal", onCard, s.path(spoolDir)); err != nil {

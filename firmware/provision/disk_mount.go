@@ -31,8 +31,12 @@ func (s *System) RefreshDisk(ctx context.Context, connect bool) error {
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
 		return fmt.Errorf("lock %s: %w", runDir, err)
 	}
-	if mounted, err := s.releaseLostDisk(); mounted || err != nil || !connect {
+	mounted, err := s.releaseLostDisk()
+	if err != nil {
 		return err
+	}
+	if mounted || !connect {
+		return nil
 	}
 	device, err := s.findDisk(ctx, 0)
 	if err == nil {

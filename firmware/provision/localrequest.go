@@ -26,7 +26,10 @@ func IsLocalRequest(r *http.Request, ownAddrs []net.Addr) bool {
 		}
 	}
 	client, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil || !isLocalAddress(client.Addr(), ownAddrs) || new(http.CrossOriginProtection).Check(r) != nil {
+	if err != nil {
+		return false
+	}
+	if !isLocalAddress(client.Addr(), ownAddrs) || new(http.CrossOriginProtection).Check(r) != nil {
 		return false
 	}
 	host := strings.TrimSuffix(strings.ToLower((&url.URL{Host: r.Host}).Hostname()), ".")

@@ -88,7 +88,8 @@ func parse(d document) (entries []entry, lineErrors []lineError) {
 			key, rest = section, line[indent:]
 			content = content[1:]
 		case colon < 0:
-			lineErrors = append(lineErrors, lineError{i + 1, `expected a setting, a colon and a value on one line, such as "name: studio"; start comments with #`})
+			const message = `expected a setting, a colon and a value on one line, such as "name: studio"; start comments with #`
+			lineErrors = append(lineErrors, lineError{i + 1, message})
 			continue
 		default:
 			key, rest = canonicalKey(charsToString(line[:colon])), line[colon+1:]
@@ -112,7 +113,8 @@ func parse(d document) (entries []entry, lineErrors []lineError) {
 			lineErrors = append(lineErrors, lineError{i + 1, err.Error()})
 		case e.source == nil: // the key has no value
 		case firstIndex >= 0 && setupKeys[key] != listValue:
-			lineErrors = append(lineErrors, lineError{i + 1, fmt.Sprintf("%s is already set on line %d; remove one of the two", key, entries[firstIndex].line)})
+			message := fmt.Sprintf("%s is already set on line %d; remove one of the two", key, entries[firstIndex].line)
+			lineErrors = append(lineErrors, lineError{i + 1, message})
 		default:
 			e.line = i + 1
 			entries = append(entries, e)

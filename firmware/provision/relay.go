@@ -39,9 +39,13 @@ func (s *setup) setRelay(key, value string) error {
 		}
 		task.Invitation, task.Stop = value, value == ""
 	} else {
+		invalid := errors.New("must be a number of Mbit/s from 1 to 10000, such as 20")
 		mbit, err := strconv.ParseFloat(strings.TrimSpace(strings.TrimSuffix(strings.ToLower(value), "mbit/s")), 64)
-		if err != nil || !(mbit >= 1 && mbit <= 10_000) {
-			return errors.New("must be a number of Mbit/s from 1 to 10000, such as 20")
+		if err != nil {
+			return invalid
+		}
+		if !(mbit >= 1 && mbit <= 10_000) {
+			return invalid
 		}
 		task.UploadLimit = int64(mbit * 1e6)
 	}

@@ -41,8 +41,11 @@ func (s *System) eraseBackups() error {
 	}
 	defer disk.Close()
 	err = fs.WalkDir(disk.FS(), diskBackupsDir, func(name string, file fs.DirEntry, err error) error {
-		if err != nil || !file.Type().IsRegular() {
+		if err != nil {
 			return err
+		}
+		if !file.Type().IsRegular() {
+			return nil
 		}
 		if path.Ext(name) == restrictionsSuffix {
 			return nil

@@ -50,7 +50,8 @@ func (s *System) preferRoute(ctx context.Context, family, iface string) (found b
 	isCopy, metric := func(r route) bool { return r.Metric == preferredMetric }, strconv.Itoa(preferredMetric)
 	i := slices.IndexFunc(routes, func(r route) bool { return r.Dev == iface && r.Gateway != "" && !isCopy(r) })
 	if i >= 0 {
-		_, err = s.runWithTimeout(ctx, "ip", family, "route", "replace", "default", "via", routes[i].Gateway, "dev", iface, "metric", metric)
+		_, err = s.runWithTimeout(ctx, "ip", family, "route", "replace", "default",
+			"via", routes[i].Gateway, "dev", iface, "metric", metric)
 	} else if slices.ContainsFunc(routes, isCopy) {
 		_, err = s.runWithTimeout(ctx, "ip", family, "route", "delete", "default", "metric", metric)
 	}

@@ -53,7 +53,8 @@ func (f *setupFile) unmask(held map[string]string) {
 		if isMasked(e.source) {
 			e.value = held[e.key]
 			if e.value == "" {
-				f.lineErrors = append(f.lineErrors, lineError{e.line, e.key + " was erased after a mistake; replace the asterisks with its value"})
+				message := e.key + " was erased after a mistake; replace the asterisks with its value"
+				f.lineErrors = append(f.lineErrors, lineError{e.line, message})
 				continue
 			}
 		}
@@ -125,7 +126,10 @@ func possibleSecret(line []char) (entry, bool) {
 		return entry{}, false
 	}
 	e, err := parseValue(key, charsToString(source), source)
-	if err != nil || setupKeys[key] != secretValue {
+	if err != nil {
+		return entry{key: key, source: source}, true
+	}
+	if setupKeys[key] != secretValue {
 		return entry{key: key, source: source}, true
 	}
 	return e, e.value != ""

@@ -82,7 +82,9 @@ func applyEntries(old state, entries []entry) (setup, []lineError) {
 		lineErrors = append(lineErrors, lineError{lines["join_address"], "join_address requires a join_token in the same file"})
 	}
 	if s.Tasks.JoinToken != "" && s.Tasks.Relay != nil && !s.Tasks.Relay.Stop {
-		lineErrors = append(lineErrors, lineError{cmp.Or(lines["join_token"], lines["relay_invitation"], lines["relay_upload_limit"]), "a board cannot both join a cluster and be a relay; set join_token or relay_invitation to none"})
+		line := cmp.Or(lines["join_token"], lines["relay_invitation"], lines["relay_upload_limit"])
+		const message = "a board cannot both join a cluster and be a relay; set join_token or relay_invitation to none"
+		lineErrors = append(lineErrors, lineError{line, message})
 	}
 	// A stored value can become invalid through a change to another key. The error is then reported
 	// on the line of that other key.
@@ -117,7 +119,14 @@ func (s *setup) set(key, value string) error {
 	case "dns":
 		n.DNS = append(n.DNS, splitList(value)...)
 	case "access_point":
-		synonyms := map[string]string{"on": AccessPointAlways, "yes": AccessPointAlways, "true": AccessPointAlways, "no": AccessPointOff, "false": AccessPointOff, "": AccessPointOff}
+		synonyms := map[string]string{
+			"on":    AccessPointAlways,
+			"yes":   AccessPointAlways,
+			"true":  AccessPointAlways,
+			"no":    AccessPointOff,
+			"false": AccessPointOff,
+			"":      AccessPointOff,
+		}
 		n.AccessPoint.Mode = cmp.Or(synonyms[lower], lower)
 	case "access_point_name":
 		n.AccessPoint.Name = value
@@ -163,8 +172,13 @@ func (s *setup) addJoinAddresses(value string) error {
 		if err != nil {
 			host, port = address, defaultClusterPort
 		}
-		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || !hostPattern.MatchString(host) {
-			return errors.New("must be the address of a cluster node, such as 192.168.1.11:4433")
+		invalid := errors.New("must be the address of a cluster node, such as 192.168.1.11:4433")
+		n, err := strconv.ParseUint(port, 10, 16)
+		if err != nil {
+			return invalid
+		}
+		if n == 0 || !hostPattern.MatchString(host) {
+			return invalid
 		}
 		s.Tasks.JoinAddresses = append(s.Tasks.JoinAddresses, net.JoinHostPort(host, port))
 	}
@@ -175,9 +189,13 @@ func (s *setup) addSSHKey(value string) error {
 	if value == "" {
 		return nil
 	}
+	invalid := errors.New("must be one public key, without options: the line in a file such as ~/.ssh/id_ed25519.pub")
 	key, _, options, _, err := ssh.ParseAuthorizedKey([]byte(value))
-	if err != nil || len(options) > 0 {
-		return errors.New("must be one public key, without options: the line in a file such as ~/.ssh/id_ed25519.pub")
+	if err != nil {
+		return invalid
+	}
+	if len(options) > 0 {
+		return invalid
 	}
 	s.SSHKeys = append(s.SSHKeys, strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key))))
 	return nil

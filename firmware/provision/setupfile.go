@@ -142,7 +142,8 @@ func (s *System) logApplied(name string, entries []entry) {
 			settings = append(settings, e.key+": "+cmp.Or(e.value, "none"))
 		}
 		if e.truncated {
-			s.logToCard(`Line %d: the text from " # " on was read as a comment. If it is part of %s, enter the value again in quotes.`, e.line, e.key)
+			s.logToCard(`Line %d: the text from " # " on was read as a comment. If it is part of %s, enter the value again in quotes.`,
+				e.line, e.key)
 		}
 	}
 	s.logToCard("Applied %s (%s).", name, strings.Join(settings, "; "))

@@ -189,8 +189,11 @@ func eraseExt4Magic(device string) error {
 	}
 	defer f.Close()
 	found := make([]byte, len(ext4Magic))
-	if _, err := f.ReadAt(found, offset); err != nil || string(found) != ext4Magic {
+	if _, err := f.ReadAt(found, offset); err != nil {
 		return err
+	}
+	if string(found) != ext4Magic {
+		return nil
 	}
 	if _, err := f.WriteAt(make([]byte, len(ext4Magic)), offset); err != nil {
 		return fmt.Errorf("erase the file system's signature: %w", err)

@@ -77,7 +77,8 @@ func New(o Options) (*Installer, error) {
 		// state.
 		in.reserved = true
 		in.jobs <- func(ctx context.Context) {
-			in.endInstall(ctx, Interrupted, Errorf(CodeInterrupted, "The installation was interrupted by a restart. The previous version is unchanged."))
+			in.endInstall(ctx, Interrupted, Errorf(CodeInterrupted,
+				"The installation was interrupted by a restart. The previous version is unchanged."))
 		}
 		return in, nil
 	}
@@ -235,7 +236,8 @@ func (in *Installer) reboot(ctx context.Context) {
 		return
 	}
 	if retry.Sleep(ctx, rebootTimeout) == nil {
-		in.setState(Failed, Errorf(CodeInstallFailed, "The board could not reboot: %v", errors.Join(err, in.markSlot(ctx, "mark-bad", "other"))))
+		markErr := in.markSlot(ctx, "mark-bad", "other")
+		in.setState(Failed, Errorf(CodeInstallFailed, "The board could not reboot: %v", errors.Join(err, markErr)))
 	}
 }
 

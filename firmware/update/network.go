@@ -32,8 +32,12 @@ func connectivityOf(interfaces []provision.Interface) connectivity {
 	best := connectivityNone
 	for _, i := range interfaces {
 		for _, address := range i.Addresses {
-			switch p, err := netip.ParsePrefix(address); {
-			case err != nil || !i.Connected:
+			p, err := netip.ParsePrefix(address)
+			if err != nil {
+				continue
+			}
+			switch {
+			case !i.Connected:
 			case i.Wireless && p.Addr().String() == portal.BoardAddress:
 				best = max(best, connectivityAccessPoint)
 			case p.Addr().IsGlobalUnicast():

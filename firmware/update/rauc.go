@@ -49,7 +49,12 @@ func raucInfo(ctx context.Context, run helper.Runner, path string) (Bundle, erro
 }
 
 // raucInstall writes a bundle to the inactive slot and makes that slot the next one to boot.
-func raucInstall(ctx context.Context, follow func(context.Context, io.Writer, string, ...string) error, path string, progress func(percent int)) error {
+func raucInstall(
+	ctx context.Context,
+	follow func(context.Context, io.Writer, string, ...string) error,
+	path string,
+	progress func(percent int),
+) error {
 	out := &installOutput{progress: progress}
 	err := follow(ctx, out, "rauc", "install", path)
 	if err != nil && out.cause != "" {

@@ -60,7 +60,8 @@ func (in *Installer) runTrial(ctx context.Context) error {
 			gate.problem = err.Error()
 		case <-deadline.C:
 			in.setState(RolledBack, Errorf(CodeUnhealthy,
-				"The new version was not healthy within %v, and the board returned to the previous version: %s", in.opts.TrialTimeout, gate.problem))
+				"The new version was not healthy within %v, and the board returned to the previous version: %s",
+				in.opts.TrialTimeout, gate.problem))
 			return in.rollBack(ctx)
 		case <-ctx.Done():
 			return nil

@@ -54,7 +54,12 @@ func (u API) Overview(ctx context.Context) (appliance.Updates, error) {
 			ID: p.ID, Version: p.Bundle.Version, Board: p.Bundle.Board, State: p.State, Force: p.Force, Started: p.Started,
 		}
 		for _, s := range p.Steps {
-			out.Rollout.Steps = append(out.Rollout.Steps, appliance.UpdateStep{Node: s.Node, Name: s.Name, State: s.State, Error: updateError(s.Error)})
+			out.Rollout.Steps = append(out.Rollout.Steps, appliance.UpdateStep{
+				Node:  s.Node,
+				Name:  s.Name,
+				State: s.State,
+				Error: updateError(s.Error),
+			})
 		}
 	}
 	return out, err
@@ -67,7 +72,13 @@ func updateNode(n Node) appliance.UpdateNode {
 		URL: n.URL, Waiting: n.Waiting, Bundle: (*appliance.UpdateBundle)(s.Bundle),
 	}
 	if t := n.Transfer; t != nil {
-		out.Transfer = &appliance.UpdateTransfer{Source: t.Source, Active: t.Active, Received: t.Received, Size: t.Size, Error: updateError(t.Error)}
+		out.Transfer = &appliance.UpdateTransfer{
+			Source:   t.Source,
+			Active:   t.Active,
+			Received: t.Received,
+			Size:     t.Size,
+			Error:    updateError(t.Error),
+		}
 	}
 	if a := s.Last; a != nil {
 		out.Last = &appliance.UpdateAttempt{

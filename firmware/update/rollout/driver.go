@@ -212,8 +212,12 @@ func (d *driver) runIfUnblocked(ctx context.Context, action func(context.Context
 		return nil
 	}
 	d.setWaiting("")
-	if latest, err := d.loadLatestPlan(ctx); err != nil || latest.revision != d.plan.revision {
+	latest, err := d.loadLatestPlan(ctx)
+	if err != nil {
 		return err
+	}
+	if latest.revision != d.plan.revision {
+		return nil
 	}
 	// That read may have waited for a new leader, or brought news from other nodes.
 	if d.waitsForStream() || d.mustStop(ctx) {
@@ -228,13 +232,20 @@ func (d *driver) waitsForStream() bool { return !d.plan.Force && d.opts.Streamin
 // the next reboot would start that slot.
 func (d *driver) cancelAbandoned(ctx context.Context) error {
 	status, err := d.helperStatus(ctx)
-	if err != nil || status.Last == nil || status.Last.State != update.Installed {
+	if err != nil {
 		return err
+	}
+	if status.Last == nil || status.Last.State != update.Installed {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if latest, err := d.loadLatestPlan(ctx); err != nil || latest.ID == status.Last.ID && latest.State == Running {
+	latest, err := d.loadLatestPlan(ctx)
+	if err != nil {
 		return err
+	}
+	if latest.ID == status.Last.ID && latest.State == Running {
+		return nil
 	}
 	return d.helper.Cancel(ctx)
 }

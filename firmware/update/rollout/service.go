@@ -121,7 +121,12 @@ type Service struct {
 
 // New returns a Service. The caller must call Run, and pass other nodes' streams to Handle.
 func New(o Options) *Service {
-	s := &Service{opts: o, helper: update.Client{Helper: o.Helper}, wake: make(chan struct{}, 1), downloads: make(chan func(context.Context), 1)}
+	s := &Service{
+		opts:      o,
+		helper:    update.Client{Helper: o.Helper},
+		wake:      make(chan struct{}, 1),
+		downloads: make(chan func(context.Context), 1),
+	}
 	if s.metrics = newMetrics(); o.Helper != nil {
 		o.Metrics.MustRegister(s.metrics.attempt, s.metrics.rollout)
 	}
@@ -267,7 +272,8 @@ func checkNodes(nodes []Node) error {
 	}
 	for _, n := range nodes {
 		if n.Status == Ready && n.Problem != "" {
-			return update.Errorf(CodeNotReady, "The update would be rolled back, because node %s has a problem (%s). Fix that first.", n.Name, n.Problem)
+			return update.Errorf(CodeNotReady,
+				"The update would be rolled back, because node %s has a problem (%s). Fix that first.", n.Name, n.Problem)
 		}
 	}
 	return nil

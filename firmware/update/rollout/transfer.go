@@ -185,7 +185,8 @@ func (s *Service) download(ctx context.Context, address string) error {
 	req.Header.Set("Accept-Encoding", "identity")
 	res, err := http.DefaultClient.Do(req)
 	if e, ok := errors.AsType[*url.Error](err); ok {
-		return update.Errorf(CodeDownload, "The download failed (%v). Check the board's Internet connection, or upload the bundle instead.", e.Err)
+		return update.Errorf(CodeDownload,
+			"The download failed (%v). Check the board's Internet connection, or upload the bundle instead.", e.Err)
 	}
 	defer res.Body.Close()
 	switch {
