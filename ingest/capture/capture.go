@@ -122,7 +122,12 @@ func (c *Capturer) Run(ctx context.Context, s Setting, target Target) error {
 }
 
 // runFFmpeg runs ffmpeg once. The boolean result is true if ffmpeg produced any media.
-func (c *Capturer) runFFmpeg(ctx context.Context, plan commandPlan, inputs func(origin time.Time) []string, target Target) (started bool, err error) {
+func (c *Capturer) runFFmpeg(
+	ctx context.Context,
+	plan commandPlan,
+	inputs func(origin time.Time) []string,
+	target Target,
+) (started bool, err error) {
 	runCtx, stop := context.WithCancel(ctx)
 	tags, exited := make(chan encoder.Tag), make(chan error, 1)
 	r := &captureRun{commandPlan: plan, target: target, origin: time.Now(), lastPacket: map[media.Kind]time.Time{}}
@@ -211,8 +216,11 @@ func (r *captureRun) publish(ctx context.Context, t encoder.Tag) error {
 		parse = parseSpeech
 	}
 	p, ok, err := parse(t.Data, uint32(t.Time), now)
-	if err != nil || !ok {
+	if err != nil {
 		return err
+	}
+	if !ok {
+		return nil
 	}
 	if r.session == nil {
 		r.lastPacket[media.Audio], r.lastPacket[media.Video] = now, now

@@ -83,7 +83,8 @@ func (all Devices) find(devices []Device, id string) (*Device, error) {
 	case len(matches) == 1:
 		return &matches[0], nil
 	case len(all.Denied) > 0:
-		return nil, fmt.Errorf("%s: %w, or the server has no permission to open it (%s)", id, ErrNotConnected, strings.Join(all.Denied, ", "))
+		return nil, fmt.Errorf("%s: %w, or the server has no permission to open it (%s)",
+			id, ErrNotConnected, strings.Join(all.Denied, ", "))
 	}
 	return nil, fmt.Errorf("%s: %w", id, ErrNotConnected)
 }

@@ -248,7 +248,8 @@ func (s *Stream) WriteSamples(pts int64, samples []byte) error {
 		sampleCount += gap // align queues this much silence with the samples
 	}
 	maxPackets := s.clock.sampleCount(rawQueueDuration) / max(sampleCount, 1)
-	return s.enqueue(pts, int(min(max(maxPackets, inputQueueLength), int64(cap(s.input)))), func() []byte { return s.clock.align(pts, samples) })
+	limit := int(min(max(maxPackets, inputQueueLength), int64(cap(s.input))))
+	return s.enqueue(pts, limit, func() []byte { return s.clock.align(pts, samples) })
 }
 
 // WriteFrame is like WriteSamples for one compressed frame, which decodes to the given number of

@@ -99,7 +99,8 @@ func (o Options) Play(ctx context.Context, job *jobs.Job, programs func(context.
 	p.Init = func() []byte { return o.Init(id) }
 	p.OnPlay = func(title string) { o.SetTitle(id, title) }
 	p.onProblem = func(problem error) {
-		job.Degraded(jobs.WithReason(problem, map[string]error{"empty_playlist": ErrEmptyProgram, "unreadable": ErrUnreadable, "relay_failed": errRelayFailed}))
+		reasons := map[string]error{"empty_playlist": ErrEmptyProgram, "unreadable": ErrUnreadable, "relay_failed": errRelayFailed}
+		job.Degraded(jobs.WithReason(problem, reasons))
 	}
 	if o.Deck != nil {
 		p.deck = o.Deck(id)

@@ -87,9 +87,13 @@ func convertAudio(ctx context.Context, box *sandbox.Sandbox, in fragments, want 
 			if f.StartsRun {
 				got, _ = formatOf(f.Init)
 			}
+			if err != nil {
+				yield(f, err)
+				return
+			}
 			isAsWanted := got == want && gain == 0
-			if err != nil || isAsWanted || got.encoder == "" {
-				if !yield(f, err) || err != nil {
+			if isAsWanted || got.encoder == "" {
+				if !yield(f, nil) {
 					return
 				}
 				f, err, ok = next()
@@ -142,7 +146,8 @@ func (f audioFormat) ffmpegArgs(skip int, gain float64) []string {
 		kbps /= 2
 	}
 	return strings.Fields(fmt.Sprintf("-protocol_whitelist pipe -threads 1 -probesize 32 -f mp4 -i pipe:0 -vn -filter_threads 1 "+
-		"-af atrim=start_sample=%d,asetpts=PTS-STARTPTS,volume=%.2fdB -ar %d -ac %d -b:a %dk -c:a %s -strict -1 -f mp4 -movflags empty_moov+default_base_moof+skip_trailer -frag_duration 100000 pipe:1",
+		"-af atrim=start_sample=%d,asetpts=PTS-STARTPTS,volume=%.2fdB -ar %d -ac %d -b:a %dk -c:a %s "+
+		"-strict -1 -f mp4 -movflags empty_moov+default_base_moof+skip_trailer -frag_duration 100000 pipe:1",
 		skip, gain, f.rate, channels, kbps, f.encoder))
 }
 

@@ -74,12 +74,24 @@ func (l Library) Choose(ctx context.Context, stream *catalog.Video, user int64, 
 
 // ChooseForStation is like Choose, but consent to one of the owner's playlists also covers the
 // videos that are added to it later.
-func (l Library) ChooseForStation(ctx context.Context, stream *catalog.Video, user int64, video, playlist string, consent bool) (Setting, error) {
+func (l Library) ChooseForStation(
+	ctx context.Context,
+	stream *catalog.Video,
+	user int64,
+	video, playlist string,
+	consent bool,
+) (Setting, error) {
 	return l.choose(ctx, stream, user, Setting{Video: video, Playlist: playlist}, consent, true)
 }
 
 // choose implements Choose and ChooseForStation.
-func (l Library) choose(ctx context.Context, stream *catalog.Video, userID int64, setting Setting, hasConsent, isStation bool) (Setting, error) {
+func (l Library) choose(
+	ctx context.Context,
+	stream *catalog.Video,
+	userID int64,
+	setting Setting,
+	hasConsent, isStation bool,
+) (Setting, error) {
 	playlist, err := l.playlist(ctx, stream, &setting)
 	if err != nil {
 		return Setting{}, err

@@ -41,8 +41,10 @@ func (p *Player) checkPrograms(ctx context.Context) error {
 	programs, err := p.programs(ctx)
 	if errors.Is(err, errNoPrograms) {
 		programs = []Program{{Setting: p.Setting}}
-	} else if err != nil || programs[0].Relay != nil {
+	} else if err != nil {
 		return err
+	} else if programs[0].Relay != nil {
+		return nil
 	}
 	found := false
 	err = p.Library.Plan(ctx, p.Stream, func(plan func([]Program) rotation.Plan) {
@@ -125,7 +127,10 @@ func (p *Player) playOne(ctx context.Context, out *sender, programs []Program, p
 		} else if errors.Is(err, ErrNotFound) {
 			p.deck.Lists.Clear() // they are out of date
 		}
-		interrupted := out.err != nil || ctx.Err() != nil || errors.Is(err, errStopped)
+		interrupted := ctx.Err() != nil || errors.Is(err, errStopped)
+		if out.err != nil {
+			interrupted = true
+		}
 		if started {
 			p.deck.End(out.end-before, interrupted)
 		}
@@ -186,7 +191,10 @@ func (p *Player) interrupter(ctx context.Context, scheduled Program, it *item) f
 		}
 		checkedAt = time.Now()
 		programs, err := p.programs(ctx)
-		if err != nil || p.deck.Skipped() {
+		if err != nil {
+			return true
+		}
+		if p.deck.Skipped() {
 			return true
 		}
 		first := &programs[0]

@@ -29,7 +29,7 @@ func (l Library) Plan(ctx context.Context, id media.LiveID, f func(func([]Progra
 	lists := map[Setting]*rotation.List{}
 	f(func(programs []Program) (plan rotation.Plan) {
 		for _, p := range programs {
-			plan = append(plan, rotation.Source{ID: p.sourceID(), Shuffle: p.Shuffle, Show: p.Show, Jingles: p.Jingles, List: func() *rotation.List {
+			load := func() *rotation.List {
 				if lists[p.Setting] == nil {
 					list, listErr := l.list(ctx, &stream, p.Setting)
 					lists[p.Setting] = cmp.Or(list, new(rotation.List))
@@ -38,7 +38,8 @@ func (l Library) Plan(ctx context.Context, id media.LiveID, f func(func([]Progra
 					}
 				}
 				return lists[p.Setting]
-			}})
+			}
+			plan = append(plan, rotation.Source{ID: p.sourceID(), Shuffle: p.Shuffle, Show: p.Show, Jingles: p.Jingles, List: load})
 		}
 		return plan
 	})

@@ -77,14 +77,19 @@ func (p *Player) playRelay(ctx context.Context, program *Program, out *sender) e
 		case f := <-p.relay.Frames:
 			if last.Codec == nil || f.Title != last.Title {
 				endTitle()
-				p.reportStarted(playout.Playing{Relay: true, Program: program.Name, Track: tracks.Track{Name: titles.Clean(f.Title)}}, p.relay.ID)
+				playing := playout.Playing{Relay: true, Program: program.Name, Track: tracks.Track{Name: titles.Clean(f.Title)}}
+				p.reportStarted(playing, p.relay.ID)
 			}
 			out.err = out.forward(f, f.Codec != last.Codec)
 			last, lastFrameAt = f, time.Now()
 		case <-check:
-			switch programs, err := p.programs(ctx); {
-			case err != nil || !p.isTunedTo(&programs[0]) || programs[0].Name != program.Name:
+			programs, err := p.programs(ctx)
+			if err != nil {
 				return err
+			}
+			switch {
+			case !p.isTunedTo(&programs[0]) || programs[0].Name != program.Name:
+				return nil
 			case p.deck.Skipped():
 				return rest(errRelaySilent, silentRelayDelay)
 			case !p.relay.Ready() && time.Since(lastFrameAt) >= relayStallTimeout:

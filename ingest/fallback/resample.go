@@ -31,7 +31,10 @@ type resampler struct {
 // newResampler returns a resampler for the broadcast that has the given init segment.
 func newResampler(box *sandbox.Sandbox, initSegment []byte) resampler {
 	tracks, err := repack.Tracks(initSegment)
-	if err != nil || ffmpeg.Check() != nil {
+	if err != nil {
+		return resampler{}
+	}
+	if ffmpeg.Check() != nil {
 		return resampler{}
 	}
 	r := resampler{converter: convert.New(box)}

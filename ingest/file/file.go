@@ -59,8 +59,11 @@ func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), n
 			parse = parser.Video
 		}
 		p, ok, err := parse(t.Data, uint32(t.Time), start.Add(timestamp))
-		if err != nil || !ok {
+		if err != nil {
 			return err
+		}
+		if !ok {
+			return nil
 		}
 		switch {
 		case p.Codec != nil && p.Kind == media.Video:

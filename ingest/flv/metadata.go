@@ -43,7 +43,8 @@ func Metadata(body []byte) (ingest.Announcement, bool, error) {
 	if announcement.FrameRate == 0 {
 		announcement.FrameRate = numberProperty(properties, "fps", maxFrameRate)
 	}
-	announcement.Video = namesCodec(properties.Get("videocodecid")) || properties.Get("hasVideo") == true || announcement.Width > 0 && announcement.Height > 0
+	hasSize := announcement.Width > 0 && announcement.Height > 0
+	announcement.Video = namesCodec(properties.Get("videocodecid")) || properties.Get("hasVideo") == true || hasSize
 	announcement.Audio = namesCodec(properties.Get("audiocodecid")) || properties.Get("hasAudio") == true
 	return announcement, true, nil
 }

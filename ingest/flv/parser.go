@@ -106,8 +106,11 @@ func (tr *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_
 		case isPlaceholder(t.data):
 			return packets, nil
 		}
-		if err := tr.parseVideoHeader(t.data); err != nil || tr.codec == nil {
+		if err := tr.parseVideoHeader(t.data); err != nil {
 			return packets, err
+		}
+		if tr.codec == nil {
+			return packets, nil
 		}
 		p.Codec = tr.codec
 		return append(packets, p), nil

@@ -38,8 +38,11 @@ func readVideo(tags []tag, b []byte) ([]tag, error) {
 	}
 	if b[0]&0x80 != 0 {
 		kind, rest, err := skipModEx(b[0]&0x0f, b[1:])
-		if err != nil || b[0]>>4&7 == frameCommand { // a command or metadata
+		if err != nil {
 			return tags, err
+		}
+		if b[0]>>4&7 == frameCommand { // a command or metadata
+			return tags, nil
 		}
 		return appendEnhanced(tags, kind, kind == exVideoMultitrack, rest)
 	}

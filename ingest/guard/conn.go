@@ -77,7 +77,13 @@ type Conn struct {
 // New wraps conn and starts the publish timeout.
 func New(conn net.Conn, cfg Config, watcher Watcher) *Conn {
 	c := &Conn{cfg: cfg, conn: conn, watcher: watcher, handshakeLeft: handshakeSize}
-	c.in = socketReader{conn: conn, beforeRead: c.armDeadline, translateError: c.translateError, afterRead: c.afterRead, buf: make([]byte, unauthenticatedBufferSize)}
+	c.in = socketReader{
+		conn:           conn,
+		beforeRead:     c.armDeadline,
+		translateError: c.translateError,
+		afterRead:      c.afterRead,
+		buf:            make([]byte, unauthenticatedBufferSize),
+	}
 	c.chunks = assembler{in: &c.in, limits: unauthenticatedLimits, shouldBuffer: c.shouldBuffer, chunkSize: defaultChunkSize}
 	c.deadline = time.Now().Add(cfg.PublishTimeout)
 	if err := conn.SetReadDeadline(c.deadline); err != nil {
@@ -145,8 +151,11 @@ func (c *Conn) processChunk() error {
 	for ; c.chunks.abortedCount > 0; c.chunks.abortedCount-- {
 		c.watcher.Dropped(DropAborted)
 	}
-	if err != nil || s == nil {
+	if err != nil {
 		return err
+	}
+	if s == nil {
+		return nil
 	}
 	if !s.buffered {
 		c.watcher.Dropped(c.dropReason(s.kind))

@@ -44,7 +44,8 @@ func (d *demuxer) startTranscoder(ctx context.Context, inputFormat string) {
 		encoder = "aac -aac_coder fast -f adts"
 	}
 	args := strings.Fields(fmt.Sprintf("-threads 1 -probesize 32 -analyzeduration 0 -f %s -i pipe:0 -map 0:a:0 -filter_threads 1 "+
-		"-af asetpts=N/SR/TB -ar %d -ac %d -b:a 128k -flush_packets 1 -c:a %s pipe:1", inputFormat, d.stationFormat.SampleRate, d.stationFormat.Channels, encoder))
+		"-af asetpts=N/SR/TB -ar %d -ac %d -b:a 128k -flush_packets 1 -c:a %s pipe:1",
+		inputFormat, d.stationFormat.SampleRate, d.stationFormat.Channels, encoder))
 	t := &transcoder{input: make(chan []byte, transcodeQueueLength), done: make(chan struct{})}
 	ctx, t.cancel = context.WithCancel(ctx)
 	d.transcoder = t

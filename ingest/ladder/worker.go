@@ -200,7 +200,8 @@ func ffmpegArgs(r request, enc ffmpeg.Encoder) []string {
 		threads = ffmpeg.Threads()
 	}
 	return slices.Concat(enc.Global, []string{"-threads", strconv.Itoa(threads)},
-		strings.Fields("-probesize 32 -analyzeduration 1 -fpsprobesize 0 -f mp4 -i pipe:0 -copyts -filter_threads 1 -force_key_frames source"),
+		strings.Fields("-probesize 32 -analyzeduration 1 -fpsprobesize 0 -f mp4 "+
+			"-i pipe:0 -copyts -filter_threads 1 -force_key_frames source"),
 		[]string{"-vf", fmt.Sprintf("scale=%d:%d:flags=bilinear:out_range=tv,setsar=1,%s", r.Width, r.Height, enc.Filter)},
 		enc.Args(r.BitRate), strings.Fields("-flush_packets 1 -f flv -flvflags no_duration_filesize+no_metadata pipe:1"))
 }

@@ -25,11 +25,13 @@ func NewMetrics(protocol string, reg prometheus.Registerer) *Metrics {
 		Connections: f.Gauge("shoal_ingest_connections", "Open ingest connections, whether or not they are publishing."),
 		Sessions:    f.Gauge("shoal_ingest_sessions", "Encoders currently publishing."),
 		Bytes:       f.Counter("shoal_ingest_received_bytes_total", "Bytes received, including unauthenticated and dropped data."),
-		Packets:     f.CounterVec("shoal_ingest_packets_total", "Access units, sequence headers and metadata messages received from encoders.", "kind"),
-		Refused:     f.CounterVec("shoal_ingest_refused_total", "Connections rejected or closed by the server, by reason.", "reason"),
-		Dropped:     f.CounterVec("shoal_ingest_dropped_total", "Messages dropped without closing the connection.", "reason"),
+		Packets: f.CounterVec("shoal_ingest_packets_total",
+			"Access units, sequence headers and metadata messages received from encoders.", "kind"),
+		Refused: f.CounterVec("shoal_ingest_refused_total", "Connections rejected or closed by the server, by reason.", "reason"),
+		Dropped: f.CounterVec("shoal_ingest_dropped_total", "Messages dropped without closing the connection.", "reason"),
 		Departures: f.CounterVec("shoal_ingest_departures_total",
-			"Publishing sessions ended, by outcome: goodbye (clean stop), lost (connection lost), expelled (closed by the server).", "departure"),
+			"Publishing sessions ended, by outcome: goodbye (clean stop), lost (connection lost), expelled (closed by the server).",
+			"departure"),
 	}
 	for _, d := range []broadcast.DisconnectReason{broadcast.CleanStop, broadcast.Lost, broadcast.Expelled} {
 		// Start at zero, so that rate() sees the first increment.

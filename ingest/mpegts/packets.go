@@ -107,8 +107,11 @@ func (d *demuxer) assemble(s *pesStream, p packet) (err error) {
 		err = d.finishPES(s, true)
 	}
 	s.counter, s.started, s.padded = counter, true, hasStuffing(adaptation)
-	if err != nil || len(s.pes) == 0 && !p.startsPayloadUnit() {
+	if err != nil {
 		return err
+	}
+	if len(s.pes) == 0 && !p.startsPayloadUnit() {
+		return nil
 	}
 	s.pes = append(s.pes, payload...)
 	if d.unfinishedBytes += len(payload); d.unfinishedBytes > maxUnfinishedBytes {

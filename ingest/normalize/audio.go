@@ -143,8 +143,11 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 	// There is no video, and the timestamp has jumped forward or backward.
 	case !v.started && (aheadMillis > jumpThresholdMillis && a.started || aheadMillis > maxTrackSkewMillis || aheadMillis < minAheadMillis):
 		return audioDiscontinuous
-	// The frame is too far from the video, or it has jumped ahead of the video.
-	case v.started && (behindVideoMillis > maxTrackSkewMillis || behindVideoMillis < -maxTrackSkewMillis || aheadMillis > jumpThresholdMillis && behindVideoMillis < -maxAudioLeadMillis):
+	// The frame is too far from the video.
+	case v.started && (behindVideoMillis > maxTrackSkewMillis || behindVideoMillis < -maxTrackSkewMillis):
+		return audioOffClock
+	// The frame has jumped ahead of the video.
+	case v.started && aheadMillis > jumpThresholdMillis && behindVideoMillis < -maxAudioLeadMillis:
 		return audioOffClock
 	case v.started && aheadMillis < minAheadMillis && s.arrival.Sub(v.arrival) > holdTimeout:
 		return audioOffClock // video has stalled and cannot confirm the jump

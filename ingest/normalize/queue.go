@@ -33,7 +33,10 @@ type queue struct {
 func (q *queue) push(s sample) (video, audio int) {
 	q.samples = append(q.samples, s)
 	q.bytes += len(s.payload)
-	for len(q.samples) > 1 && (q.bytes > maxQueueBytes || len(q.samples) > maxQueueSamples || s.arrival.Sub(q.samples[0].arrival) > q.maxSpan) {
+	isOverLimit := func() bool {
+		return q.bytes > maxQueueBytes || len(q.samples) > maxQueueSamples || s.arrival.Sub(q.samples[0].arrival) > q.maxSpan
+	}
+	for len(q.samples) > 1 && isOverLimit() {
 		if q.remove(0).kind == media.Video {
 			video++
 		} else {

@@ -58,7 +58,11 @@ func (n *Normalizer) splitADTS(p ingest.Packet, millis int64) error {
 func (n *Normalizer) splitMP3(p ingest.Packet, millis int64) error {
 	for rest, micros := p.Data, int64(0); len(rest) > 0; micros += n.audio.codec.FrameTicks(1e6) {
 		size, err := codec.MP3FrameSize(rest)
-		if err != nil || size > len(rest) {
+		if err != nil {
+			n.drop(media.Audio, DropDamaged)
+			break
+		}
+		if size > len(rest) {
 			n.drop(media.Audio, DropDamaged)
 			break
 		}

@@ -21,8 +21,11 @@ func (n *Normalizer) splitIfRequested(s *sample) error {
 		origin, canStart = s.time+n.audio.shift, n.run.video == nil
 	}
 	split, err := sink.Split(canStart)
-	if !split || err != nil {
+	if err != nil {
 		return err
+	}
+	if !split {
+		return nil
 	}
 	return n.beginRun("released", origin)
 }

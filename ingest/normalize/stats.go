@@ -110,9 +110,13 @@ func (n *Normalizer) Notes() []Note {
 	}
 	s := &n.stats
 	if s.KeyInterval > longKeyframeInterval {
-		add("keyframes", "The keyframe interval is %.1f s, which delays the start of playback. Set the encoder's keyframe interval to 2 s.", s.KeyInterval.Seconds())
+		add("keyframes",
+			"The keyframe interval is %.1f s, which delays the start of playback. Set the encoder's keyframe interval to 2 s.",
+			s.KeyInterval.Seconds())
 	}
-	if r := n.announced.FrameRate; r >= minFrameRate && r <= maxFrameRate && s.FrameRate > 0 && (s.FrameRate < r*0.9 || s.FrameRate > r*1.1) {
+	r := n.announced.FrameRate
+	isPlausible := r >= minFrameRate && r <= maxFrameRate
+	if isPlausible && s.FrameRate > 0 && (s.FrameRate < r*0.9 || s.FrameRate > r*1.1) {
 		add("framerate", "The encoder is set to %.4g fps but sends %.4g fps. It may be overloaded.", r, s.FrameRate)
 	}
 	switch lag := s.AudioLag; {

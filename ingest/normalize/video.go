@@ -122,7 +122,8 @@ func (n *Normalizer) restartOnCodecChange(s *sample) error {
 	switch {
 	case n.run.video != s.codec && n.mayStart(s):
 		reason = changeReason(n.run.video)
-	case n.run.video == s.codec && n.audio.changePending() && (s.independent() || s.arrival.Sub(n.audio.changePendingSince) >= keyframeWait):
+	case n.run.video == s.codec && n.audio.changePending() &&
+		(s.independent() || s.arrival.Sub(n.audio.changePendingSince) >= keyframeWait):
 		reason = changeReason(n.run.audio)
 	default:
 		return nil

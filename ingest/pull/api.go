@@ -22,7 +22,14 @@ func Register(s *jobs.Supervisor, limiter *limit.Limiter, converter *convert.Con
 // RegisterOn is like Register. Unless n is nil, the setting also accepts other servers' streams.
 func RegisterOn(n *Node, s *jobs.Supervisor, limiter *limit.Limiter, converter *convert.Converter) api.Routes {
 	p := &Puller{node: n, Limiter: limiter, Converter: converter, Enabled: func(id media.LiveID) bool { return !s.Removed(id, Name) }}
-	jobs.Register(s, jobs.Spec[Setting]{Name: Name, Host: Setting.Host, Node: Setting.pinnedNode, Split: Setting.activeParts, Grants: Grants, Run: p.Run})
+	jobs.Register(s, jobs.Spec[Setting]{
+		Name:   Name,
+		Host:   Setting.Host,
+		Node:   Setting.pinnedNode,
+		Split:  Setting.activeParts,
+		Grants: Grants,
+		Run:    p.Run,
+	})
 	return api.Setting[Request, Setting, View]{
 		Name: Name, Summary: "camera or source URL", Grant: Grants.Name, Show: Setting.View, Save: p.save, KeepsTarget: Request.KeepsCamera,
 	}
@@ -41,8 +48,11 @@ func (p *Puller) save(ctx context.Context, r api.SettingRequest, in Request, old
 	if err == nil && in.Sound != nil {
 		s.Sound, err = p.chooseSound(s, *in.Sound, auth.CanAdminister(r.User))
 	}
+	if err != nil {
+		return s, err
+	}
 	switch {
-	case err != nil || s.isCamera():
+	case s.isCamera():
 	case p.node == nil:
 		err = api.Invalid("url", "must be an rtsp:// or rtsps:// URL")
 	case !p.node.Upgraded(): // an older node would take the URL for a camera's

@@ -111,7 +111,10 @@ func describeWithRedirects(ctx context.Context, dialer dialer, s Setting, passwo
 			return nil, err
 		}
 		next, err := target.Parse(c.redirect)
-		if err != nil || next.Scheme != "rtsps" && next.Scheme != target.Scheme {
+		if err != nil {
+			return nil, errRedirect
+		}
+		if next.Scheme != "rtsps" && next.Scheme != target.Scheme {
 			return nil, errRedirect
 		}
 		target = next
@@ -245,7 +248,11 @@ func repairTransport(request, response base.HeaderValue) base.HeaderValue {
 // checkControls returns an error for a control URL on which the library would crash during SETUP.
 func checkControls(d *description.Session) error {
 	for _, m := range d.Medias {
-		if u, err := m.URL(d.BaseURL); u == nil || err != nil {
+		u, err := m.URL(d.BaseURL)
+		if err != nil {
+			return rtsp.ErrSDP
+		}
+		if u == nil {
 			return rtsp.ErrSDP
 		}
 	}
@@ -309,7 +316,10 @@ func tlsConfig(host, fingerprint string) *tls.Config {
 			for _, c := range state.PeerCertificates[1:] {
 				intermediates.AddCert(c)
 			}
-			if _, err := leaf.Verify(x509.VerifyOptions{DNSName: host, Intermediates: intermediates}); err != nil || fingerprint != "" {
+			if _, err := leaf.Verify(x509.VerifyOptions{DNSName: host, Intermediates: intermediates}); err != nil {
+				return jobs.NewError("certificate", &certificateError{got})
+			}
+			if fingerprint != "" {
 				return jobs.NewError("certificate", &certificateError{got})
 			}
 			return nil

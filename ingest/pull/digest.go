@@ -74,8 +74,11 @@ func (a *authenticator) authorize(r *base.Request) {
 	a.nonceCount++
 	password, _ := a.user.Password()
 	uri, count, clientNonce := r.URL.CloneWithoutCredentials().String(), fmt.Sprintf("%08x", a.nonceCount), rand.Text()
-	response := hash(hash(a.user.Username(), challenge.Realm, password), challenge.Nonce, count, clientNonce, "auth", hash(string(r.Method), uri))
-	value := fmt.Sprintf(`Digest username="%s", realm="%s", nonce="%s", uri="%s", response="%s", algorithm=%s, qop=auth, nc=%s, cnonce="%s"`,
+	credentialsHash := hash(a.user.Username(), challenge.Realm, password)
+	requestHash := hash(string(r.Method), uri)
+	response := hash(credentialsHash, challenge.Nonce, count, clientNonce, "auth", requestHash)
+	value := fmt.Sprintf(`Digest username="%s", realm="%s", nonce="%s", uri="%s", response="%s", `+
+		`algorithm=%s, qop=auth, nc=%s, cnonce="%s"`,
 		a.user.Username(), challenge.Realm, challenge.Nonce, uri, response, algorithm, count, clientNonce)
 	if challenge.Opaque != nil {
 		value += `, opaque="` + *challenge.Opaque + `"`

@@ -55,7 +55,8 @@ func (n *Node) restrict(ctx context.Context, v *catalog.Video) (err error) {
 		_, err = n.Catalog.UpdateLive(ctx, v.UUID, catalog.LiveChange{SaveReplay: new(false)})
 	}
 	if errors.Is(err, catalog.ErrLiveRunning) || errors.Is(err, catalog.ErrDeclared) {
-		return api.Invalid("keepSettings", "is required, because the replay of a stream that is live or defined in the configuration cannot be turned off")
+		return api.Invalid("keepSettings",
+			"is required, because the replay of a stream that is live or defined in the configuration cannot be turned off")
 	}
 	if err == nil && n.Federated && v.Privacy == catalog.Public {
 		_, err = n.Catalog.UpdateVideo(ctx, v.UUID, catalog.VideoChange{Privacy: new(catalog.Unlisted)})

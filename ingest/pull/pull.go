@@ -77,7 +77,13 @@ func (p *Puller) run(ctx context.Context, dialer dialer, job *jobs.Job, s Settin
 }
 
 // open opens a job's ingest session. The caller must close the session and release the peer.
-func (p *Puller) open(ctx context.Context, job *jobs.Job, from netip.AddrPort, encoder string, onIdle func()) (*limit.Peer, *limit.Session, error) {
+func (p *Puller) open(
+	ctx context.Context,
+	job *jobs.Job,
+	from netip.AddrPort,
+	encoder string,
+	onIdle func(),
+) (*limit.Peer, *limit.Session, error) {
 	peer, err := p.Limiter.Admit(from, onIdle)
 	if err != nil {
 		return nil, nil, jobs.NewError("refused", err)
@@ -209,7 +215,8 @@ func (a *attempt) setStartTimes() {
 // openSession opens the ingest session, and passes it the sender reports that arrived earlier.
 func (a *attempt) openSession(reports []rtcp.Packet) (err error) {
 	var session *limit.Session
-	a.peer, session, err = a.open(a.ctx, a.job, limit.AddrPort(a.camera.conn.RemoteAddr()), "RTSP camera", func() { a.stop(userError(errNoMedia)) })
+	onIdle := func() { a.stop(userError(errNoMedia)) }
+	a.peer, session, err = a.open(a.ctx, a.job, limit.AddrPort(a.camera.conn.RemoteAddr()), "RTSP camera", onIdle)
 	if err != nil {
 		return err
 	}

@@ -74,7 +74,8 @@ type View struct {
 type FieldError = api.FieldError
 
 var (
-	errURL       = api.Invalid("url", "must be an http://, https://, rtsp:// or rtsps:// URL with a host, or an srt:// URL with a host and port")
+	errURL = api.Invalid("url",
+		"must be an http://, https://, rtsp:// or rtsps:// URL with a host, or an srt:// URL with a host and port")
 	errAmbiguous = api.Invalid("url", "is ambiguous: enter the username and password separately, and write @ in the path as %40")
 )
 
@@ -134,8 +135,13 @@ func (r Request) Apply(old *Setting) (s Setting, err error) {
 	// openssl prints "sha256 Fingerprint=AB:CD:...".
 	digits := r.Fingerprint[strings.LastIndex(r.Fingerprint, "=")+1:]
 	s.Mute, s.Fingerprint = r.Mute, strings.ToLower(strings.Join(strings.Fields(strings.ReplaceAll(digits, ":", "")), ""))
-	if sum, err := hex.DecodeString(s.Fingerprint); err != nil || len(sum) != 0 && len(sum) != 32 {
-		return Setting{}, api.Invalid("fingerprint", "must be a SHA-256 checksum of 64 hexadecimal digits")
+	invalid := api.Invalid("fingerprint", "must be a SHA-256 checksum of 64 hexadecimal digits")
+	sum, err := hex.DecodeString(s.Fingerprint)
+	if err != nil {
+		return Setting{}, invalid
+	}
+	if len(sum) != 0 && len(sum) != 32 {
+		return Setting{}, invalid
 	}
 	if old != nil && s.isCamera() {
 		s.Sound = old.Sound // Puller.save applies r.Sound, which depends on the caller
@@ -186,8 +192,14 @@ func parseURL(text string) (s Setting, err error) {
 	if m == nil || scheme == "srt" && m[2] == "" {
 		return s, errURL
 	}
-	if port, err := strconv.ParseUint(m[2], 10, 16); m[2] != "" && (err != nil || port == 0) {
-		return s, errURL
+	if m[2] != "" {
+		port, err := strconv.ParseUint(m[2], 10, 16)
+		if err != nil {
+			return s, errURL
+		}
+		if port == 0 {
+			return s, errURL
+		}
 	}
 	rest = percentEscape.ReplaceAllStringFunc(rest, func(escape string) string {
 		if escape == "%" {

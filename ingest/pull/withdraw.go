@@ -6,8 +6,11 @@ import "shoal/internal/catalog/streamconfig"
 // suspended, and one that was muted is muted.
 func (s Setting) Withdrawals(stored streamconfig.Entry) ([]streamconfig.Withdrawal, error) {
 	var old Setting
-	if err := stored.Decode(&old); err != nil || old.Suspended {
+	if err := stored.Decode(&old); err != nil {
 		return nil, err
+	}
+	if old.Suspended {
+		return nil, nil
 	}
 	w := streamconfig.Withdrawal{Where: streamconfig.Fields{"url": old.URL}}
 	switch {

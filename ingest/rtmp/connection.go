@@ -48,7 +48,8 @@ type connection struct {
 
 func newConnection(s *Server, conn net.Conn) *connection {
 	c := &connection{server: s, acceptedAt: time.Now()}
-	c.guard = guard.New(conn, guard.Config{PublishTimeout: s.cfg.PublishTimeout, IdleTimeout: s.cfg.IdleTimeout, Tick: readIntervalFor(conn)}, c)
+	guardConfig := guard.Config{PublishTimeout: s.cfg.PublishTimeout, IdleTimeout: s.cfg.IdleTimeout, Tick: readIntervalFor(conn)}
+	c.guard = guard.New(conn, guardConfig, c)
 	return c
 }
 

@@ -34,7 +34,8 @@ func (r *refusal) Unwrap() error { return r.err }
 
 // description returns the message for the encoder's user. It hides internal errors.
 func (r *refusal) description() string {
-	if r.code == codeFailed && !errors.Is(r.err, broadcast.ErrStopping) && !errors.Is(r.err, errSuperseded) && !errors.Is(r.err, limit.ErrThrottled) {
+	isExpected := errors.Is(r.err, broadcast.ErrStopping) || errors.Is(r.err, errSuperseded) || errors.Is(r.err, limit.ErrThrottled)
+	if r.code == codeFailed && !isExpected {
 		return "internal server error; see the server log"
 	}
 	return r.Error()

@@ -119,7 +119,8 @@ func (s *Server) accept(conn net.Conn) {
 	c := newConnection(s, conn)
 	var err error
 	// The guard enforces the publish timeout, and the limiter counts evictions.
-	if c.peer, err = s.limiter.AdmitWithoutTimeout(limit.AddrPort(conn.RemoteAddr()), func() { c.guard.Abort(limit.ErrTooMany) }); err != nil {
+	evict := func() { c.guard.Abort(limit.ErrTooMany) }
+	if c.peer, err = s.limiter.AdmitWithoutTimeout(limit.AddrPort(conn.RemoteAddr()), evict); err != nil {
 		_ = conn.Close()
 		return
 	}

@@ -87,7 +87,10 @@ func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64
 	arrivedEarly := c.arrivalZero() != unknownTime && at.Sub(origin)-c.mediaTime()-stepDuration < c.arrivalZero()-minJump
 	switch {
 	// The sender's clock has jumped backward or forward, so its earlier reports no longer apply.
-	case stepDuration < -jumpThreshold, stepDuration < -minJump && !reordered, stepDuration > elapsed+maxJump, stepDuration > elapsed+jumpThreshold && arrivedEarly:
+	case stepDuration < -jumpThreshold,
+		stepDuration < -minJump && !reordered,
+		stepDuration > elapsed+maxJump,
+		stepDuration > elapsed+jumpThreshold && arrivedEarly:
 		c.hasReport, c.startStamp = false, nil
 		if step = max(c.step, 1); elapsed > media.TicksToDuration(step, c.rate)+jumpJitter {
 			step = toTicks(elapsed, c.rate)

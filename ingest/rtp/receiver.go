@@ -165,8 +165,12 @@ func (r *Receiver) Close() {
 // ErrFrameSize or ErrMalformed.
 func (t *Track) WriteRTP(p *rtp.Packet, at time.Time) error {
 	if t.detector != nil {
-		if ok, err := t.admit(p, at); !ok || err != nil {
+		ok, err := t.admit(p, at)
+		if err != nil {
 			return err
+		}
+		if !ok {
+			return nil
 		}
 	}
 	t.reorder.push(receivedPacket{p, at})

@@ -157,7 +157,8 @@ func (s *synchronizer) emitLayer(l *layer, p ingest.Packet) error {
 // exact than using sender reports.
 func layerSkew(a, b *clock) (d, precision time.Duration, ok bool) {
 	d, precision, ok = skew(a, b)
-	if timestampSkew := media.TicksToDuration(b.ticks+int64(int32(a.stamp-b.stamp))-a.ticks, videoClockRate); ok && (timestampSkew-d).Abs() <= maxReportError {
+	timestampSkew := media.TicksToDuration(b.ticks+int64(int32(a.stamp-b.stamp))-a.ticks, videoClockRate)
+	if ok && (timestampSkew-d).Abs() <= maxReportError {
 		return timestampSkew, 0, true
 	}
 	return d, precision, ok

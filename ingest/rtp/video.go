@@ -126,7 +126,9 @@ func (v *videoDepacketizer) endFrame(at time.Time) error {
 		v.units, v.size, v.hasPicture, v.isKeyframe, v.damaged = v.units[:0], 0, false, false, false
 	}()
 	data, err := v.syntax.marshal(v.units)
-	v.damaged = v.damaged || err != nil
+	if err != nil {
+		v.damaged = true
+	}
 	if (v.damaged || !v.started) && v.awaitingKeySince.IsZero() {
 		v.started, v.awaitingKeySince = true, at
 	}

@@ -56,7 +56,10 @@ func NewFeed(ctx context.Context, session *limit.Session, tracks []rtp.Selection
 func (f *Feed) WriteRTP(track int, p *pion.Packet, at time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.receiver == nil || f.err != nil {
+	if f.err != nil {
+		return
+	}
+	if f.receiver == nil {
 		return
 	}
 	defer func() {

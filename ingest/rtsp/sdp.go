@@ -119,7 +119,7 @@ func deleteAttribute(m *psdp.MediaDescription, key string) {
 // repairMedia edits one track until gortsplib can parse it.
 func repairMedia(m *psdp.MediaDescription) error {
 	for _, a := range m.Attributes {
-		if _, err := url.Parse("rtsp://host/" + a.Value); a.Key == "control" && (err != nil || strings.Contains(a.Value, "#")) {
+		if a.Key == "control" && !isValidControl(a.Value) {
 			return fmt.Errorf("%w: invalid control URL", ErrSDP)
 		}
 	}
@@ -141,6 +141,14 @@ func repairMedia(m *psdp.MediaDescription) error {
 	return nil
 }
 
+// isValidControl reports whether a control attribute can be appended to a URL and has no fragment.
+func isValidControl(value string) bool {
+	if _, err := url.Parse("rtsp://host/" + value); err != nil {
+		return false
+	}
+	return !strings.Contains(value, "#")
+}
+
 // repairFormat fixes the attributes of a track's first format, and returns its encoding name in
 // lower case.
 func repairFormat(m *psdp.MediaDescription) string {
@@ -151,7 +159,8 @@ func repairFormat(m *psdp.MediaDescription) string {
 		m.Attributes = slices.Insert(m.Attributes, 0, psdp.NewAttribute(key, value))
 	}
 	switch staticClock, isStatic := staticClocks[payloadType]; {
-	case isStatic && clock != "" && strings.TrimSuffix(clock, "/1") != staticClock && !slices.Contains(m.MediaName.Formats, sparePayloadType):
+	case isStatic && clock != "" && strings.TrimSuffix(clock, "/1") != staticClock &&
+		!slices.Contains(m.MediaName.Formats, sparePayloadType):
 		// The library ignores the rate and channels of a static payload type.
 		m.MediaName.Formats = slices.Insert(m.MediaName.Formats, 0, sparePayloadType)
 		prepend("rtpmap", sparePayloadType+" "+rtpmap)

@@ -90,10 +90,13 @@ func (u *udpRouter) run() {
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
+		if err != nil {
+			continue
+		}
 		u.mu.RLock()
 		r, ok := u.routes[netip.AddrPortFrom(from.Addr().Unmap(), from.Port())]
 		u.mu.RUnlock()
-		if err != nil || !ok {
+		if !ok {
 			continue
 		}
 		p := new(pion.Packet)

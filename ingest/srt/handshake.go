@@ -125,7 +125,10 @@ func (c *conn) authorize(ctx context.Context, peer *limit.Peer, hs *packet.CIFHa
 	case hs.HasKM:
 		// Each guess costs a key derivation, so guesses are throttled like wrong stream keys.
 		if peer.Verify(ctx, func(context.Context) (err error) {
-			if c.keys, err = crypto.New(int(hs.SRTKM.KLen)); err != nil || c.keys.UnmarshalKM(hs.SRTKM, passphrase) != nil {
+			if c.keys, err = crypto.New(int(hs.SRTKM.KLen)); err != nil {
+				return limit.ErrPassphrase
+			}
+			if c.keys.UnmarshalKM(hs.SRTKM, passphrase) != nil {
 				return limit.ErrPassphrase
 			}
 			return nil

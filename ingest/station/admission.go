@@ -21,7 +21,10 @@ const (
 
 var (
 	errReserved = &broadcast.Refusal{Reason: "key_in_use", Text: "a presenter of the current show is on the air"}
-	errBlocked  = &broadcast.Refusal{Reason: "key_in_use", Text: "the station has taken this source off the air; wait a minute before you connect again"}
+	errBlocked  = &broadcast.Refusal{
+		Reason: "key_in_use",
+		Text:   "the station has taken this source off the air; wait a minute before you connect again",
+	}
 )
 
 // Admit passes a request to open, after applying a station's rules on who may be on the air.
@@ -107,7 +110,8 @@ func presents(a *stations.Airing, name string) bool {
 
 // hasShow reports whether any show of a schedule, which may be nil, names a presenter.
 func hasShow(schedule *stations.Schedule, name string) bool {
-	return schedule != nil && slices.ContainsFunc(schedule.Slots, func(slot stations.Slot) bool { return slices.Contains(slot.Presenters, name) })
+	hasPresenter := func(slot stations.Slot) bool { return slices.Contains(slot.Presenters, name) }
+	return schedule != nil && slices.ContainsFunc(schedule.Slots, hasPresenter)
 }
 
 // isLive reports whether a result of sourceOf is a presenter or an encoder.

@@ -16,7 +16,14 @@ import (
 // Operations implements api.Routes.
 func (s *Service) Operations() []api.Operation {
 	op := func(id, method, path, summary string) api.Operation {
-		return api.Operation{ID: id, Method: method, Path: "/lives/{id}/" + path, Summary: summary, Subject: api.LiveSubject, Access: api.Owner}
+		return api.Operation{
+			ID:      id,
+			Method:  method,
+			Path:    "/lives/{id}/" + path,
+			Summary: summary,
+			Subject: api.LiveSubject,
+			Access:  api.Owner,
+		}
 	}
 	program := op("getProgram", "GET", "program", "List what a stream has scheduled for the next seven days.")
 	program.Access = api.Anyone
@@ -29,15 +36,28 @@ func (s *Service) Operations() []api.Operation {
 	return slices.Concat(
 		[]api.Operation{
 			api.Handle(op("getOnAir", "GET", "on-air", "Get what is on the air on a stream."), s.getOnAir),
-			api.Handle(op("startPlayout", "POST", "on-air", "Start a broadcast with the schedule or the fallback, without an encoder."), s.startPlayout),
+			api.Handle(
+				op("startPlayout", "POST", "on-air", "Start a broadcast with the schedule or the fallback, without an encoder."),
+				s.startPlayout,
+			),
 			api.Handle(op("skipTrack", "POST", "on-air/skip", "Skip the rest of the playing track."), s.skipTrack),
 			api.Handle(op("queueTrack", "POST", "on-air/queue", "Play a track next, after those that are queued already."), s.queueTrack),
 			api.Handle(op("unqueueTrack", "DELETE", "on-air/queue/{video}", "Remove a track from the queue."), s.unqueueTrack),
-			api.Handle(op("disconnectSource", "POST", "on-air/disconnect", "Disconnect the presenter or encoder, and refuse its automatic reconnection."), s.disconnectSource),
-			api.Handle(op("clearRefusals", "DELETE", "on-air/refused", "Forget who was refused, and let them connect again."), s.clearRefusals),
+			api.Handle(
+				op("disconnectSource", "POST", "on-air/disconnect",
+					"Disconnect the presenter or encoder, and refuse its automatic reconnection."),
+				s.disconnectSource,
+			),
+			api.Handle(
+				op("clearRefusals", "DELETE", "on-air/refused", "Forget who was refused, and let them connect again."),
+				s.clearRefusals,
+			),
 			api.Handle(op("listPresenters", "GET", "presenters", "List a stream's presenters and their passwords."), s.listPresenters),
 			api.Handle(op("addPresenter", "POST", "presenters", "Add a presenter, with a new source password."), s.addPresenter),
-			api.Handle(op("deletePresenter", "DELETE", "presenters/{presenter}", "Revoke a presenter's password, and disconnect them."), s.deletePresenter),
+			api.Handle(
+				op("deletePresenter", "DELETE", "presenters/{presenter}", "Revoke a presenter's password, and disconnect them."),
+				s.deletePresenter,
+			),
 			api.Handle(op("listPlays", "GET", "plays", "List the last entries of a station's play log, newest first."), s.listPlays),
 			api.Handle(program, s.getProgram),
 			export,
@@ -48,7 +68,10 @@ func (s *Service) Operations() []api.Operation {
 				ID: "getPresenterStatus", Method: "POST", Path: "/presenter", SkipAuth: true,
 				Summary: "Get the station that a presenter's password belongs to, and who is on its air.",
 			}, s.getPresenterStatus),
-			api.Handle(op("countMusicReplays", "GET", "music-replays", "Summarize a station's replays of the time between shows."), s.countMusicReplays),
+			api.Handle(
+				op("countMusicReplays", "GET", "music-replays", "Summarize a station's replays of the time between shows."),
+				s.countMusicReplays,
+			),
 			api.Handle(op("publishOnlyShows", "POST", "music-replays/withdraw",
 				"Publish only a station's shows, and make its other replays private. Repeat until none is left."), s.publishOnlyShows),
 		},
@@ -70,7 +93,12 @@ func (s *Service) Operations() []api.Operation {
 	)
 }
 
-func (s *Service) saveStation(ctx context.Context, r api.SettingRequest, in stations.Settings, old *stations.Settings) (stations.Settings, error) {
+func (s *Service) saveStation(
+	ctx context.Context,
+	r api.SettingRequest,
+	in stations.Settings,
+	old *stations.Settings,
+) (stations.Settings, error) {
 	if err := s.checkNoCalendar(ctx, r.Video.UUID); err != nil {
 		return stations.Settings{}, err
 	}
@@ -95,7 +123,8 @@ func (s *Service) checkNoCalendar(ctx context.Context, uuid string) error {
 	}
 	scheduled, err := s.opts.HasCalendar(ctx, uuid)
 	if scheduled {
-		return api.Errorf(http.StatusConflict, "A stream that starts and ends automatically cannot be a radio station. Remove its times first.")
+		return api.Errorf(http.StatusConflict,
+			"A stream that starts and ends automatically cannot be a radio station. Remove its times first.")
 	}
 	return err
 }

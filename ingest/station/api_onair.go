@@ -142,8 +142,10 @@ func (s *Service) control(c *api.Call, r request, notDone error) (api.None, erro
 	switch reply, err := s.call(c.Context(), node, r); {
 	case err != nil && node != "" && node != s.opts.Self:
 		return api.None{}, api.Errorf(http.StatusServiceUnavailable, "The node that plays this station is unreachable or needs an upgrade.")
-	case err != nil || reply.Done:
+	case err != nil:
 		return api.None{}, err
+	case reply.Done:
+		return api.None{}, nil
 	}
 	return api.None{}, notDone
 }
@@ -153,11 +155,13 @@ type skipRequest struct {
 }
 
 func (s *Service) skipTrack(c *api.Call, _ *api.None, body *skipRequest) (api.None, error) {
-	return s.control(c, request{Op: opSkip, Video: body.Video}, api.CodeErrorf(http.StatusConflict, "nothing_playing", "No track is playing."))
+	notPlaying := api.CodeErrorf(http.StatusConflict, "nothing_playing", "No track is playing.")
+	return s.control(c, request{Op: opSkip, Video: body.Video}, notPlaying)
 }
 
 func (s *Service) disconnectSource(c *api.Call, _, _ *api.None) (api.None, error) {
-	return s.control(c, request{Op: opDisconnect}, api.CodeErrorf(http.StatusConflict, "no_presenter", "No presenter or encoder is connected."))
+	noPresenter := api.CodeErrorf(http.StatusConflict, "no_presenter", "No presenter or encoder is connected.")
+	return s.control(c, request{Op: opDisconnect}, noPresenter)
 }
 
 func (s *Service) clearRefusals(c *api.Call, _, _ *api.None) (api.None, error) {

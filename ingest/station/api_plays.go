@@ -91,7 +91,10 @@ func (s *Service) exportPlays(c *api.Call) error {
 }
 
 // playColumns is the header of the CSV file. Scripts may rely on the order, so add only at the end.
-var playColumns = []string{"time", "utc_offset", "title", "source", "source_name", "listeners", "artist", "track", "album", "isrc", "seconds_played"}
+var playColumns = []string{
+	"time", "utc_offset", "title", "source", "source_name", "listeners",
+	"artist", "track", "album", "isrc", "seconds_played",
+}
 
 func playRow(p *stations.Play, zone *time.Location) []string {
 	at, played := p.At.In(zone), ""
@@ -99,7 +102,8 @@ func playRow(p *stations.Play, zone *time.Location) []string {
 		played = strconv.FormatFloat(p.Played, 'f', 0, 64)
 	}
 	return []string{
-		at.Format(time.DateTime), at.Format("UTC-07:00"), spreadsheet.Text(p.Title), p.Source, spreadsheet.Text(p.Name), strconv.Itoa(p.Listeners),
+		at.Format(time.DateTime), at.Format("UTC-07:00"), spreadsheet.Text(p.Title),
+		p.Source, spreadsheet.Text(p.Name), strconv.Itoa(p.Listeners),
 		spreadsheet.Text(p.Artist), spreadsheet.Text(p.Track), spreadsheet.Text(p.Album), escapeISRC(p.ISRC), played,
 	}
 }

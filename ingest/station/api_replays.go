@@ -70,7 +70,8 @@ func (s *Service) keepingMusicPrivate(operations []api.Operation) []api.Operatio
 			return err
 		}
 		if status, _ := s.opts.Lives.Get(id); stream.Station.ShowsOnly() && (status.State.IsOpen() || HasFallback(s.opts.Store)(id)) {
-			return api.CodeErrorf(http.StatusConflict, "station_has_music", "This would publish the station's music. First end the stream, and remove its schedule and fallback.")
+			return api.CodeErrorf(http.StatusConflict, "station_has_music",
+				"This would publish the station's music. First end the stream, and remove its schedule and fallback.")
 		}
 		return remove(c)
 	}

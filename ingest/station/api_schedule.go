@@ -33,7 +33,12 @@ type scheduleForm struct {
 // saveSchedule validates a schedule and converts it to its stored form. It replaces each playlist
 // reference with the playlist's UUID, and records the owner's consent to broadcast non-public
 // videos.
-func (s *Service) saveSchedule(ctx context.Context, r api.SettingRequest, in scheduleForm, _ *stations.Schedule) (stations.Schedule, error) {
+func (s *Service) saveSchedule(
+	ctx context.Context,
+	r api.SettingRequest,
+	in scheduleForm,
+	_ *stations.Schedule,
+) (stations.Schedule, error) {
 	schedule := stations.Schedule{TimeZone: in.TimeZone, Slots: in.Slots, Jingles: in.Jingles, Origins: map[string]stations.Origin{}}
 	schedule.AddedBy = r.User.ID
 	if _, err := schedule.Location(); err != nil {
@@ -82,7 +87,9 @@ func checkSlot(slot *stations.Slot, index int, stream *stations.Stream) error {
 	}
 	var names []string
 	for _, name := range slot.Presenters {
-		i := slices.IndexFunc(stream.Presenters, func(p stations.Presenter) bool { return strings.EqualFold(p.Name, strings.TrimSpace(name)) })
+		i := slices.IndexFunc(stream.Presenters, func(p stations.Presenter) bool {
+			return strings.EqualFold(p.Name, strings.TrimSpace(name))
+		})
 		switch {
 		case i < 0 && !hasShow(stream.Schedule, name): // a presenter who was revoked since is dropped
 			return api.Invalid(slotField(index, "presenters"), fmt.Sprintf("includes %q, who is not a presenter of this station", name))
@@ -114,11 +121,18 @@ func addOrigin(schedule *stations.Schedule, index int, old *stations.Stream, r a
 		}
 		return nil
 	}
+	invalid := api.Invalid(field, "must be an http:// or https:// URL with a host, or an srt:// URL with a host and port")
 	source, err := pull.Request{URL: slot.URL}.Apply(nil)
-	shown, parseErr := url.Parse(source.URL)
+	if err != nil {
+		return invalid
+	}
+	shown, err := url.Parse(source.URL)
+	if err != nil {
+		return invalid
+	}
 	switch {
-	case err != nil || parseErr != nil || strings.HasPrefix(shown.Scheme, "rtsp"):
-		return api.Invalid(field, "must be an http:// or https:// URL with a host, or an srt:// URL with a host and port")
+	case strings.HasPrefix(shown.Scheme, "rtsp"):
+		return invalid
 	case source.Password == hiddenPassword:
 		return api.Invalid(field, "has changed, so its password must be entered again")
 	case !r.Admin:

@@ -71,7 +71,13 @@ func (s *streamLog) end(played time.Duration) {
 }
 
 // NewPlayLog returns a PlayLog. now returns the cluster's time.
-func NewPlayLog(store *stations.Store, c *catalog.Catalog, status func(media.LiveID) (broadcast.Status, bool), now func() time.Time, log *slog.Logger) *PlayLog {
+func NewPlayLog(
+	store *stations.Store,
+	c *catalog.Catalog,
+	status func(media.LiveID) (broadcast.Status, bool),
+	now func() time.Time,
+	log *slog.Logger,
+) *PlayLog {
 	return &PlayLog{
 		store: store, catalog: c, status: status, now: now, log: log,
 		queue: make(chan func(context.Context), queueSize), streams: map[media.LiveID]*streamLog{},
@@ -118,7 +124,15 @@ func (l *PlayLog) sourceLeft(id media.LiveID) {
 // trackStarted logs a track of the schedule or the fallback, even if it repeats the previous track.
 func (l *PlayLog) trackStarted(id media.LiveID, p playout.Playing, deck *playout.Deck) {
 	t := p.Track
-	play := stations.Play{Title: t.Name, Source: stations.SourceSchedule, Name: p.Program, Artist: t.Artist, Track: t.Title, Album: t.Album, ISRC: t.ISRC}
+	play := stations.Play{
+		Title:  t.Name,
+		Source: stations.SourceSchedule,
+		Name:   p.Program,
+		Artist: t.Artist,
+		Track:  t.Title,
+		Album:  t.Album,
+		ISRC:   t.ISRC,
+	}
 	if p.Program == "" {
 		play.Source = stations.SourceFallback
 	}

@@ -65,15 +65,21 @@ func (s *Service) hasMusic(stream *stations.Stream) bool {
 
 // lineup returns a stream's fallback.Player.Programs. It caches them, because they are checked
 // several times a second.
-func (s *Service) lineup(id media.LiveID, unconfirmed func(context.Context) grants.Waiting) func(context.Context) ([]fallback.Program, error) {
+func (s *Service) lineup(
+	id media.LiveID,
+	unconfirmed func(context.Context) grants.Waiting,
+) func(context.Context) ([]fallback.Program, error) {
 	var schedule *stations.Schedule
 	var minute time.Time // slots start on the minute
 	var waitingCount int
 	var programs []fallback.Program
 	return func(ctx context.Context) ([]fallback.Program, error) {
 		stream, err := s.opts.Store.Get(ctx, id)
-		if err != nil || !isPlayed(stream.Schedule) {
+		if err != nil {
 			return nil, err
+		}
+		if !isPlayed(stream.Schedule) {
+			return nil, nil
 		}
 		now, waiting := s.opts.Now().Truncate(time.Minute), unconfirmed(ctx)
 		if stream.Schedule != schedule || !now.Equal(minute) || len(waiting) != waitingCount {
@@ -143,7 +149,8 @@ func programsAt(schedule *stations.Schedule, filler fallback.Setting, now time.T
 	}
 	if j := schedule.Jingles; j.Playlist != "" {
 		zone, _ := schedule.Location()
-		programs = append(programs, fallback.Program{Setting: setting(j.Playlist, false), Jingles: &rotation.Jingles{Every: j.Every, OnTheHour: j.OnTheHour, Zone: zone}})
+		jingles := &rotation.Jingles{Every: j.Every, OnTheHour: j.OnTheHour, Zone: zone}
+		programs = append(programs, fallback.Program{Setting: setting(j.Playlist, false), Jingles: jingles})
 	}
 	return programs
 }

@@ -42,8 +42,11 @@ type Shows struct {
 // assigned to a show even if the presenter started a little early.
 func (s Shows) Recording(ctx context.Context, id media.LiveID) (isShow, showChanged bool, err error) {
 	stream, err := s.Store.Get(ctx, id)
-	if err != nil || stream.Station == nil && stream.Schedule == nil {
+	if err != nil {
 		return false, false, err
+	}
+	if stream.Station == nil && stream.Schedule == nil {
+		return false, false, nil
 	}
 	status, _ := s.Status(id)
 	name, known, err := s.Store.Episode(ctx, status.Session)
@@ -112,8 +115,11 @@ func (s Shows) recordedShow(ctx context.Context, schedule *stations.Schedule, se
 // too short for Recording to see.
 func (s Shows) Finish(ctx context.Context, session string, recorded broadcast.Recorded) (withheld bool, err error) {
 	entry, stream, err := s.lookUp(ctx, session)
-	if err != nil || !stream.Station.ShowsOnly() {
+	if err != nil {
 		return false, err
+	}
+	if !stream.Station.ShowsOnly() {
+		return false, nil
 	}
 	withheld = recorded.Fallback || recorded.Duration < minEpisodeLength
 	name, known, err := s.Store.Episode(ctx, session)
@@ -125,8 +131,11 @@ func (s Shows) Finish(ctx context.Context, session string, recorded broadcast.Re
 			name = "" // a full disk refuses the name, and the session must still end
 		}
 	}
-	if withheld || err != nil || name == "" {
+	if err != nil {
 		return true, err
+	}
+	if withheld || name == "" {
+		return true, nil
 	}
 	for _, airing := range stream.Schedule.Between(entry.Start, entry.Start.Add(maxNewRecordingDuration)) {
 		if airing.EpisodeName() == name {
@@ -139,8 +148,11 @@ func (s Shows) Finish(ctx context.Context, session string, recorded broadcast.Re
 // ExcludesMusic reports whether a session is an episode of a station that publishes only shows.
 func (s Shows) ExcludesMusic(ctx context.Context, session string) (bool, error) {
 	_, stream, err := s.lookUp(ctx, session)
-	if err != nil || !stream.Station.ShowsOnly() {
+	if err != nil {
 		return false, err
+	}
+	if !stream.Station.ShowsOnly() {
+		return false, nil
 	}
 	name, _, err := s.Store.Episode(ctx, session)
 	return name != "", err

@@ -136,7 +136,8 @@ func (s *Service) StreamByPassword(ctx context.Context, password string) (media.
 // the given stream and its rehearsal. It returns "" if the presenter is connected to neither.
 func (s *Service) presenterStream(ctx context.Context, id media.LiveID, presenter string) media.LiveID {
 	for _, id := range []media.LiveID{id, catalog.RehearsalID(id)} {
-		if status, _ := s.opts.Broadcasts.Inspect(ctx, id); sourceOf(&status) == stations.SourcePresenter && status.SourceName == presenter {
+		status, _ := s.opts.Broadcasts.Inspect(ctx, id)
+		if sourceOf(&status) == stations.SourcePresenter && status.SourceName == presenter {
 			return id
 		}
 	}

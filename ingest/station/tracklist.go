@@ -37,8 +37,11 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 		l.save(ctx)
 	}
 	plays, err := l.store.Recent(ctx, id, maxSearchedEntries)
-	if err != nil || len(plays) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(plays) == 0 {
+		return nil
 	}
 	continuation, err := l.catalog.Continuation(ctx, session.UUID)
 	if err != nil {

@@ -83,7 +83,11 @@ func (s *Service) listTracks(ctx context.Context, id media.LiveID, deck *playout
 				return
 			}
 			t, err := library.Tracks.Get(ctx, c.Video)
-			if err != nil || t.Privacy != catalog.Public && !s.sameOwner(ctx, id, t.UUID) {
+			if err != nil {
+				history.Omit(c)
+				continue
+			}
+			if t.Privacy != catalog.Public && !s.sameOwner(ctx, id, t.UUID) {
 				history.Omit(c)
 				continue
 			}

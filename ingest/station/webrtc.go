@@ -46,8 +46,11 @@ func (s *Service) convertWebRTC(ctx context.Context, r broadcast.Request, sessio
 		return session
 	}
 	live, err := s.opts.Lives.Register.ByKey(ctx, r.Key)
+	if err != nil {
+		return session
+	}
 	format := s.Format(ctx, live.ID)
-	if err != nil || format.Codec == 0 || ffmpeg.Check() != nil {
+	if format.Codec == 0 || ffmpeg.Check() != nil {
 		return session
 	}
 	ctx = context.WithoutCancel(ctx) // it ends when the source has been answered

@@ -44,8 +44,12 @@ type offeredTrack struct {
 // parseOffer checks the constraints of RFC 9725, section 4.4.
 func parseOffer(body []byte) (*offer, error) {
 	o := &offer{description: &sdp.SessionDescription{}}
-	if err := o.description.Unmarshal(body); err != nil || len(o.description.MediaDescriptions) == 0 {
-		return nil, httpError(http.StatusBadRequest, "the offer must be valid SDP with at least one track")
+	invalid := httpError(http.StatusBadRequest, "the offer must be valid SDP with at least one track")
+	if err := o.description.Unmarshal(body); err != nil {
+		return nil, invalid
+	}
+	if len(o.description.MediaDescriptions) == 0 {
+		return nil, invalid
 	}
 	seen := map[pion.RTPCodecType]bool{}
 	for _, m := range o.description.MediaDescriptions {
@@ -99,7 +103,8 @@ func acceptSimulcast(kind pion.RTPCodecType, m *sdp.MediaDescription) (rids []st
 				return nil, httpError(http.StatusBadRequest, "every simulcast layer must have its own rid")
 			}
 			if rids = append(rids, fields[0]); len(rids) > maxLayers {
-				return nil, httpError(http.StatusUnprocessableEntity, fmt.Sprintf("the offer may have at most %d simulcast layers", maxLayers))
+				message := fmt.Sprintf("the offer may have at most %d simulcast layers", maxLayers)
+				return nil, httpError(http.StatusUnprocessableEntity, message)
 			}
 		}
 	}

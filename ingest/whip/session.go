@@ -113,7 +113,8 @@ func (sess *session) negotiate(r *http.Request, o *offer) (answer []byte, err er
 	for _, t := range o.tracks {
 		formats = append(formats, t.format)
 	}
-	sess.receiver, err = rtp.NewReceiver(sess.ctx, sess.ingestSession, formats, rtp.Options{ReorderDelay: o.reorderDelay(), OnKeyframeNeeded: sess.requestKeyframe})
+	options := rtp.Options{ReorderDelay: o.reorderDelay(), OnKeyframeNeeded: sess.requestKeyframe}
+	sess.receiver, err = rtp.NewReceiver(sess.ctx, sess.ingestSession, formats, options)
 	if err != nil {
 		return nil, err
 	}

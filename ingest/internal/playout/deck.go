@@ -57,8 +57,11 @@ func (d *Deck) Refresh(ctx context.Context) error {
 	version := d.version
 	d.mu.Unlock()
 	stored, err := d.Load(ctx, version)
-	if err != nil || stored == nil {
+	if err != nil {
 		return err
+	}
+	if stored == nil {
+		return nil
 	}
 	var h rotation.History
 	if json.Unmarshal([]byte(stored.State), &h) != nil {
@@ -79,7 +82,10 @@ func (d *Deck) Unsaved() (_ *stations.Position, saved func()) {
 	defer d.mu.Unlock()
 	version, turn := d.version, d.history.Turn
 	state, err := json.Marshal(d.history)
-	if err != nil || version == d.savedVersion { // only a year after 9999 fails
+	if err != nil { // only a year after 9999 fails
+		return nil, func() {}
+	}
+	if version == d.savedVersion {
 		return nil, func() {}
 	}
 	return &stations.Position{Version: version, State: string(state), Turns: d.history.TurnsAfter(d.savedTurn)}, func() {

@@ -88,8 +88,11 @@ func (r *Relay) Ready() bool { return r != nil && len(r.frames) > 0 }
 
 // Err explains why the relay is not Ready. It is nil while the first connection is being made.
 func (r *Relay) Err() error {
-	if err := *r.err.Load(); err != nil || time.Since(r.started) < connectTime {
+	if err := *r.err.Load(); err != nil {
 		return err
+	}
+	if time.Since(r.started) < connectTime {
+		return nil
 	}
 	return errNoAudio
 }

@@ -66,8 +66,11 @@ func newClient(o Options) *client {
 
 func (c *client) dial(ctx context.Context, address string, secure bool) (net.Conn, error) {
 	raw, err := c.dialer.dial(ctx, "tcp", address)
-	if err != nil || !secure {
+	if err != nil {
 		return &conn{Conn: raw}, err
+	}
+	if !secure {
+		return &conn{Conn: raw}, nil
 	}
 	host, _, _ := net.SplitHostPort(address)
 	config := &tls.Config{ServerName: host}
@@ -96,7 +99,10 @@ func (c *client) authorize(r *http.Request) {
 // get returns the response to a GET request, whatever its status. It takes ownership of header.
 func (c *client) get(ctx context.Context, u *url.URL, header http.Header) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
-	if err != nil || !isHTTP(u) {
+	if err != nil {
+		return nil, fail(reasonFormat, "the server refers to a URL that is not HTTP or HTTPS")
+	}
+	if !isHTTP(u) {
 		return nil, fail(reasonFormat, "the server refers to a URL that is not HTTP or HTTPS")
 	}
 	r.Header = header

@@ -203,13 +203,14 @@ func (f *follower) fetch(ctx context.Context) (d *download, err error) {
 	f.pending, f.attempts = f.pending[1:], 0
 	f.last, f.playlist = d.identity(), f.url().String()
 	f.renumberedAt = time.Time{}
-	if err == nil {
-		f.received, f.receivedAt = d.sequence, f.loadedAt.Add(-totalDuration(f.pending))
-	}
-	isMissing := err != nil || d.gap
-	f.interrupted = isMissing || f.interrupted && f.seen.contains(d.data)
-	if f.interrupted {
+	if err != nil {
+		f.interrupted = true
 		return nil, err
+	}
+	f.received, f.receivedAt = d.sequence, f.loadedAt.Add(-totalDuration(f.pending))
+	f.interrupted = d.gap || f.interrupted && f.seen.contains(d.data)
+	if f.interrupted {
+		return nil, nil
 	}
 	d.findMedia()
 	return d, nil

@@ -124,7 +124,11 @@ func (r *hlsReader) readTS(ctx context.Context) error {
 		if len(rest) == 0 && !done {
 			tail := bytes.Clone(r.current.tail)
 			r.advance(ctx)
-			done = r.err != nil || r.current.discontinuity || !r.current.isTS
+			if r.err != nil {
+				done = true
+			} else {
+				done = r.current.discontinuity || !r.current.isTS
+			}
 			if !done {
 				prefix, rest = joinPacket(tail, r.current.head), r.current.media
 			}

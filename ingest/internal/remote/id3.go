@@ -72,7 +72,8 @@ func parseID3(data []byte) (tag id3Tag) {
 			case "TIT2":
 				title = id3Text(content)
 			case "PRIV":
-				if stamp, ok := bytes.CutPrefix(content, []byte("com.apple.streaming.transportStreamTimestamp\x00")); ok && len(stamp) == 8 {
+				const owner = "com.apple.streaming.transportStreamTimestamp\x00"
+				if stamp, ok := bytes.CutPrefix(content, []byte(owner)); ok && len(stamp) == 8 {
 					tag.timestamp, tag.hasTimestamp = int64(binary.BigEndian.Uint64(stamp)&(1<<33-1)), true
 				}
 			}

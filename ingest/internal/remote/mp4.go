@@ -92,7 +92,13 @@ func parseFragments(data []byte, tracks map[uint32]*mp4Track, emit func(ingest.P
 					if frames > maxSegmentFrames {
 						return errTooManyFrames
 					}
-					p := ingest.Packet{Kind: t.codec.Kind(), Timescale: t.timescale, DTS: t.nextDTS, PTS: pts, Data: bytes.Clone(data[at : at+size])}
+					p := ingest.Packet{
+						Kind:      t.codec.Kind(),
+						Timescale: t.timescale,
+						DTS:       t.nextDTS,
+						PTS:       pts,
+						Data:      bytes.Clone(data[at : at+size]),
+					}
 					if err := emit(p); err != nil {
 						return err
 					}

@@ -64,8 +64,11 @@ func (s *selector) probePlaylist(ctx context.Context, v *variant, index int) (ve
 		return undecided, nil
 	}
 	list, err := parsePlaylist(text)
-	if err != nil || list.ended || len(list.segments) == 0 {
+	if err != nil {
 		return failing, err
+	}
+	if list.ended || len(list.segments) == 0 {
+		return failing, nil
 	}
 	result := v.observed[index].update(list)
 	if result == undecided && s.isAhead(v, index, list) {

@@ -72,8 +72,10 @@ func (r *resolver) follow(ctx context.Context, u *url.URL) (target, error) {
 	switch {
 	case err == errWebPage && final.Path != u.Path && videoAPI(final) != nil: // a short link
 		return r.follow(ctx, final)
-	case err != nil || audio != nil:
+	case err != nil:
 		return target{audio: audio}, err
+	case audio != nil:
+		return target{audio: audio}, nil
 	case isMultivariant(text):
 		return r.followVariants(ctx, final, text)
 	case strings.Contains(text, "#EXT-X-TARGETDURATION"), strings.Contains(text, "#EXT-X-MEDIA-SEQUENCE"):

@@ -56,8 +56,13 @@ type progress struct {
 }
 
 func (p progress) isFailing() bool {
-	isOverdue := !p.deadline.IsZero() && time.Now().After(p.deadline)
-	return p.playlistErr != nil || p.segmentErr != nil || isOverdue
+	if p.playlistErr != nil {
+		return true
+	}
+	if p.segmentErr != nil {
+		return true
+	}
+	return !p.deadline.IsZero() && time.Now().After(p.deadline)
 }
 
 func newSelector(source *Source) *selector {

@@ -118,7 +118,8 @@ func (s *Source) monitor(ctx context.Context, v *video, title *atomic.Pointer[st
 	for {
 		if v.Shoal != nil {
 			var reply struct{ Title string }
-			data, _, err := s.client.download(ctx, location{base: v.api}, resource{uri: "/listen/" + url.PathEscape(v.UUID) + ".json"}, metadataFile, nil)
+			metadata := resource{uri: "/listen/" + url.PathEscape(v.UUID) + ".json"}
+			data, _, err := s.client.download(ctx, location{base: v.api}, metadata, metadataFile, nil)
 			if err == nil && json.Unmarshal(data, &reply) == nil {
 				title.Store(&reply.Title)
 			}
