@@ -148,8 +148,12 @@ func (s *Source) Count(r Request) (release func()) {
 // or ErrNotLive when the viewer has lost access to it.
 func (s *Subscription) Next(ctx context.Context) (live.Item, error) {
 	for ctx.Err() == nil {
-		if item, ok, err := s.Poll(); ok || err != nil {
+		item, ok, err := s.Poll()
+		if err != nil {
 			return item, err
+		}
+		if ok {
+			return item, nil
 		}
 		select {
 		case <-s.viewer.Ready():

@@ -16,7 +16,8 @@ const nginxLines = `# Redirect public HLS files to Shoal. Put these lines in the
 # To switch back, delete them and reload nginx.
 # Not redirected: private directories, requests with a query or credentials, and Shoal's own.
 set $shoal_edge "$request_method $request_uri [$http_authorization] $http_user_agent";
-if ($shoal_edge ~ "^(GET|HEAD) %[1]s((?!(?i)private/)[A-Za-z0-9][\w.-]{0,150}/){0,%[2]d}(?=[A-Za-z0-9])[\w.-]{0,150}(\.(%[3]s)|%[4]s) \[\] (?!Shoal/)") {
+if ($shoal_edge ~ "^(GET|HEAD) %[1]s((?!(?i)private/)[A-Za-z0-9][\w.-]{0,150}/){0,%[2]d}` +
+	`(?=[A-Za-z0-9])[\w.-]{0,150}(\.(%[3]s)|%[4]s) \[\] (?!Shoal/)") {
     rewrite ^ %[5]s last;
 }
 location = %[5]s {

@@ -63,7 +63,10 @@ type diskCache struct {
 func (c *diskCache) status(ctx context.Context) diskState {
 	s := diskState{DiskStatus: DiskStatus{State: "unavailable", Used: c.used.Load()}}
 	setting, err := c.opts.Setting(ctx)
-	if err != nil || c.opts.Disk == nil {
+	if err != nil {
+		return s
+	}
+	if c.opts.Disk == nil {
 		return s
 	}
 	disk, limit := c.opts.Disk(), defaultDiskCache

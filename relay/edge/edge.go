@@ -126,7 +126,10 @@ func (e *Edge) Path(uuid string) string {
 		return ""
 	}
 	playlistURL, err := url.Parse(current.Playlist)
-	if err != nil || !fileNamePattern.MatchString(path.Base(playlistURL.Path)) {
+	if err != nil {
+		return ""
+	}
+	if !fileNamePattern.MatchString(path.Base(playlistURL.Path)) {
 		return ""
 	}
 	e.mu.Lock()
@@ -148,7 +151,10 @@ func (e *Edge) video(uuid string) (*video, *failure) {
 	v := e.videos[uuid]
 	if v == nil || v.Video != current {
 		playlistURL, err := url.Parse(current.Playlist)
-		if err != nil || playlistURL.Host == "" {
+		if err != nil {
+			return nil, errNotFound
+		}
+		if playlistURL.Host == "" {
 			return nil, errNotFound
 		}
 		playlistURL.RawQuery, playlistURL.Fragment = "", ""

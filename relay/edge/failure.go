@@ -34,14 +34,22 @@ var (
 	errReplaced    = &failure{Status: http.StatusTemporaryRedirect, Message: "the file has changed"}
 	errShutdown    = &failure{Status: http.StatusTemporaryRedirect, Message: "server is shutting down"}
 
-	errPrivate     = &failure{Reason: "private", Status: http.StatusTemporaryRedirect, Message: "the file is private or must not be cached"}
-	errOverloaded  = &failure{Reason: "overloaded", Status: http.StatusTemporaryRedirect, Message: "too many transfers in progress"}
-	errTooLarge    = &failure{Reason: "too_large", Status: http.StatusTemporaryRedirect, Message: "the file is too large to fetch in one piece"}
+	errPrivate    = &failure{Reason: "private", Status: http.StatusTemporaryRedirect, Message: "the file is private or must not be cached"}
+	errOverloaded = &failure{Reason: "overloaded", Status: http.StatusTemporaryRedirect, Message: "too many transfers in progress"}
+	errTooLarge   = &failure{
+		Reason:  "too_large",
+		Status:  http.StatusTemporaryRedirect,
+		Message: "the file is too large to fetch in one piece",
+	}
 	errTimeout     = &failure{Reason: "timeout", Status: http.StatusGatewayTimeout, Message: "the origin server did not respond in time"}
 	errUnreachable = &failure{Reason: "unreachable", Status: http.StatusBadGateway, Message: "the connection to the origin server failed"}
 	errStatus      = &failure{Reason: "status", Status: http.StatusBadGateway, Message: "the origin server returned an error"}
 	errMalformed   = &failure{Reason: "malformed", Status: http.StatusBadGateway, Message: "the origin server sent an invalid response"}
-	errRedirected  = &failure{Reason: "redirect", Status: http.StatusBadGateway, Message: "the origin server redirected the cache's own request"}
+	errRedirected  = &failure{
+		Reason:  "redirect",
+		Status:  http.StatusBadGateway,
+		Message: "the origin server redirected the cache's own request",
+	}
 )
 
 // classify turns the error of a fetch into a failure.

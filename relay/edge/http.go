@@ -28,9 +28,16 @@ func allowCrossOrigin(set func(name, value string)) {
 
 // Error responses.
 var (
-	fileNotFound = &httpd.Error{Status: http.StatusNotFound, Message: "file not found on this mirror: play the video from its origin instance", MaxAge: time.Second}
-	badMethod    = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
-	unavailable  = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "mirror temporarily unavailable: play the video from its origin instance"}
+	fileNotFound = &httpd.Error{
+		Status:  http.StatusNotFound,
+		Message: "file not found on this mirror: play the video from its origin instance",
+		MaxAge:  time.Second,
+	}
+	badMethod   = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
+	unavailable = &httpd.Error{
+		Status:  http.StatusServiceUnavailable,
+		Message: "mirror temporarily unavailable: play the video from its origin instance",
+	}
 )
 
 // acceptRead sets the CORS headers and reports whether r is a GET or HEAD. For any other method, it

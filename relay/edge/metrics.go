@@ -31,6 +31,7 @@ func newMetrics(reg prometheus.Registerer, cachedBytes func() int64) (*metrics, 
 	for i, r := range results {
 		m.requests[i] = requests.WithLabelValues(r)
 	}
-	f.GaugeFunc("shoal_edge_kept_bytes", "Memory used by cached files of mirrored videos.", func() float64 { return float64(cachedBytes()) })
+	f.GaugeFunc("shoal_edge_kept_bytes", "Memory used by cached files of mirrored videos.",
+		func() float64 { return float64(cachedBytes()) })
 	return m, f.Err()
 }

@@ -74,10 +74,15 @@ func (o Origin) normalize(allowHTTP bool) (Origin, *SettingError) {
 	if !strings.Contains(text, "://") {
 		text = "https://" + text
 	}
+	invalidURL := &SettingError{Field: "url", Text: "must be a server's URL without a path, such as https://tube.example.org"}
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || !httpd.IsHost(u.Host) ||
-		u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
-		return o, &SettingError{Field: "url", Text: "must be a server's URL without a path, such as https://tube.example.org"}
+	if err != nil {
+		return o, invalidURL
+	}
+	isHTTP := u.Scheme == "https" || u.Scheme == "http"
+	hasExtras := u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != ""
+	if !isHTTP || u.Hostname() == "" || !httpd.IsHost(u.Host) || hasExtras {
+		return o, invalidURL
 	}
 	defaultPort := map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
 	o.URL = u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), defaultPort)
@@ -92,7 +97,10 @@ func (o Origin) normalize(allowHTTP bool) (Origin, *SettingError) {
 	if slices.ContainsFunc(dirs, func(dir string) bool {
 		return !fileNamePattern.MatchString(dir) || strings.EqualFold(dir, privateFolder)
 	}) {
-		return o, &SettingError{Field: "path", Text: `must be a directory such as /hls/, named with letters, digits, ".", "_" and "-", and not "private"`}
+		return o, &SettingError{
+			Field: "path",
+			Text:  `must be a directory such as /hls/, named with letters, digits, ".", "_" and "-", and not "private"`,
+		}
 	}
 	o.Path = "/" + strings.Join(append(dirs, ""), "/")
 	return o, nil

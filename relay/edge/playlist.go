@@ -45,7 +45,10 @@ var uriAttribute = regexp.MustCompile(`([:,]URI=")([^"]*)"`)
 
 // originOnlyTags lists the tags that apply only to the origin server: its low-latency features (RFC
 // 8216bis) and content steering.
-var originOnlyTags = []string{"#EXT-X-PART", "#EXT-X-PRELOAD-HINT", "#EXT-X-RENDITION-REPORT", "#EXT-X-SERVER-CONTROL", "#EXT-X-CONTENT-STEERING"}
+var originOnlyTags = []string{
+	"#EXT-X-PART", "#EXT-X-PRELOAD-HINT", "#EXT-X-RENDITION-REPORT",
+	"#EXT-X-SERVER-CONTROL", "#EXT-X-CONTENT-STEERING",
+}
 
 // parsePlaylist parses and rewrites a playlist. base is the URL of any playlist in the same
 // directory. URIs of files that are not mirrored become absolute, so that players fetch them
@@ -55,11 +58,15 @@ func parsePlaylist(base *url.URL, text string) (p playlist, err error) {
 	folder := base.JoinPath("..").EscapedPath()
 	resolveURI := func(uri string) string {
 		u, err := base.Parse(uri)
-		if uri == "" || err != nil || u.Scheme != "https" && u.Scheme != "http" {
+		if err != nil {
+			return ""
+		}
+		if uri == "" || u.Scheme != "https" && u.Scheme != "http" {
 			return ""
 		}
 		dir, name := path.Split(u.EscapedPath())
-		if u.Scheme != base.Scheme || u.Host != base.Host || u.User != nil || u.RawQuery != "" || dir != strings.TrimSuffix(folder, "/")+"/" || !fileNamePattern.MatchString(name) {
+		isPlainURL := u.Scheme == base.Scheme && u.Host == base.Host && u.User == nil && u.RawQuery == ""
+		if !isPlainURL || dir != strings.TrimSuffix(folder, "/")+"/" || !fileNamePattern.MatchString(name) {
 			return u.String()
 		}
 		name = strings.Clone(name) // do not keep the whole URL in memory

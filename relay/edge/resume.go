@@ -16,7 +16,8 @@ import (
 func fetchResuming(ctx context.Context, client Client, r fetch.Request) (*fetch.Response, error) {
 	resp, err := client.Do(ctx, r)
 	refusal, _ := errors.AsType[*fetch.StatusError](err)
-	if refusal == nil || refusal.Status != http.StatusServiceUnavailable || refusal.RetryAfter != relay.ErrFull.RetryAfter || !strings.HasSuffix(r.URL, ".m3u8") {
+	isFull := refusal != nil && refusal.Status == http.StatusServiceUnavailable && refusal.RetryAfter == relay.ErrFull.RetryAfter
+	if !isFull || !strings.HasSuffix(r.URL, ".m3u8") {
 		return resp, err
 	}
 	r.URL += "?resume=1"

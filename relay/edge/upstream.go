@@ -234,7 +234,9 @@ func validateRange(resp *fetch.Response, offset, limit int64) (size int64, err e
 	n := int64(len(resp.Body))
 	if resp.Status == http.StatusOK && offset == 0 { // the server ignores Range
 		size = n
-	} else if size, err = parseRange(resp.Header.Get("Content-Range"), offset, n); err != nil || resp.Status != http.StatusPartialContent {
+	} else if resp.Status != http.StatusPartialContent {
+		return 0, errRange
+	} else if size, err = parseRange(resp.Header.Get("Content-Range"), offset, n); err != nil {
 		return 0, errRange
 	}
 	if n == 0 || n != min(limit, size-offset) {
@@ -250,7 +252,10 @@ func parseRange(s string, offset, n int64) (size int64, err error) {
 	if !ok {
 		return 0, errRange
 	}
-	if size, err = strconv.ParseInt(sizeText, 10, 64); err != nil || size < offset+n || size > maxFileSize {
+	if size, err = strconv.ParseInt(sizeText, 10, 64); err != nil {
+		return 0, errRange
+	}
+	if size < offset+n || size > maxFileSize {
 		return 0, errRange
 	}
 	return size, nil

@@ -138,15 +138,24 @@ func (d *Deriver) derive(scope string, name m3u8.DerivedName, find OriginalLooku
 	} else {
 		data, err = d.buildFiller(scope, name, tracks, original, find)
 	}
-	if err != nil || !name.TS {
+	if err != nil {
 		return data, err
+	}
+	if !name.TS {
+		return data, nil
 	}
 	return repack.MPEGTS(data, tracks[0].Timescale), nil
 }
 
 // buildFiller returns a filler as fragmented MP4. beforeBreak is the last segment before the break.
 // The filler also needs the most recent keyframe, which may be in an earlier segment.
-func (d *Deriver) buildFiller(scope string, name m3u8.DerivedName, tracks []media.Track, beforeBreak Original, find OriginalLookup) ([]byte, error) {
+func (d *Deriver) buildFiller(
+	scope string,
+	name m3u8.DerivedName,
+	tracks []media.Track,
+	beforeBreak Original,
+	find OriginalLookup,
+) ([]byte, error) {
 	cacheKey := scope + "/" + name.Name.String()
 	if f, ok := d.fillers.Get(cacheKey); ok {
 		return f.Segment(name.Filler, live.FillerDuration)

@@ -64,7 +64,11 @@ func (s *Server) answerHashes(ctx context.Context, t *target) Answer {
 	}
 	b[len(b)-1] = '}' // replaces the last comma
 	return Answer{
-		Status: http.StatusOK, Fields: hashFields.forToken(t.token), ContentLength: []string{decimal(int64(len(b)))}, Body: bytesBody(b), kind: t.kind,
+		Status:        http.StatusOK,
+		Fields:        hashFields.forToken(t.token),
+		ContentLength: []string{decimal(int64(len(b)))},
+		Body:          bytesBody(b),
+		kind:          t.kind,
 	}
 }
 

@@ -102,7 +102,8 @@ func (st *Steering) candidates(show *SteeringInput) []candidate {
 			continue
 		}
 		u, err := url.Parse(p.URL)
-		valid := err == nil && httpd.IsHost(u.Host) && u.User == nil && strings.Trim(u.Path, "/") == "" && u.RawQuery == "" && u.Fragment == ""
+		valid := err == nil && httpd.IsHost(u.Host) && u.User == nil &&
+			strings.Trim(u.Path, "/") == "" && u.RawQuery == "" && u.Fragment == ""
 		if valid && (u.Scheme == "http" || u.Scheme == "https") {
 			urlCount++
 		}
@@ -114,7 +115,13 @@ func (st *Steering) candidates(show *SteeringInput) []candidate {
 		return nil
 	}
 	slices.SortFunc(candidates, func(a, b candidate) int {
-		return cmp.Or(trueFirst(a.Own, b.Own), trueFirst(a.Up, b.Up), trueFirst(a.Leaving, b.Leaving), trueFirst(a.hasStream, b.hasStream), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(
+			trueFirst(a.Own, b.Own),
+			trueFirst(a.Up, b.Up),
+			trueFirst(a.Leaving, b.Leaving),
+			trueFirst(a.hasStream, b.hasStream),
+			cmp.Compare(a.ID, b.ID),
+		)
 	})
 	return candidates
 }
@@ -254,8 +261,14 @@ func (st *Steering) rank(candidates []candidate, current string) []candidate {
 		}
 	}
 	compare := func(a, b candidate) int {
-		return cmp.Or(trueFirst(!a.Full || a.ID == current, !b.Full || b.ID == current),
-			trueFirst(a.hasStream, b.hasStream), trueFirst(a.Near, b.Near), cmp.Compare(a.Load, b.Load), trueFirst(a.Own, b.Own), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(
+			trueFirst(!a.Full || a.ID == current, !b.Full || b.ID == current),
+			trueFirst(a.hasStream, b.hasStream),
+			trueFirst(a.Near, b.Near),
+			cmp.Compare(a.Load, b.Load),
+			trueFirst(a.Own, b.Own),
+			cmp.Compare(a.ID, b.ID),
+		)
 	}
 	slices.SortFunc(up, compare)
 	slices.SortFunc(leaving, compare)
@@ -281,7 +294,11 @@ func pathwayOf(query string) string {
 		pair, query, _ = strings.Cut(query, "&")
 		if value, ok := strings.CutPrefix(pair, "_HLS_pathway="); ok {
 			value, err := url.QueryUnescape(value)
-			if value = strings.Trim(value, `"`); err != nil || !m3u8.IsPathwayID(value) {
+			if err != nil {
+				return ""
+			}
+			value = strings.Trim(value, `"`)
+			if !m3u8.IsPathwayID(value) {
 				return ""
 			}
 			return value

@@ -95,7 +95,8 @@ func converterArgs(demuxer string, to mpegaudio.Format) []string {
 		kbps /= 2
 	}
 	return strings.Fields(fmt.Sprintf(
-		"-threads 1 -probesize 32 -analyzeduration 0 -f %s -i pipe:0 -filter_threads 1 -ar %d -ac %d -b:a %dk -flush_packets 1 -c:a %s pipe:1",
+		"-threads 1 -probesize 32 -analyzeduration 0 -f %s -i pipe:0 -filter_threads 1 "+
+			"-ar %d -ac %d -b:a %dk -flush_packets 1 -c:a %s pipe:1",
 		demuxer, to.SampleRate, to.Channels, kbps, encoder))
 }
 

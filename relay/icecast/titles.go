@@ -98,7 +98,10 @@ func coverName(c titles.Cover) string {
 // other path whole, because a station's name may contain slashes.
 func splitCover(path string) (stream, cover string) {
 	stream, cover, _ = strings.Cut(path, coverFolder)
-	if _, err := media.ParseLiveID(stream); err != nil || cover == "" {
+	if _, err := media.ParseLiveID(stream); err != nil {
+		return path, ""
+	}
+	if cover == "" {
 		return path, ""
 	}
 	return stream, cover

@@ -58,7 +58,13 @@ func (f *feed) announce(window *live.Window) (parts []wire.Part) {
 			for _, c := range p.Chunks {
 				chunks = append(chunks, c.Data)
 			}
-			name := m3u8.Name{Sort: m3u8.PartFile, Rendition: window.Rendition, Epoch: segment.Init.Epoch, Number: p.Segment, Part: p.Number}
+			name := m3u8.Name{
+				Sort:      m3u8.PartFile,
+				Rendition: window.Rendition,
+				Epoch:     segment.Init.Epoch,
+				Number:    p.Segment,
+				Part:      p.Number,
+			}
 			part := wire.Part{Seq: f.seq, Name: name.String(), Hash: wire.Hash(chunks...)}
 			parts = append(parts, part)
 			if segment.Init != f.init {

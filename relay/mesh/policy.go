@@ -78,7 +78,10 @@ func locate(r *http.Request, scope Scope) (location, bool) {
 	addr := remote.Addr().Unmap().WithZone("")
 	proxied := len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0
 	// The viewer's real address is unknown, so it can join only if the scope allows any peer.
-	if err != nil || proxied || addr.IsLoopback() {
+	if err != nil {
+		return location{isProxied: proxied}, scope.spansNetworks()
+	}
+	if proxied || addr.IsLoopback() {
 		return location{isProxied: proxied}, scope.spansNetworks()
 	}
 	loc := location{onLAN: addr.IsPrivate() || addr.IsLinkLocalUnicast() || nodes.OnLink(r, addr)}

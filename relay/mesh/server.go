@@ -132,7 +132,10 @@ func (s *Server) admit(r *http.Request) (*swarm, location, error) {
 	}
 	rendition := media.RenditionID(r.PathValue("rendition"))
 	stream, err := s.opts.Source.Find(r.Context(), relay.Request{Stream: id})
-	if err != nil || stream.Window(rendition) == nil {
+	if err != nil {
+		return nil, loc, errNotLive
+	}
+	if stream.Window(rendition) == nil {
 		return nil, loc, errNotLive
 	}
 	swarm, err := s.acquire(swarmKey{stream, rendition, scope})

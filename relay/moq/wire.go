@@ -111,7 +111,10 @@ type decoder struct {
 
 func (d *decoder) number() uint64 {
 	v, n, err := quicvarint.Parse(d.rest)
-	d.rest, d.truncated = d.rest[n:], d.truncated || err != nil
+	if err != nil {
+		d.truncated = true
+	}
+	d.rest = d.rest[n:]
 	return v
 }
 

@@ -62,7 +62,8 @@ func (snd *sender) sendHeartbeat() error {
 	for i, id := range ids {
 		names[i] = string(id)
 	}
-	return snd.w.frame(heartbeatFrame, func(b []byte) []byte { return appendTexts(append(b, alternatesMark...), names) }, []byte{resumableMark})
+	appendNames := func(b []byte) []byte { return appendTexts(append(b, alternatesMark...), names) }
+	return snd.w.frame(heartbeatFrame, appendNames, []byte{resumableMark})
 }
 
 // readAlternates returns the alternates that a heartbeat frame lists, if any, and whether the

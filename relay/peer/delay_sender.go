@@ -44,9 +44,12 @@ type recordedSegment struct {
 func (snd *backlogSender) readAcks(br *bufio.Reader) {
 	for {
 		kind, body, err := readFrame(br)
+		if err != nil {
+			return
+		}
 		rd := &reader{b: body}
 		n := rd.number(math.MaxInt64)
-		if err != nil || kind != ackFrame || rd.end("count") != nil {
+		if kind != ackFrame || rd.end("count") != nil {
 			return
 		}
 		snd.ackedBytes.Store(n)
@@ -96,7 +99,11 @@ func (snd *backlogSender) drain(ctx context.Context) error {
 
 func (snd *backlogSender) send(ctx context.Context, e *live.BacklogEntry) error {
 	if e.Chunk != nil {
-		event := live.Event{Chunk: snd.withData(ctx, e.Rendition, e.Chunk), IsVideo: e.IsVideo, At: time.Now().Add(e.At - snd.backlog.Now())}
+		event := live.Event{
+			Chunk:   snd.withData(ctx, e.Rendition, e.Chunk),
+			IsVideo: e.IsVideo,
+			At:      time.Now().Add(e.At - snd.backlog.Now()),
+		}
 		e.Chunk = snd.relay.admit(snd.flow, e.Rendition, &event)
 		snd.relay.metrics.sent.Add(float64(len(e.Chunk.Data)))
 	}
@@ -118,7 +125,8 @@ func (snd *backlogSender) withData(ctx context.Context, rendition media.Renditio
 		data, err := snd.relay.Delays.ReadSegment(ctx, rendition, c)
 		if err != nil {
 			snd.relay.metrics.skips.Inc()
-			snd.relay.Log.Warn("delayed viewers will miss a segment", "live", c.Live, "rendition", rendition, "segment", c.Segment, "error", err)
+			snd.relay.Log.Warn("delayed viewers will miss a segment",
+				"live", c.Live, "rendition", rendition, "segment", c.Segment, "error", err)
 		}
 		seg = recordedSegment{epoch: c.Epoch, number: c.Segment, chunks: slices.Collect(media.Chunks(data))}
 		snd.recorded[rendition] = seg

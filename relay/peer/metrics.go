@@ -16,10 +16,11 @@ type metrics struct {
 func newMetrics(r *Relay) *metrics {
 	f := obs.Must(r.Metrics)
 	m := &metrics{
-		received:  f.Counter("shoal_peer_received_bytes_total", "Media bytes received from other nodes."),
-		sent:      f.Counter("shoal_peer_sent_bytes_total", "Media bytes sent to other nodes."),
-		restarts:  f.Counter("shoal_peer_restarts_total", "Relay restarts caused by a lost or changed source node."),
-		skips:     f.Counter("shoal_peer_skips_total", "Keyframe groups whose video was dropped because of a slow link to another node or a relay."),
+		received: f.Counter("shoal_peer_received_bytes_total", "Media bytes received from other nodes."),
+		sent:     f.Counter("shoal_peer_sent_bytes_total", "Media bytes sent to other nodes."),
+		restarts: f.Counter("shoal_peer_restarts_total", "Relay restarts caused by a lost or changed source node."),
+		skips: f.Counter("shoal_peer_skips_total",
+			"Keyframe groups whose video was dropped because of a slow link to another node or a relay."),
 		fetches:   f.CounterVec("shoal_peer_fetches_total", "Fetches of missing parts from other nodes, by result.", "result"),
 		followers: f.Gauge("shoal_peer_followers_count", "Nodes relaying from this node, counted once per stream."),
 	}

@@ -98,7 +98,13 @@ type arrivedFrame struct {
 // useParents makes conn take its chunks from a parent whenever one is assigned. The arguments
 // "kind" and "request" give the kind and the body of the request frame for the parent. The caller
 // must call the returned stop function.
-func (f *followedStream) useParents(ctx context.Context, conn *upstreamConn, rendition media.RenditionID, kind byte, request func([]byte) []byte) (stop func()) {
+func (f *followedStream) useParents(
+	ctx context.Context,
+	conn *upstreamConn,
+	rendition media.RenditionID,
+	kind byte,
+	request func([]byte) []byte,
+) (stop func()) {
 	r := f.relay
 	if r.Parents == nil {
 		return func() {}
@@ -172,8 +178,11 @@ func (d *digestResolver) next() (kind byte, body []byte, err error) {
 	if frame.err == nil && frame.kind == chunkFrame && feed != nil {
 		feed.compare(digestOf(nil, frame.body), frame.at)
 	}
-	if frame.err != nil || frame.kind != digestFrame {
+	if frame.err != nil {
 		return frame.kind, frame.body, frame.err
+	}
+	if frame.kind != digestFrame {
+		return frame.kind, frame.body, nil
 	}
 	if !feed.isProven() || len(frame.body) != len(digest{}) {
 		return 0, nil, fmt.Errorf("%w: unexpected digest", errFrame)

@@ -163,8 +163,12 @@ func (p *parentFeed) await(ctx context.Context, sum digest, deadline time.Time) 
 	timer := time.NewTimer(time.Until(deadline))
 	defer timer.Stop()
 	for extended := false; ; {
-		if body, err := p.take(sum); body != nil || err != nil {
+		body, err := p.take(sum)
+		if err != nil {
 			return body, err
+		}
+		if body != nil {
+			return body, nil
 		}
 		select {
 		case <-p.changed:

@@ -58,7 +58,13 @@ func missingSinceKeyframe(id media.LiveID, w *live.Window) (requests []*partsReq
 			}
 		}
 		if len(absent) > 0 {
-			requests = append(requests, &partsRequest{live: id, rendition: w.Rendition, epoch: seg.Init.Epoch, segment: seg.Number, parts: absent})
+			requests = append(requests, &partsRequest{
+				live:      id,
+				rendition: w.Rendition,
+				epoch:     seg.Init.Epoch,
+				segment:   seg.Number,
+				parts:     absent,
+			})
 		}
 		if foundKeyframe {
 			return requests

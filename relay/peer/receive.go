@@ -183,7 +183,12 @@ func (f *followedStream) relayFrom(source string) (received bool, err error) {
 }
 
 // receiveFrames reads the source's frames and applies them to the stream.
-func (f *followedStream) receiveFrames(conn *upstreamConn, source string, from *cursor, alternates *alternateFollower) (received bool, err error) {
+func (f *followedStream) receiveFrames(
+	conn *upstreamConn,
+	source string,
+	from *cursor,
+	alternates *alternateFollower,
+) (received bool, err error) {
 	feed := feeder{followedStream: f}
 	if from != nil {
 		feed.epoch, feed.hasEpoch = from.Epoch, true

@@ -100,7 +100,19 @@ func (r *Relay) serve(node string, c net.Conn, br *bufio.Reader, w *writer, req 
 	snapshot, reader := s.Subscribe(req.from)
 	flow := r.Uplink.Open(uplink.FlowOptions{Node: node, Stream: req.live, Rendition: media.Main})
 	defer flow.Close()
-	snd := &sender{relay: r, followed: f, node: node, guest: g, conn: c, w: w, stream: s, reader: reader, flow: flow, hops: hops, disconnected: make(chan struct{})}
+	snd := &sender{
+		relay:        r,
+		followed:     f,
+		node:         node,
+		guest:        g,
+		conn:         c,
+		w:            w,
+		stream:       s,
+		reader:       reader,
+		flow:         flow,
+		hops:         hops,
+		disconnected: make(chan struct{}),
+	}
 	r.tasks.Go(func() { snd.readAcks(br) })
 	defer func() {
 		reader.Close()

@@ -176,7 +176,13 @@ func readPartsRequest(b []byte) (*partsRequest, error) {
 	if r.byte() != version {
 		return nil, fmt.Errorf("%w: unsupported version", errFrame)
 	}
-	req := &partsRequest{live: r.live(), rendition: r.rendition(), epoch: r.epoch(), segment: r.number(math.MaxInt64), hops: r.number(maxHops)}
+	req := &partsRequest{
+		live:      r.live(),
+		rendition: r.rendition(),
+		epoch:     r.epoch(),
+		segment:   r.number(math.MaxInt64),
+		hops:      r.number(maxHops),
+	}
 	for range r.count(maxParts) {
 		req.parts = append(req.parts, uint32(r.number(math.MaxUint32)))
 	}
@@ -271,7 +277,9 @@ func (r *reader) texts(limit int) []string {
 func (r *reader) live() media.LiveID {
 	text := r.text(36)
 	id, err := media.ParseLiveID(text)
-	if err != nil || string(id) != text {
+	if err != nil {
+		r.fail()
+	} else if string(id) != text {
 		r.fail()
 	}
 	return id

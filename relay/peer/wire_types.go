@@ -101,7 +101,8 @@ func (r *reader) init(id media.LiveID) *media.Init {
 		init.Tracks = append(init.Tracks, r.track())
 	}
 	r.renditionList(init)
-	if len(init.Tracks) == 0 || init.PartTarget == 0 || len(init.Data[media.Main]) == 0 || init.Data[media.AudioOnly] != nil && init.Track(media.Audio) == nil {
+	lacksAudioTrack := init.Data[media.AudioOnly] != nil && init.Track(media.Audio) == nil
+	if len(init.Tracks) == 0 || init.PartTarget == 0 || len(init.Data[media.Main]) == 0 || lacksAudioTrack {
 		r.fail()
 	}
 	return init
@@ -122,7 +123,11 @@ func (r *reader) track() media.Track {
 		return media.Track{Codec: unknownCodec{}}
 	}
 	c, err := format.Parse(config)
-	if err != nil || c.Kind() != kind {
+	if err != nil {
+		r.fail()
+		return media.Track{Codec: unknownCodec{}}
+	}
+	if c.Kind() != kind {
 		r.fail()
 		return media.Track{Codec: unknownCodec{}}
 	}
@@ -183,10 +188,18 @@ func readChunk(id media.LiveID, e media.Epoch, b []byte) (*media.Chunk, error) {
 func (r *reader) chunk(id media.LiveID, e media.Epoch) *media.Chunk {
 	flags := r.byte()
 	c := &media.Chunk{
-		Live: id, Epoch: e, Independent: flags&flagIndependent != 0, EndsPart: flags&flagEndsPart != 0, EndsSegment: flags&flagEndsSegment != 0,
-		Seq: r.number(math.MaxInt64), Track: uint32(r.number(math.MaxUint32)),
-		DTS: int64(r.number(math.MaxInt64 / 4)), Duration: int64(r.number(math.MaxUint32)), Timescale: uint32(r.number(math.MaxUint32)),
-		Segment: r.number(math.MaxInt64), Part: uint32(r.number(math.MaxInt32)),
+		Live:        id,
+		Epoch:       e,
+		Independent: flags&flagIndependent != 0,
+		EndsPart:    flags&flagEndsPart != 0,
+		EndsSegment: flags&flagEndsSegment != 0,
+		Seq:         r.number(math.MaxInt64),
+		Track:       uint32(r.number(math.MaxUint32)),
+		DTS:         int64(r.number(math.MaxInt64 / 4)),
+		Duration:    int64(r.number(math.MaxUint32)),
+		Timescale:   uint32(r.number(math.MaxUint32)),
+		Segment:     r.number(math.MaxInt64),
+		Part:        uint32(r.number(math.MaxInt32)),
 	}
 	if flags&flagNoData != 0 {
 		c.RemoteSize = int(r.number(maxMediaFrame))
@@ -194,7 +207,8 @@ func (r *reader) chunk(id media.LiveID, e media.Epoch) *media.Chunk {
 			r.fail()
 		}
 	}
-	if flags >= flagNoData<<1 || c.Timescale == 0 || c.DTS/int64(max(c.Timescale, 1)) > int64(maxTime/time.Second) || c.Length() > maxSegmentDuration {
+	if flags >= flagNoData<<1 || c.Timescale == 0 ||
+		c.DTS/int64(max(c.Timescale, 1)) > int64(maxTime/time.Second) || c.Length() > maxSegmentDuration {
 		r.fail()
 	}
 	return c
@@ -369,12 +383,23 @@ func (r *reader) renditionSnapshot(snap *live.Snapshot, inits []*media.Init) liv
 // segment decodes a segment's index entry. Its parts have sizes but no bytes.
 func (r *reader) segment(inits []*media.Init) *media.Segment {
 	seg := &media.Segment{
-		Number: r.number(math.MaxInt64 - 1), Init: r.initRef(inits), Discontinuity: r.flag(), DiscontinuitySequence: r.number(math.MaxInt64),
-		Date: time.Unix(0, r.signed()).UTC(), Start: r.duration(maxTime), Duration: r.duration(maxSegmentDuration), Complete: r.flag(), Independent: r.flag(),
+		Number:                r.number(math.MaxInt64 - 1),
+		Init:                  r.initRef(inits),
+		Discontinuity:         r.flag(),
+		DiscontinuitySequence: r.number(math.MaxInt64),
+		Date:                  time.Unix(0, r.signed()).UTC(),
+		Start:                 r.duration(maxTime),
+		Duration:              r.duration(maxSegmentDuration),
+		Complete:              r.flag(),
+		Independent:           r.flag(),
 	}
 	for k := range r.count(maxPartsPerSegment) {
 		p := &media.Part{
-			Segment: seg.Number, Number: uint32(k), Duration: r.duration(maxSegmentDuration), Size: int(r.number(maxMediaFrame)), Independent: r.flag(),
+			Segment:     seg.Number,
+			Number:      uint32(k),
+			Duration:    r.duration(maxSegmentDuration),
+			Size:        int(r.number(maxMediaFrame)),
+			Independent: r.flag(),
 		}
 		if p.Size == 0 {
 			r.fail()

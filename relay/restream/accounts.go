@@ -31,7 +31,10 @@ func NewAccounts(settings *streamconfig.Store) *Accounts {
 // Set adds or replaces a target. See Target for the meaning of privacy and admin.
 func (a *Accounts) Set(ctx context.Context, stream media.LiveID, id, address, key string, privacy catalog.Privacy, admin bool) error {
 	u, key, err := splitAddress(address, key)
-	if err != nil || !strings.HasPrefix(u.Scheme, "rtmp") {
+	if err != nil {
+		return errors.New("the server has named no valid RTMP URL")
+	}
+	if !strings.HasPrefix(u.Scheme, "rtmp") {
 		return errors.New("the server has named no valid RTMP URL")
 	}
 	// A break's message would change the encoding, which not every server can follow.

@@ -26,7 +26,14 @@ type flvFormat struct {
 func fourCC(s string) float64 { return float64(binary.BigEndian.Uint32([]byte(s))) }
 
 var flvFormats = map[string]flvFormat{
-	"H.264": {id: 7, configPrefix: "\x17\x00\x00\x00\x00", keyPrefix: "\x17\x01", interPrefix: "\x27\x01", hasOffset: true, widelySupported: true},
+	"H.264": {
+		id:              7,
+		configPrefix:    "\x17\x00\x00\x00\x00",
+		keyPrefix:       "\x17\x01",
+		interPrefix:     "\x27\x01",
+		hasOffset:       true,
+		widelySupported: true,
+	},
 	"H.265": {id: fourCC("hvc1"), configPrefix: "\x90hvc1", keyPrefix: "\x91hvc1", interPrefix: "\xa1hvc1", hasOffset: true},
 	"AV1":   {id: fourCC("av01"), configPrefix: "\x90av01", keyPrefix: "\x91av01", interPrefix: "\xa1av01"},
 	"AAC":   {id: 10, configPrefix: "\xaf\x00", keyPrefix: "\xaf\x01", widelySupported: true},

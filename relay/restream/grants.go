@@ -52,8 +52,11 @@ func stopTarget(ctx context.Context, r grants.Revocation) error {
 		s.Targets[i].Paused = true
 		return true
 	})
-	if err != nil || paused {
+	if err != nil {
 		return err
+	}
+	if paused {
+		return nil
 	}
 	return NewAccounts(r.Settings).Remove(ctx, g.Stream, g.Item)
 }

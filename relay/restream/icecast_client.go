@@ -140,8 +140,11 @@ type icecastConn struct {
 // it checks the password. Other servers send their final status only after the audio.
 func (c *icecastConn) awaitAcceptance() error {
 	for {
-		if err := c.readStatus(); err != nil || c.accepted {
+		if err := c.readStatus(); err != nil {
 			return err
+		}
+		if c.accepted {
+			return nil
 		}
 		_ = c.SetReadDeadline(time.Now().Add(finalStatusTimeout))
 		_, err := c.replies.Peek(1)

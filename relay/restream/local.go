@@ -19,7 +19,10 @@ const lookupTimeout = 3 * time.Second
 // reach it.
 func (t Target) isLocal(ctx context.Context) bool {
 	u, err := url.Parse(t.URL)
-	if err != nil || !t.Admin {
+	if err != nil {
+		return false
+	}
+	if !t.Admin {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)

@@ -163,9 +163,13 @@ func trim(s string) string {
 // splitAddress moves the secret parts of an address into the key. The query is always moved. The
 // last path segment is also moved if no separate key was given.
 func splitAddress(address, key string) (*url.URL, string, error) {
-	errURL := api.Invalid("url", "must have the form rtmp://HOST/APP or rtmps://HOST/APP, without a username or password, or icecast://HOST:PORT/MOUNT")
+	errURL := api.Invalid("url",
+		"must have the form rtmp://HOST/APP or rtmps://HOST/APP, without a username or password, or icecast://HOST:PORT/MOUNT")
 	u, err := url.Parse(address)
-	if err != nil || defaultPorts[u.Scheme] == "" || u.Hostname() == "" || u.Fragment != "" {
+	if err != nil {
+		return nil, "", errURL
+	}
+	if defaultPorts[u.Scheme] == "" || u.Hostname() == "" || u.Fragment != "" {
 		return nil, "", errURL
 	}
 	if _, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && err != nil {

@@ -88,7 +88,12 @@ func newPlayback(o *Output, server *gortsplib.Server, viewer relay.Request, init
 		m := &description.Media{Type: description.MediaType(kind.String())}
 		m.Formats = append(m.Formats, f)
 		p.stream.Desc.Medias = append(p.stream.Desc.Medias, m)
-		p.tracks = append(p.tracks, &track{media: m, codec: source.Codec, baseTimestamp: rand.Uint32() >> 1, sequence: uint16(rand.Uint32() >> 17)})
+		p.tracks = append(p.tracks, &track{
+			media:         m,
+			codec:         source.Codec,
+			baseTimestamp: rand.Uint32() >> 1,
+			sequence:      uint16(rand.Uint32() >> 17),
+		})
 	}
 	if err := p.stream.Initialize(); err != nil {
 		return nil, err
@@ -112,7 +117,11 @@ func (p *Playback) Header(s *gortsplib.ServerSession, u *base.URL) base.Header {
 	for i, t := range p.tracks {
 		if slices.Contains(s.SetuppedMedias(), t.media) {
 			control := base.URL{Scheme: u.Scheme, Host: u.Host, Path: fmt.Sprintf("%s/trackID=%d", s.SetuppedPath(), i)}
-			info = append(info, &headers.RTPInfoEntry{URL: control.String(), SequenceNumber: new(t.sequence), Timestamp: new(t.baseTimestamp)})
+			info = append(info, &headers.RTPInfoEntry{
+				URL:            control.String(),
+				SequenceNumber: new(t.sequence),
+				Timestamp:      new(t.baseTimestamp),
+			})
 		}
 	}
 	return base.Header{"RTP-Info": info.Marshal()}

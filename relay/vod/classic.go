@@ -47,7 +47,8 @@ func (s *Server) serveClassic(ex *exchange, res *resource) error {
 		return s.serveClassicHashes(ex, res, state)
 	}
 	w := state.windows[0]
-	text, err := s.classicText(ex, res, state, cacheKey{res.kind, res.uuid, classicPrefix + string(res.rendition)}, "", func() ([]byte, error) {
+	key := cacheKey{res.kind, res.uuid, classicPrefix + string(res.rendition)}
+	text, err := s.classicText(ex, res, state, key, "", func() ([]byte, error) {
 		p := m3u8.PartlessPlaylist{Rendition: w.Rendition, Segments: s.recentSegments(state, w, state.Back, w.Ended), Ended: w.Ended}
 		return m3u8.AppendPartless(make([]byte, 0, 512+len(p.Segments)*120), &p), nil
 	})

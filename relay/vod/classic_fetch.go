@@ -28,7 +28,14 @@ const (
 // is fetched from that node once per version and shared by all admitted viewers. The etag argument
 // is sent to that node as If-None-Match. If the fetch fails, the render function builds the text
 // from the segments in memory.
-func (s *Server) classicText(ex *exchange, res *resource, state *classicState, key cacheKey, etag string, render func() ([]byte, error)) (*cachedText, error) {
+func (s *Server) classicText(
+	ex *exchange,
+	res *resource,
+	state *classicState,
+	key cacheKey,
+	etag string,
+	render func() ([]byte, error),
+) (*cachedText, error) {
 	if cached := s.cache.cached(key, state.version); cached != nil {
 		return cached, nil
 	}
@@ -84,7 +91,10 @@ func (s *Server) fetchText(ex *exchange, session, etag string) (plain []byte, ok
 		if err == nil {
 			plain, err = io.ReadAll(io.LimitReader(z, maxFetchedSize))
 		}
-		if err != nil || len(plain) == maxFetchedSize {
+		if err != nil {
+			return nil, false
+		}
+		if len(plain) == maxFetchedSize {
 			return nil, false
 		}
 	}

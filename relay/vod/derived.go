@@ -26,7 +26,13 @@ func (s *Server) serveDerived(ex *exchange, res *resource, rec *sessionRecording
 	if res.name.TS {
 		contentType = "video/mp2t"
 	}
-	ex.serveContent(bytes.NewReader(data), contentHeaders{contentType: contentType, publicCacheControl: cacheForever, privateCacheControl: cachePrivate, etag: scope + "-" + res.name.String()})
+	headers := contentHeaders{
+		contentType:         contentType,
+		publicCacheControl:  cacheForever,
+		privateCacheControl: cachePrivate,
+		etag:                scope + "-" + res.name.String(),
+	}
+	ex.serveContent(bytes.NewReader(data), headers)
 	return nil
 }
 

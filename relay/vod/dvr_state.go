@@ -66,7 +66,11 @@ func (r *rewindStates) shouldLog(uuid string) bool {
 	return true
 }
 
-var noMediaYet = &httpd.Error{Status: http.StatusNotFound, Message: "the stream has no media yet: try again in a second", MaxAge: time.Second}
+var noMediaYet = &httpd.Error{
+	Status:  http.StatusNotFound,
+	Message: "the stream has no media yet: try again in a second",
+	MaxAge:  time.Second,
+}
 
 // rewindableStream returns the requested stream, the window of the given rendition, and the
 // stream's rewind settings. It fails if the stream is no longer in memory (see retainingHub). By

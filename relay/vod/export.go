@@ -28,8 +28,11 @@ func (s *Server) addTags(ex *exchange, res *resource, mp4 *recording.MP4) (*reco
 		return mp4, nil
 	}
 	tags, err := s.tagger(ex.r.Context(), res.uuid)
-	if err != nil || tags == nil {
+	if err != nil {
 		return mp4, err
+	}
+	if tags == nil {
+		return mp4, nil
 	}
 	return mp4.WithTags(*tags)
 }

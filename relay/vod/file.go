@@ -189,7 +189,10 @@ func (ex *exchange) serveMerged(rec *sessionRecording, m recording.Merged, name 
 		return errors.Join(errUnavailable, fmt.Errorf("read %s of session %s: %w", name, rec.session, err))
 	}
 	ex.serveContent(io.NewSectionReader(f, 0, m.Size()), contentHeaders{
-		contentType: mediaType(m[0].Run.HasVideo), publicCacheControl: cacheForever, privateCacheControl: cachePrivate, etag: rec.session + "-" + name + "-" + decimal(m.Size()),
+		contentType:         mediaType(m[0].Run.HasVideo),
+		publicCacheControl:  cacheForever,
+		privateCacheControl: cachePrivate,
+		etag:                rec.session + "-" + name + "-" + decimal(m.Size()),
 	})
 	return nil
 }
@@ -215,7 +218,10 @@ func (ex *exchange) serveRemoteRun(rec *sessionRecording, run recording.Run, nam
 		return errors.Join(errUnavailable, fmt.Errorf("read run %s of session %s: %w", run.Name, rec.session, err))
 	}
 	ex.serveContent(io.NewSectionReader(f, offset, size), contentHeaders{
-		contentType: mediaType(run.HasVideo), publicCacheControl: cacheForever, privateCacheControl: cachePrivate, etag: rec.session + "-" + name + "-" + decimal(size),
+		contentType:         mediaType(run.HasVideo),
+		publicCacheControl:  cacheForever,
+		privateCacheControl: cachePrivate,
+		etag:                rec.session + "-" + name + "-" + decimal(size),
 	})
 	return nil
 }

@@ -26,7 +26,10 @@ const (
 	hashesKind
 )
 
-var kindNames = [...]string{"other", "master", "playlist", "file", "movie", "dvr_master", "dvr", "segment", "init", "steering", "dvr_steering", "hashes"}
+var kindNames = [...]string{
+	"other", "master", "playlist", "file", "movie", "dvr_master", "dvr",
+	"segment", "init", "steering", "dvr_steering", "hashes",
+}
 
 // Results of requests.
 const (

@@ -36,7 +36,8 @@ func (s *Server) servePlaylist(ex *exchange, res *resource) error {
 	}
 	text, err := s.cache.getOrRender(cacheKey{res.kind, res.uuid, name}, versionOf(recs, sources...), func() ([]byte, error) {
 		if len(recs) < len(video.Recordings) {
-			s.log.Warn("some of the video's recordings are missing; serving the rest", "video", res.uuid, "missing", len(video.Recordings)-len(recs))
+			s.log.Warn("some of the video's recordings are missing; serving the rest",
+				"video", res.uuid, "missing", len(video.Recordings)-len(recs))
 		}
 		files, err := s.playlistFiles(res, recs, forceMP4)
 		if err != nil {

@@ -72,7 +72,13 @@ func regroup(segments []*media.Segment) []live.Group {
 // earlierSegments returns the segments of a rendition that precede the given segment, oldest first,
 // up to a total duration of span. It reads from memory and then from the recording. It stops at the
 // first segment number that is missing from both, because a playlist cannot skip numbers.
-func (s *Server) earlierSegments(stream *live.Stream, r media.RenditionID, rewind Live, next *media.Segment, span time.Duration) []*media.Segment {
+func (s *Server) earlierSegments(
+	stream *live.Stream,
+	r media.RenditionID,
+	rewind Live,
+	next *media.Segment,
+	span time.Duration,
+) []*media.Segment {
 	_, firstAllowed := relay.FirstSegment(s.gate, stream.ID())
 	b := backwardCollector{remaining: span, oldest: next, firstAllowed: firstAllowed}
 	w := relay.AdmittedWindow(s.gate, stream, r)

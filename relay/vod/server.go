@@ -69,16 +69,26 @@ var errForwarded = errors.New("request was forwarded to another node")
 
 // Error responses. Each message tells the client what to do.
 var (
-	errNoFile             = cacheableError(http.StatusNotFound, "file not found: start from the video's playlist")
-	errNoVideo            = cacheableError(http.StatusNotFound, "video not found or has no recording: check the URL on the video's page")
-	errNoRewind           = cacheableError(http.StatusNotFound, "rewind (DVR) is not available for this stream: use master.m3u8 or classic.m3u8")
+	errNoFile   = cacheableError(http.StatusNotFound, "file not found: start from the video's playlist")
+	errNoVideo  = cacheableError(http.StatusNotFound, "video not found or has no recording: check the URL on the video's page")
+	errNoRewind = cacheableError(http.StatusNotFound,
+		"rewind (DVR) is not available for this stream: use master.m3u8 or classic.m3u8")
 	errNoSegment          = cacheableError(http.StatusNotFound, "segment not found in the stream or its recording: reload the playlist")
 	errNoDownload         = cacheableError(http.StatusNotFound, "resolution not available: see the video's page for available downloads")
-	errMultipleBroadcasts = cacheableError(http.StatusNotFound, "this video contains several broadcasts and cannot be downloaded as one file: use its playlist")
-	errDownloadsDisabled  = &httpd.Error{Status: http.StatusForbidden, Message: "downloads are disabled for this video: watch it on its page"}
-	errNotPublic          = &httpd.Error{Status: http.StatusForbidden, Message: hls.NotPublic}
-	errUnavailable        = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the recording is temporarily unavailable: try again in a few seconds", Cause: ErrUnavailable, RetryAfter: 5 * time.Second}
-	errBadMethod          = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
+	errMultipleBroadcasts = cacheableError(http.StatusNotFound,
+		"this video contains several broadcasts and cannot be downloaded as one file: use its playlist")
+	errDownloadsDisabled = &httpd.Error{
+		Status:  http.StatusForbidden,
+		Message: "downloads are disabled for this video: watch it on its page",
+	}
+	errNotPublic   = &httpd.Error{Status: http.StatusForbidden, Message: hls.NotPublic}
+	errUnavailable = &httpd.Error{
+		Status:     http.StatusServiceUnavailable,
+		Message:    "the recording is temporarily unavailable: try again in a few seconds",
+		Cause:      ErrUnavailable,
+		RetryAfter: 5 * time.Second,
+	}
+	errBadMethod = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
 )
 
 // cacheableError returns an error response that may be cached for a second, because players retry

@@ -46,8 +46,10 @@ func (s *Server) steeringInfo(ex *exchange, res *resource, manifestFile string, 
 // hasBestCopy reports whether this node has the most complete known copy of all the recordings.
 func (s *Server) hasBestCopy(sessions []string) bool {
 	for _, session := range sessions {
-		if _, err := s.open(session); err != nil || s.cluster.Better(session) {
-			// This node cannot open the recording, or another node has more of it.
+		if _, err := s.open(session); err != nil {
+			return false
+		}
+		if s.cluster.Better(session) { // another node has more of the recording
 			return false
 		}
 	}
@@ -73,7 +75,8 @@ func (s *Server) serveRemoteMaster(ex *exchange, steering *hls.SteeringInput, se
 	}
 	r := ex.r.Clone(ex.r.Context())
 	r.Method = http.MethodGet
-	for _, name := range []string{"Accept-Encoding", "If-None-Match", "If-Modified-Since", "If-Match", "If-Unmodified-Since", "If-Range", "Range"} {
+	dropped := []string{"Accept-Encoding", "If-None-Match", "If-Modified-Since", "If-Match", "If-Unmodified-Since", "If-Range", "Range"}
+	for _, name := range dropped {
 		r.Header.Del(name)
 	}
 	var c capturedResponse
@@ -92,7 +95,8 @@ func (s *Server) serveRemoteMaster(ex *exchange, steering *hls.SteeringInput, se
 }
 
 // holderUnavailable is the error for when the node with a recording does not return its playlist.
-var holderUnavailable = cacheableError(http.StatusServiceUnavailable, "the server that stores this recording is unavailable: try again in a second")
+var holderUnavailable = cacheableError(http.StatusServiceUnavailable,
+	"the server that stores this recording is unavailable: try again in a second")
 
 // serveManifest responds with a recording's steering manifest. Every node can serve it.
 func (s *Server) serveManifest(ex *exchange, res *resource) error {

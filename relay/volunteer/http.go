@@ -44,7 +44,13 @@ type Status struct {
 
 // Status returns the relay's current status.
 func (r *Relay) Status() Status {
-	s := Status{Server: r.opts.Invitation.Addresses[0], Version: r.opts.Version, UploadLimit: r.opts.UploadLimit, Usage: r.usage(), Streams: []link.Stream{}}
+	s := Status{
+		Server:      r.opts.Invitation.Addresses[0],
+		Version:     r.opts.Version,
+		UploadLimit: r.opts.UploadLimit,
+		Usage:       r.usage(),
+		Streams:     []link.Stream{},
+	}
 	s.Reachability, s.Router = r.port.reachability(), "off"
 	if r.port != nil {
 		r.port.describeRouter(&s)
@@ -117,7 +123,14 @@ func (r *Relay) servePlayback(w http.ResponseWriter, req *http.Request) error {
 		return &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the relay is not connected"}
 	}
 	dir := hls.Prefix + string(id) + "/"
-	p := playback{UUID: id, State: "waiting", IsLive: true, Permanent: true, LowLatencyURL: dir + "master.m3u8", ClassicURL: dir + "classic.m3u8"}
+	p := playback{
+		UUID:          id,
+		State:         "waiting",
+		IsLive:        true,
+		Permanent:     true,
+		LowLatencyURL: dir + "master.m3u8",
+		ClassicURL:    dir + "classic.m3u8",
+	}
 	if listed, ok := r.stream(id); ok {
 		p.Name, p.State, p.Captions = listed.Title, listed.State, listed.Captions
 		if s, err := r.Streams.Follow(req.Context(), id); err == nil && s.Info().Init != nil {

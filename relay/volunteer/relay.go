@@ -223,8 +223,12 @@ func (r *Relay) state() (State, error) {
 
 func (r *Relay) usage() link.Usage {
 	return link.Usage{
-		Swarms: int(min(r.swarmCount.Load(), link.MaxSwarms)), RemoteViewers: int(r.remoteViewers.Load()), LocalViewers: r.audience.Total(time.Now()),
-		RemoteBytes: r.remoteBytes.Load(), LocalBytes: r.LocalBytes.Load(), CPULimited: r.load.Load() >= fullLoad,
+		Swarms:        int(min(r.swarmCount.Load(), link.MaxSwarms)),
+		RemoteViewers: int(r.remoteViewers.Load()),
+		LocalViewers:  r.audience.Total(time.Now()),
+		RemoteBytes:   r.remoteBytes.Load(),
+		LocalBytes:    r.LocalBytes.Load(),
+		CPULimited:    r.load.Load() >= fullLoad,
 	}
 }
 

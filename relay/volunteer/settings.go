@@ -128,7 +128,11 @@ func (s *Store) Update(ctx context.Context, change RelaySettings) error {
 // Operations implements api.Routes for a node.
 func (s *Store) Operations() []api.Operation {
 	return []api.Operation{api.Handle(api.Operation{
-		ID: "becomeRelay", Method: "PUT", Path: "/relay", Access: api.Admin, Summary: "Restart this unused server as a relay for another instance.",
+		ID:      "becomeRelay",
+		Method:  "PUT",
+		Path:    "/relay",
+		Access:  api.Admin,
+		Summary: "Restart this unused server as a relay for another instance.",
 	}, func(c *api.Call, _ *api.None, in *RelaySettings) (api.None, error) {
 		if _, err := in.Parse(); errors.Is(err, errUploadLimit) {
 			return api.None{}, api.Invalid("uploadLimit", "must be between 1 Mbit/s and 10 Gbit/s")

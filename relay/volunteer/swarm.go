@@ -50,7 +50,11 @@ func (r *Relay) linkAPI(bitRate int) *pion.API {
 	// Behind symmetric NAT, a viewer's only usable address is the one that its checks come from.
 	s.SetPrflxAcceptanceMinWait(0)
 	webrtc.UseCheapDTLS(&s)
-	return pion.NewAPI(pion.WithSettingEngine(s), pion.WithMediaEngine(&pion.MediaEngine{}), pion.WithInterceptorRegistry(&interceptor.Registry{}))
+	return pion.NewAPI(
+		pion.WithSettingEngine(s),
+		pion.WithMediaEngine(&pion.MediaEngine{}),
+		pion.WithInterceptorRegistry(&interceptor.Registry{}),
+	)
 }
 
 // acceptSwarms joins a swarm for each QUIC stream that the node opens. It returns when the

@@ -137,7 +137,8 @@ func (f *feed) writeAudio(t *media.Track, c *media.Chunk) {
 	if isOpus(t) {
 		f.stopAudio()
 		for s := range c.Samples() {
-			f.publish(&frame{kind: media.Audio, pts: f.offset + media.TicksToDuration(s.PTS, c.Timescale), keyframe: true, payloads: [][]byte{s.Payload}})
+			pts := f.offset + media.TicksToDuration(s.PTS, c.Timescale)
+			f.publish(&frame{kind: media.Audio, pts: pts, keyframe: true, payloads: [][]byte{s.Payload}})
 		}
 		return
 	}

@@ -72,7 +72,9 @@ func newTrack(pc *pion.PeerConnection, kind media.Kind, m *metrics, countSent fu
 }
 
 func (t *track) timestamp(at time.Duration) uint32 {
-	return t.baseTimestamp + uint32(int64(at/time.Second)*t.clockRate+(int64(at%time.Second)*t.clockRate+int64(time.Second/2))/int64(time.Second))
+	wholeTicks := int64(at/time.Second) * t.clockRate
+	fractionTicks := (int64(at%time.Second)*t.clockRate + int64(time.Second/2)) / int64(time.Second)
+	return t.baseTimestamp + uint32(wholeTicks+fractionTicks)
 }
 
 // write sends a frame with the given presentation time. Frames before the first keyframe are

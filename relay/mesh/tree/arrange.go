@@ -203,7 +203,8 @@ func (vs *vacancies) find(v *vertex, maxDepth int) (parent *vertex) {
 	for depth := 0; depth < maxDepth && parent == nil; depth++ {
 		parent = chooseParent(&vs.free[depth], v, func(p *vertex) bool { return p.hasRoom() && p.depth() == depth })
 		if parent == nil && v.capacity() > 0 {
-			parent = chooseParent(&vs.displaceable[depth], v, func(p *vertex) bool { return p.nonUploadingChild() != nil && p.depth() == depth })
+			canDisplace := func(p *vertex) bool { return p.nonUploadingChild() != nil && p.depth() == depth }
+			parent = chooseParent(&vs.displaceable[depth], v, canDisplace)
 		}
 	}
 	return parent
@@ -222,7 +223,10 @@ func chooseParent(list *[]*vertex, v *vertex, valid func(*vertex) bool) (found *
 			continue
 		}
 		isParentElsewhere := v.isChildOf(p.member)
-		if (found == nil || foundIsParentElsewhere && !isParentElsewhere || foundIsParentElsewhere == isParentElsewhere && p.rtt < found.rtt) && v.mayHaveParent(p) {
+		isBetter := found == nil ||
+			foundIsParentElsewhere && !isParentElsewhere ||
+			foundIsParentElsewhere == isParentElsewhere && p.rtt < found.rtt
+		if isBetter && v.mayHaveParent(p) {
 			found, foundIsParentElsewhere = p, isParentElsewhere
 		}
 		i++

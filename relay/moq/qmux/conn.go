@@ -164,11 +164,19 @@ func (c *Conn) fail(err error) {
 // notify wakes all waiters and starts the AfterReady functions that are due. The caller holds c.mu.
 func (c *Conn) notify() {
 	c.changed.Broadcast()
-	if c.onReady != nil && (c.err != nil || len(c.incoming) > 0) {
+	if c.onReady != nil && c.isReady() {
 		go c.onReady()
 		c.onReady = nil
 	}
 	for _, s := range c.streams {
 		s.notify()
 	}
+}
+
+// isReady reports whether the connection has failed or has a stream to accept. The caller holds c.mu.
+func (c *Conn) isReady() bool {
+	if c.err != nil {
+		return true
+	}
+	return len(c.incoming) > 0
 }

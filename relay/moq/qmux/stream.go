@@ -44,7 +44,12 @@ func (s *Stream) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (s *Stream) readable() bool { return len(s.unread) > 0 || s.readErr != nil }
+func (s *Stream) readable() bool {
+	if s.readErr != nil {
+		return true
+	}
+	return len(s.unread) > 0
+}
 
 // AfterReady calls f in its own goroutine once Read would not block. Only one call may be pending.
 func (s *Stream) AfterReady(f func()) {
@@ -55,10 +60,18 @@ func (s *Stream) AfterReady(f func()) {
 }
 
 func (s *Stream) notify() {
-	if s.onReady != nil && (s.conn.err != nil || s.readable()) {
+	if s.onReady != nil && s.isReady() {
 		go s.onReady()
 		s.onReady = nil
 	}
+}
+
+// isReady reports whether the connection has failed or the stream is readable.
+func (s *Stream) isReady() bool {
+	if s.conn.err != nil {
+		return true
+	}
+	return s.readable()
 }
 
 // Write sends b and flushes the connection. It blocks while the socket is full or the client grants
@@ -92,7 +105,8 @@ func (s *Stream) Queue(buffers [][]byte, fin bool) (n int, err error) {
 			for n < total && credit() > 0 {
 				size := min(credit(), total-n)
 				var head [32]byte
-				c.enqueue(websocket.BinaryMessage, appendNumbers(head[:0], frameStream|flagOffset|flagLength, s.id, s.sentBytes, uint64(size)), size)
+				header := appendNumbers(head[:0], frameStream|flagOffset|flagLength, s.id, s.sentBytes, uint64(size))
+				c.enqueue(websocket.BinaryMessage, header, size)
 				buffers = c.queue.take(buffers, size)
 				c.sentBytes, s.sentBytes, n = c.sentBytes+uint64(size), s.sentBytes+uint64(size), n+size
 			}
@@ -116,9 +130,12 @@ func (s *Stream) Reset() { s.conn.commit(true, func() { s.end(true) }) }
 // end queues the frame that ends the sending side: FIN, or RESET_STREAM for a reset. A reset also
 // ends the receiving side. It must be called inside Conn.commit.
 func (s *Stream) end(reset bool) {
+	if s.conn.err != nil {
+		return
+	}
 	var frames []byte
 	switch {
-	case s.closed || s.conn.err != nil:
+	case s.closed:
 		return
 	case reset || s.stopped:
 		frames = encode(frameResetStream, s.id, 0, s.sentBytes)

@@ -50,8 +50,11 @@ func ParseInvitation(text string) (Invitation, error) {
 		return Invitation{}, ErrNotInvitation
 	}
 	b, err := encoding.DecodeString(text)
+	if err != nil {
+		return Invitation{}, ErrIncomplete
+	}
 	end := len(b) - crc32.Size
-	if err != nil || end <= secretSize+digestSize || crc32.ChecksumIEEE(b[:end]) != binary.BigEndian.Uint32(b[end:]) {
+	if end <= secretSize+digestSize || crc32.ChecksumIEEE(b[:end]) != binary.BigEndian.Uint32(b[end:]) {
 		return Invitation{}, ErrIncomplete
 	}
 	i := Invitation{

@@ -67,17 +67,30 @@ type relayInvitation struct {
 func (p *Pool) Operations() []api.Operation {
 	return []api.Operation{
 		api.Handle(api.Operation{
-			ID: "listRelays", Method: "GET", Path: "/relays", Access: api.Admin, Summary: "List volunteers' relays, with their viewers and traffic.",
+			ID:      "listRelays",
+			Method:  "GET",
+			Path:    "/relays",
+			Access:  api.Admin,
+			Summary: "List volunteers' relays, with their viewers and traffic.",
 		}, func(c *api.Call, _, _ *api.None) (Status, error) { return p.Status(c.Context()) }),
 		api.Handle(api.Operation{
-			ID: "inviteRelay", Method: "POST", Path: "/relays", Access: api.Admin, Status: http.StatusCreated, Summary: "Create an invitation for a relay.",
+			ID:      "inviteRelay",
+			Method:  "POST",
+			Path:    "/relays",
+			Access:  api.Admin,
+			Status:  http.StatusCreated,
+			Summary: "Create an invitation for a relay.",
 		}, func(c *api.Call, _ *api.None, in *newRelay) (relayInvitation, error) {
 			i, err := p.Invite(c.Context(), in.Name, c.Origin.Hostname(), c.Now)
 			c.Audit("relay "+in.Name, "")
 			return relayInvitation{i.Secret.ID(), i.String(), i.Addresses}, err
 		}),
 		api.Handle(api.Operation{
-			ID: "revokeRelay", Method: "DELETE", Path: "/relays/{id}", Access: api.Admin, Summary: "Revoke an invitation and disconnect its relay.",
+			ID:      "revokeRelay",
+			Method:  "DELETE",
+			Path:    "/relays/{id}",
+			Access:  api.Admin,
+			Summary: "Revoke an invitation and disconnect its relay.",
 		}, func(c *api.Call, _, _ *api.None) (api.None, error) {
 			return api.None{}, p.Revoke(c.Context(), c.Request.PathValue("id"))
 		}),
@@ -88,8 +101,11 @@ func (p *Pool) Operations() []api.Operation {
 func (p *Pool) Status(ctx context.Context) (Status, error) {
 	status := Status{Obstacle: p.opts.Obstacle(), Relays: []RelayStatus{}}
 	stored, err := p.setting(ctx)
-	if err != nil || stored == nil || len(stored.Relays) == 0 {
+	if err != nil {
 		return status, err
+	}
+	if stored == nil || len(stored.Relays) == 0 {
+		return status, nil
 	}
 	peers := p.opts.Peers()
 	views := make([]map[string]RelayStatus, len(peers))

@@ -21,9 +21,10 @@ const (
 )
 
 var (
-	errStandalone = api.CodeErrorf(http.StatusConflict, "relays_unavailable", "Relays connect to the cluster port, which is off. Set cluster.listen and restart the server.")
-	errTooMany    = api.CodeErrorf(http.StatusConflict, "relays_full", "An instance can have %d relays. Revoke one first.", maxRelays)
-	errNotFound   = api.Errorf(http.StatusNotFound, "Relay not found.")
+	errStandalone = api.CodeErrorf(http.StatusConflict, "relays_unavailable",
+		"Relays connect to the cluster port, which is off. Set cluster.listen and restart the server.")
+	errTooMany  = api.CodeErrorf(http.StatusConflict, "relays_full", "An instance can have %d relays. Revoke one first.", maxRelays)
+	errNotFound = api.Errorf(http.StatusNotFound, "Relay not found.")
 )
 
 // setting is the replicated list of relays. It holds the relays' IDs but not their secrets.
@@ -121,8 +122,11 @@ func Revoke(ctx context.Context, settings *siteconfig.Store, id string) error {
 // Deprecated: Use [Grants].
 func RevokeAll(ctx context.Context, settings *siteconfig.Store) error {
 	s, err := siteconfig.Get[setting](ctx, settings, settingName)
-	if err != nil || s == nil {
+	if err != nil {
 		return err
+	}
+	if s == nil {
+		return nil
 	}
 	return settings.Set(ctx, settingName, setting{Secret: s.Secret})
 }

@@ -61,8 +61,13 @@ func (p *Pool) Serve(c *quic.Conn) { p.serve(link.Conn{Conn: c}) }
 
 func (p *Pool) serve(c link.Conn) {
 	s := &session{
-		pool: p, id: link.PeerID(c.ConnectionState().TLS), conn: c, connectedAt: time.Now(),
-		limiter: rate.NewLimiter(messageRate, messageBurst), directives: make(chan *link.Directive, 1), joins: make(chan mesh.Need, link.MaxSwarms),
+		pool:        p,
+		id:          link.PeerID(c.ConnectionState().TLS),
+		conn:        c,
+		connectedAt: time.Now(),
+		limiter:     rate.NewLimiter(messageRate, messageBurst),
+		directives:  make(chan *link.Directive, 1),
+		joins:       make(chan mesh.Need, link.MaxSwarms),
 	}
 	switch invited, err := p.setting(c.Context()); {
 	case err != nil:
@@ -132,7 +137,10 @@ func (s *session) run() {
 
 func (s *session) readReport(control *rpc.Conn) bool {
 	report, err := link.ReadMessage(s.conn, control, link.ParseReport)
-	if err != nil || !s.allow() {
+	if err != nil {
+		return false
+	}
+	if !s.allow() {
 		return false
 	}
 	s.report.Store(&report)
@@ -150,7 +158,10 @@ func (s *session) allow() bool {
 func (s *session) acceptRequests(conn link.Conn, tasks *sync.WaitGroup) {
 	for {
 		stream, err := conn.Accept(conn.Context())
-		if err != nil || !s.allow() {
+		if err != nil {
+			return
+		}
+		if !s.allow() {
 			return
 		}
 		tasks.Go(func() { s.serveRequest(conn.Context(), stream) })
