@@ -29,7 +29,8 @@ func (m *Monitor) Operations() []api.Operation {
 		}, m.listHandler(query{Findings: true, Recheck: true})),
 		api.Handle(api.Operation{
 			ID: "listStudioProblems", Method: "GET", Path: "/problems/studio", Access: api.User,
-			Summary: "List the problems that the studio shows. Other users than admins see only unavailable disks, rejected encoders and their streams' recordings.",
+			Summary: "List the problems that the studio shows. " +
+				"Other users than admins see only unavailable disks, rejected encoders and their streams' recordings.",
 		}, m.listForStudio),
 		api.Handle(api.Operation{
 			ID: "dismissProblem", Method: "POST", Path: "/problems/dismiss", Access: api.Admin,
@@ -41,7 +42,8 @@ func (m *Monitor) Operations() []api.Operation {
 		}, m.forgetDiskOfNode),
 		api.Handle(api.Operation{
 			ID: "confirmClock", Method: "POST", Path: "/problems/confirm-clock", Access: api.Admin,
-			Summary: "Let scheduled streams start on each reachable node whose clock is within a minute of the given time, until it restarts.",
+			Summary: "Let scheduled streams start on each reachable node whose clock is within a minute of the given time, " +
+				"until it restarts.",
 		}, m.confirmClocks),
 	)
 }
@@ -104,7 +106,8 @@ type forgetDiskRequest struct {
 
 func (m *Monitor) forgetDiskOfNode(c *api.Call, _ *api.None, in *forgetDiskRequest) (api.None, error) {
 	if !m.collect(c.Context(), query{ForgetDisk: in.Node}).DiskForgotten {
-		return api.None{}, api.Errorf(http.StatusConflict, "The node is unreachable, or cannot create the directory \"recordings\" in its data directory.")
+		return api.None{}, api.Errorf(http.StatusConflict,
+			"The node is unreachable, or cannot create the directory \"recordings\" in its data directory.")
 	}
 	return api.None{}, nil
 }

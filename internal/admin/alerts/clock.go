@@ -18,7 +18,8 @@ func (m *Monitor) confirmClocks(c *api.Call, _ *api.None, in *confirmClockReques
 	}
 	result := m.collect(c.Context(), query{ConfirmClock: in.Time})
 	if result.ClockDiffers {
-		return api.None{}, api.CodeErrorf(http.StatusConflict, "clock_differs", "A server's clock shows a different time. Set that clock, then confirm again.")
+		return api.None{}, api.CodeErrorf(http.StatusConflict, "clock_differs",
+			"A server's clock shows a different time. Set that clock, then confirm again.")
 	}
 	return api.None{}, nil
 }

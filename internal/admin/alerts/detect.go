@@ -75,7 +75,19 @@ type Detector struct {
 
 // Detect returns what is wrong now with the node's streams, its machine and its cluster.
 func (d *Detector) Detect(ctx context.Context) []Problem {
-	return slices.Concat(d.streamProblems(), d.calendarProblems(ctx), d.encoderMistakes(), d.machineProblems(), d.storageProblems(), d.certificateProblems(), d.clusterProblems(ctx), d.publishingProblems(ctx), d.pendingReview(ctx), d.Updates(ctx), d.events(ctx))
+	return slices.Concat(
+		d.streamProblems(),
+		d.calendarProblems(ctx),
+		d.encoderMistakes(),
+		d.machineProblems(),
+		d.storageProblems(),
+		d.certificateProblems(),
+		d.clusterProblems(ctx),
+		d.publishingProblems(ctx),
+		d.pendingReview(ctx),
+		d.Updates(ctx),
+		d.events(ctx),
+	)
 }
 
 // pendingReview reports that grants from a restored backup wait for an administrator.
@@ -121,14 +133,26 @@ func (d *Detector) certificateProblems() (all []Problem) {
 	if d.Internet != nil {
 		for _, f := range d.Internet.Failures() {
 			// The prefix of the subject makes the UI link to the Internet page.
-			all = append(all, Problem{Kind: CertificateFailed, Warning: f.StillValid, Subject: "internet:" + f.Host, Name: f.Host, Detail: f.Err.Error()})
+			all = append(all, Problem{
+				Kind:    CertificateFailed,
+				Warning: f.StillValid,
+				Subject: "internet:" + f.Host,
+				Name:    f.Host,
+				Detail:  f.Err.Error(),
+			})
 		}
 	}
 	if d.ACME == nil {
 		return all
 	}
 	for host, err := range d.ACME.RenewalErrors() {
-		all = append(all, Problem{Kind: CertificateFailed, Warning: d.ACME.HasCertificate(host), Subject: host, Name: host, Detail: err.Error()})
+		all = append(all, Problem{
+			Kind:    CertificateFailed,
+			Warning: d.ACME.HasCertificate(host),
+			Subject: host,
+			Name:    host,
+			Detail:  err.Error(),
+		})
 	}
 	return all
 }

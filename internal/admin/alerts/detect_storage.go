@@ -105,7 +105,8 @@ func (d *Detector) backupProblems() []Problem {
 // events reports what has happened, as opposed to what is wrong now.
 func (d *Detector) events(ctx context.Context) []Problem {
 	if time.Since(d.eventsReadAt) >= eventInterval {
-		d.lastEvents, d.eventsReadAt = slices.Concat(d.repairs(), d.failedRecordings(ctx), d.recoveredVideos(ctx), d.droppedChanges(ctx)), time.Now()
+		d.lastEvents = slices.Concat(d.repairs(), d.failedRecordings(ctx), d.recoveredVideos(ctx), d.droppedChanges(ctx))
+		d.eventsReadAt = time.Now()
 	}
 	return d.lastEvents
 }

@@ -78,7 +78,8 @@ func (s *Setting) newSendError(field, action string, err error) *sendError {
 	if s.Password != "" {
 		encode := func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 		const mask = "[redacted]"
-		text = strings.NewReplacer(encode("\x00"+s.Username+"\x00"+s.Password), mask, encode(s.Password), mask, s.Password, mask).Replace(text)
+		plainAuth := encode("\x00" + s.Username + "\x00" + s.Password)
+		text = strings.NewReplacer(plainAuth, mask, encode(s.Password), mask, s.Password, mask).Replace(text)
 	}
 	return &sendError{field: field, text: fmt.Sprintf("%s: %.*s", action, maxErrorLength, text)}
 }

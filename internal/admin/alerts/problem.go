@@ -177,7 +177,12 @@ func (p Problem) age() time.Duration { return time.Duration(p.Seconds) * time.Se
 func merge(all []Problem) []Problem {
 	rank := map[bool]int{false: 0, true: 1}
 	slices.SortStableFunc(all, func(a, b Problem) int {
-		return cmp.Or(rank[a.Warning]-rank[b.Warning], rank[a.Event == ""]-rank[b.Event == ""], cmp.Compare(a.key(), b.key()), cmp.Compare(b.Seconds, a.Seconds))
+		return cmp.Or(
+			rank[a.Warning]-rank[b.Warning],
+			rank[a.Event == ""]-rank[b.Event == ""],
+			cmp.Compare(a.key(), b.key()),
+			cmp.Compare(b.Seconds, a.Seconds),
+		)
 	})
 	return slices.CompactFunc(all, func(a, b Problem) bool { return a.key() == b.key() && a.Detail == b.Detail })
 }

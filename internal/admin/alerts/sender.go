@@ -121,7 +121,8 @@ func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem)
 	var failureProblem *trackedProblem
 	if err != nil {
 		m.opts.Log.Warn("failed to send alert email", "error", err)
-		failureProblem = &trackedProblem{Problem: m.withDefaultSubject(Problem{Kind: EmailFailed, Warning: delivered, Detail: err.Error()}), firstSeen: time.Now()}
+		problem := Problem{Kind: EmailFailed, Warning: delivered, Detail: err.Error()}
+		failureProblem = &trackedProblem{Problem: m.withDefaultSubject(problem), firstSeen: time.Now()}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -74,7 +74,10 @@ func (s *Service) Operations() []api.Operation {
 		api.Handle(op("getBucket", "GET", "", "Get the S3 bucket, without its keys."), s.get),
 		api.Handle(op("testBucket", "POST", "/test", "Test a change of the S3 bucket without saving it."), s.test),
 		api.Handle(op("setBucket", "PUT", "", "Test and save the S3 bucket. Each node restarts once it has no live streams."), s.put),
-		api.Handle(op("applyBucket", "POST", "/apply", "Restart a node with the saved bucket now, which interrupts its live streams."), s.apply),
+		api.Handle(
+			op("applyBucket", "POST", "/apply", "Restart a node with the saved bucket now, which interrupts its live streams."),
+			s.apply,
+		),
 	}
 }
 

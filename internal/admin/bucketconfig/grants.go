@@ -15,7 +15,8 @@ type storedSetting struct {
 	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
 }
 
-var errStranded = api.CodeErrorf(http.StatusConflict, "bucket_test_failed", "The bucket was not removed, because some recordings are only there.")
+var errStranded = api.CodeErrorf(http.StatusConflict, "bucket_test_failed",
+	"The bucket was not removed, because some recordings are only there.")
 
 // KindName names the kind that Service.Grants returns.
 const KindName = "bucket"

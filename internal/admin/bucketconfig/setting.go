@@ -88,13 +88,19 @@ func Apply(ctx context.Context, cfg *config.Config, store *siteconfig.Store, log
 // The node keeps its connection until it restarts, but must not add anything to that bucket.
 func IsRevoked(ctx context.Context, applied config.S3, store *siteconfig.Store) bool {
 	stored, err := siteconfig.Get[setting](ctx, store, settingName)
-	return err != nil || !orNone(stored).sameObjects(locationOf(applied))
+	if err != nil {
+		return true
+	}
+	return !orNone(stored).sameObjects(locationOf(applied))
 }
 
 // ApplyCopy is like Apply for a node that cannot open its database.
 func ApplyCopy(cfg *config.Config) {
 	text, err := os.ReadFile(filepath.Join(cfg.Data, copyName))
-	if err != nil || cfg.S3.Endpoint != "" {
+	if err != nil {
+		return
+	}
+	if cfg.S3.Endpoint != "" {
 		return
 	}
 	var s setting
@@ -112,8 +118,11 @@ func saveCopy(path string, s setting) error {
 		return os.Remove(path)
 	}
 	text, err := json.Marshal(s)
-	if err != nil || bytes.Equal(text, old) {
+	if err != nil {
 		return err
+	}
+	if bytes.Equal(text, old) {
+		return nil
 	}
 	return atomicfile.Write(path, text, 0o600)
 }

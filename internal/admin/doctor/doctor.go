@@ -101,7 +101,12 @@ func Findings(ctx context.Context, cfg *config.Config, thorough bool) (problems 
 			}
 		}
 		if len(messages) > 0 && name != "node" && name != "power" {
-			problems = append(problems, alerts.Problem{Kind: alerts.DoctorCheck, Check: name, Warning: !failed, Detail: strings.Join(messages, "\n")})
+			problems = append(problems, alerts.Problem{
+				Kind:    alerts.DoctorCheck,
+				Check:   name,
+				Warning: !failed,
+				Detail:  strings.Join(messages, "\n"),
+			})
 		}
 	})
 	return problems
@@ -157,8 +162,10 @@ func (c *checker) checkConfig() []result {
 func (c *checker) checkOldLimits() (results []result) {
 	check := func(key string, value, oldDefault int, transport string) {
 		if value == oldDefault && c.cfg.File() != "" {
-			results = append(results, newResult(levelWarning, "%s is %d, as in the old sample configuration, so only %[2]d viewers can use %s", key, value, transport).
-				withAdvice("Remove the line from %s and restart, so that the node's load sets the limit. To keep a limit, choose another number.", c.cfg.File()))
+			results = append(results, newResult(levelWarning,
+				"%s is %d, as in the old sample configuration, so only %[2]d viewers can use %s", key, value, transport).
+				withAdvice("Remove the line from %s and restart, so that the node's load sets the limit. "+
+					"To keep a limit, choose another number.", c.cfg.File()))
 		}
 	}
 	check("whep.max_connections", c.cfg.WHEP.MaxConnections, 20, "WebRTC")

@@ -18,7 +18,9 @@ func checkFFmpeg(ctx context.Context) result {
 	const advice = `Install ffmpeg 4.4 or later ("apt install ffmpeg") and restart the node.`
 	for _, name := range []string{"ffmpeg", "ffprobe"} {
 		if _, err := exec.LookPath(name); err != nil {
-			return newResult(levelWarning, "%s is missing; uploads, thumbnails, capture, transcoding and audio conversion need ffmpeg", name).withAdvice(advice)
+			return newResult(levelWarning,
+				"%s is missing; uploads, thumbnails, capture, transcoding and audio conversion need ffmpeg", name).
+				withAdvice(advice)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
@@ -37,7 +39,8 @@ func checkFFmpeg(ctx context.Context) result {
 	}
 	for _, encoder := range []string{"libx264", "aac", "libopus", "libmp3lame"} {
 		if !strings.Contains(string(out), " "+encoder+" ") {
-			return newResult(levelWarning, "version %s lacks the %s encoder", version, encoder).withAdvice("Install a build that has it, such as Debian's.")
+			return newResult(levelWarning, "version %s lacks the %s encoder", version, encoder).
+				withAdvice("Install a build that has it, such as Debian's.")
 		}
 	}
 	return newResult(levelOK, "version %s", version)

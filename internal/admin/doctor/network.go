@@ -78,9 +78,11 @@ func (c *checker) checkPort(l listener) result {
 		return newResult(levelFailure, "%s is used by another program", name).
 			withAdvice(`Find it with "ss -lnp --%s sport = :%s" and stop it, or change %s.`, l.network, configuredPort, l.key)
 	case errors.Is(err, fs.ErrPermission):
-		return newResult(levelWarning, "%s needs privileges", name).withAdvice("Run Shoal as the systemd service, or use a port above 1023.")
+		return newResult(levelWarning, "%s needs privileges", name).
+			withAdvice("Run Shoal as the systemd service, or use a port above 1023.")
 	case err != nil:
-		return newResult(levelFailure, "%s: %v", name, err).withAdvice("Set %s to an address of this machine, or to :%s.", l.key, configuredPort)
+		return newResult(levelFailure, "%s: %v", name, err).
+			withAdvice("Set %s to an address of this machine, or to :%s.", l.key, configuredPort)
 	case c.running:
 		return newResult(levelWarning, "%s: the running node does not listen here", name).
 			withAdvice("Restart the node, or pass this command the node's configuration.")

@@ -52,7 +52,10 @@ func (s *Sender) Run(ctx context.Context) {
 // beat sends a heartbeat if it is on and all is well, and records the result.
 func (s *Sender) beat(ctx context.Context) {
 	setting, err := s.Setting(ctx)
-	if err != nil || setting == nil { // a failed database is a reason to stay silent
+	if err != nil { // a failed database is a reason to stay silent
+		return
+	}
+	if setting == nil {
 		return
 	}
 	if s.Review.Waiting(ctx).Has(Grants.Name, "", "") {

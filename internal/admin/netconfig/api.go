@@ -87,7 +87,9 @@ func (s *Service) Operations() []api.Operation {
 	return []api.Operation{
 		api.Handle(op("getNetworkSettings", "GET", "", "Get a node's protocols, HTTPS, public URL and federation."),
 			func(c *api.Call, _ *nodeQuery, _ *api.None) (State, error) { return s.State(c.Context()) }),
-		api.Handle(op("changeNetworkSettings", "PUT", "", "Change network settings and restart the node. A change of HTTPS or the public URL must then be confirmed."),
+		api.Handle(
+			op("changeNetworkSettings", "PUT", "",
+				"Change network settings and restart the node. A change of HTTPS or the public URL must then be confirmed."),
 			func(_ *api.Call, _ *nodeQuery, c *Change) (r changeReply, err error) {
 				r.Restarts, err = s.Change(*c)
 				return r, err
@@ -116,8 +118,17 @@ func (s *Service) State(ctx context.Context) (State, error) {
 	cfg, wanted := s.node.Config, s.store.wanted()
 	st := State{
 		Node: s.node.ID, Boot: s.node.BootID, Streams: s.node.Streams(), HTTPPort: int(s.node.Port("http")), HTTPS: s.httpsState(),
-		PublicURL:  URLState{Value: cmp.Or(s.store.base.PublicURL, wanted.PublicURL), Active: cfg.PublicURL, LockedBy: s.lockedBy("public_url")},
-		Federation: FederationState{On: cfg.Federation.Enabled, Status: "active", Domain: domain, LockedBy: s.lockedBy("federation.enabled")},
+		PublicURL: URLState{
+			Value:    cmp.Or(s.store.base.PublicURL, wanted.PublicURL),
+			Active:   cfg.PublicURL,
+			LockedBy: s.lockedBy("public_url"),
+		},
+		Federation: FederationState{
+			On:       cfg.Federation.Enabled,
+			Status:   "active",
+			Domain:   domain,
+			LockedBy: s.lockedBy("federation.enabled"),
+		},
 	}
 	for _, l := range protocols {
 		st.Protocols = append(st.Protocols, s.listenerState(l))
@@ -144,7 +155,12 @@ func (s *Service) State(ctx context.Context) (State, error) {
 // on.
 func (s *Service) listenerState(l listener) ProtocolState {
 	p := ProtocolState{
-		Name: l.name, Port: int(s.node.Port(l.name)), TCP: l.tcp, UDP: l.udpPortCount > 0, LockedBy: s.lockedBy(l.name), Error: s.store.failed[l.name],
+		Name:     l.name,
+		Port:     int(s.node.Port(l.name)),
+		TCP:      l.tcp,
+		UDP:      l.udpPortCount > 0,
+		LockedBy: s.lockedBy(l.name),
+		Error:    s.store.failed[l.name],
 	}
 	p.On = p.Port != 0 || p.Error != ""
 	p.Port = cmp.Or(p.Port, s.store.wanted().Ports[l.name], l.defaultPort(s.store.base))

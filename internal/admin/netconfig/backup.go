@@ -47,7 +47,10 @@ func Restore(dataDir string, exported json.RawMessage) error {
 func (s *Store) restored() *RestoredSettings {
 	var old settings
 	text, err := os.ReadFile(filepath.Join(s.base.Data, restoredFileName))
-	if err != nil || json.Unmarshal(text, &old) != nil || old.equal(s.wanted()) {
+	if err != nil {
+		return nil
+	}
+	if json.Unmarshal(text, &old) != nil || old.equal(s.wanted()) {
 		return nil
 	}
 	r := &RestoredSettings{

@@ -124,14 +124,18 @@ func (s *Service) merge(c Change) (next settings, err error) {
 // check returns an error if the node could not start with the settings.
 func (s *Service) check(next settings) error {
 	base := s.store.base
+	invalidURL := invalid("publicUrl", codeInvalidURL, "must be an http or https URL without a path, such as https://live.example.org")
 	cfg, err := settings{PublicURL: next.PublicURL}.apply(base)
-	if err != nil || cfg.PublicURL != base.PublicURL && !isOrigin(cfg.PublicURL) {
-		return invalid("publicUrl", codeInvalidURL, "must be an http or https URL without a path, such as https://live.example.org")
+	if err != nil {
+		return invalidURL
+	}
+	if cfg.PublicURL != base.PublicURL && !isOrigin(cfg.PublicURL) {
+		return invalidURL
 	}
 	if next.Certificate == httpsPublic && s.lockedBy(https.name) == "" && !hasPublicDomain(cfg.PublicURL) {
 		return invalid("publicUrl", codeDomainRequired, "must be an https URL with a public domain name to get a certificate")
 	}
-	if a, err := mail.ParseAddress(next.Email); next.Email != "" && (err != nil || a.Address != next.Email) {
+	if next.Email != "" && !isEmailAddress(next.Email) {
 		return invalid("email", codeInvalidContact, "must be an email address")
 	}
 	if _, on := next.Ports["rtmps"]; on && next.Certificate == "" && base.HTTPS == "" {
@@ -154,6 +158,15 @@ func (s *Service) check(next settings) error {
 	return invalid("publicUrl", codeDomainRequired, p.String())
 }
 
+// isEmailAddress reports whether text is a bare email address, without a display name.
+func isEmailAddress(text string) bool {
+	a, err := mail.ParseAddress(text)
+	if err != nil {
+		return false
+	}
+	return a.Address == text
+}
+
 // isOrigin reports whether a URL consists of a scheme, a host and perhaps a port. The configuration
 // file accepts more URLs than this, for compatibility with earlier releases.
 func isOrigin(address string) bool {
@@ -168,7 +181,10 @@ func isOrigin(address string) bool {
 // hasPublicDomain reports whether a public certificate authority could certify a URL.
 func hasPublicDomain(address string) bool {
 	u, err := url.Parse(address)
-	if err != nil || u.Scheme != "https" {
+	if err != nil {
+		return false
+	}
+	if u.Scheme != "https" {
 		return false
 	}
 	_, err = netip.ParseAddr(u.Hostname())

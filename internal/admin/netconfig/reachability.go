@@ -54,7 +54,11 @@ func (s *Service) requestPublicURL(ctx context.Context) (Reachability, error) {
 	req.URL.Path = "/api/v1/oauth-clients/local"
 	client := http.Client{
 		// An administrator chose the URL, and it may well be on the local network.
-		Transport:     &http.Transport{DialContext: fetch.Dialer(true).DialContext, TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true},
+		Transport: &http.Transport{
+			DialContext:       fetch.Dialer(true).DialContext,
+			TLSClientConfig:   &tls.Config{RootCAs: roots},
+			DisableKeepAlives: true,
+		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Timeout:       checkTimeout,
 	}

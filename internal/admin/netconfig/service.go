@@ -131,8 +131,11 @@ func (s *Service) Change(c Change) (restarts bool, err error) {
 		return false, errRestarting
 	}
 	next, err := s.merge(c)
-	if err != nil || next.equal(s.store.wanted()) && len(s.store.failed) == 0 {
+	if err != nil {
 		return false, err
+	}
+	if next.equal(s.store.wanted()) && len(s.store.failed) == 0 {
+		return false, nil
 	}
 	if err := s.check(next); err != nil {
 		return false, err

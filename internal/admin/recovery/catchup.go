@@ -83,8 +83,11 @@ func (k *keeper) catchUp(ctx context.Context) error {
 	if err == nil && known.Branches[k.src.Generation] == 0 && !position.Joined {
 		err = k.src.beginBranch(ctx, position)
 	}
-	if err != nil || k.isDiskAway() {
+	if err != nil {
 		return err
+	}
+	if k.isDiskAway() {
+		return nil
 	}
 	err = k.applyMissed(ctx, known, position)
 	k.caughtUp = err == nil

@@ -74,7 +74,10 @@ func NewHandler(o Options) (http.Handler, error) {
 	server.Mount(&handler{Options: o, token: rand.Text()})
 	return httpd.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		if server.Pattern(r) == "/" {
-			return &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the server's data is damaged; open its home page to recover it"}
+			return &httpd.Error{
+				Status:  http.StatusServiceUnavailable,
+				Message: "the server's data is damaged; open its home page to recover it",
+			}
 		}
 		server.ServeHTTP(w, r)
 		return nil
@@ -102,7 +105,8 @@ func (h *handler) Operations() []api.Operation {
 		api.Handle(public("unlockRecovery", http.MethodPost, "/recovery/unlock"), h.unlock),
 		h.ownerOnly(api.Handle(api.Operation{ID: "resetNode", Method: http.MethodPost, Path: "/recovery/reset"}, h.reset)),
 	}
-	files := &backup.Routes{Target: h.Store.target, IsNew: func(context.Context) (bool, error) { return true, nil }, Restart: h.finishRestore}
+	alwaysNew := func(context.Context) (bool, error) { return true, nil }
+	files := &backup.Routes{Target: h.Store.target, IsNew: alwaysNew, Restart: h.finishRestore}
 	routes := Routes{Store: h.Store, Files: files, Auth: h.Auth}
 	ownHash := func(c *api.Call) (string, error) { return h.Auth.Hash(c.Context(), *h.proof.Load()) }
 	for _, op := range routes.operations(ownHash) {
@@ -159,7 +163,8 @@ func (h *handler) unlock(c *api.Call, _ *api.None, b *unlockRequest) (unlockRepl
 		return unlockReply{}, err
 	}
 	if !correct {
-		return unlockReply{}, api.CodeErrorf(http.StatusForbidden, "recovery_denied", "The password is incorrect, or there is no backup to check it against.")
+		return unlockReply{}, api.CodeErrorf(http.StatusForbidden, "recovery_denied",
+			"The password is incorrect, or there is no backup to check it against.")
 	}
 	h.proof.Store(&b.Password)
 	return unlockReply{h.token}, nil
@@ -195,7 +200,8 @@ func (h *handler) setAside() error {
 	if err != nil {
 		return err
 	}
-	for _, path := range []string{filepath.Join(t.Data, "cluster"), filepath.Join(t.Data, t.Pictures), h.Cause.File + damage.SpareSuffix, h.Cause.File} {
+	paths := []string{filepath.Join(t.Data, "cluster"), filepath.Join(t.Data, t.Pictures), h.Cause.File + damage.SpareSuffix, h.Cause.File}
+	for _, path := range paths {
 		if err := os.Rename(path, filepath.Join(kept, filepath.Base(path))); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

@@ -80,9 +80,18 @@ func (d diskLocation) reservePath() string { return filepath.Join(string(d), "re
 // reserve sets space aside for the list that follows one of the given size, so that a withdrawal is
 // saved on a full disk. There it takes whatever space is left.
 func (d diskLocation) reserve(size int) {
-	if info, err := os.Stat(d.reservePath()); err != nil || info.Size() < int64(size+reserveMargin) {
+	if d.reservedBytes() < int64(size+reserveMargin) {
 		_ = os.WriteFile(d.reservePath(), make([]byte, size+2*reserveMargin), 0o600)
 	}
+}
+
+// reservedBytes returns the size of the reserve, or 0 if it cannot be read.
+func (d diskLocation) reservedBytes() int64 {
+	info, err := os.Stat(d.reservePath())
+	if err != nil {
+		return 0
+	}
+	return info.Size()
 }
 
 func (d diskLocation) remove(_ context.Context, e entry) error { return os.Remove(d.path(e)) }

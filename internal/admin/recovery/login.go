@@ -130,7 +130,10 @@ func loginOf(c *api.Call, a *auth.Auth, ownHash func(*api.Call) (string, error))
 		return Login{}, err
 	}
 	password, err := url.PathUnescape(encoded)
-	if err != nil || auth.CheckPassword(password) != nil {
+	if err != nil {
+		return Login{}, api.Invalid("password", "must have 6 to 255 characters")
+	}
+	if auth.CheckPassword(password) != nil {
 		return Login{}, api.Invalid("password", "must have 6 to 255 characters")
 	}
 	hash, err := a.Hash(c.Context(), password)

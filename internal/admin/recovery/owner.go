@@ -47,11 +47,13 @@ func (s *Store) CheckClaim(ctx context.Context, a *auth.Auth, password string, m
 	correct, err := a.Throttle(netip.IPv4Unspecified(), func() (bool, error) { return s.isAdminPassword(ctx, a, password) })
 	if !correct && diskErr != nil {
 		return api.CodeErrorf(http.StatusForbidden, "disk_required",
-			"The recordings disk is missing or has failed. Connect it and try again, or set admin_password in the setup file and restart the board.")
+			"The recordings disk is missing or has failed. "+
+				"Connect it and try again, or set admin_password in the setup file and restart the board.")
 	}
 	if err == nil && !correct {
 		return api.CodeErrorf(http.StatusForbidden, "previous_password_required",
-			"This board has data from an earlier installation. Enter that installation's administrator password, or set admin_password in the setup file.")
+			"This board has data from an earlier installation. "+
+				"Enter that installation's administrator password, or set admin_password in the setup file.")
 	}
 	return err
 }

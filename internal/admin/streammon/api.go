@@ -49,8 +49,11 @@ type pastProblem struct {
 func (m *Monitor) getSummary(c *api.Call, _, _ *api.None) (summaryReply, error) {
 	reply := summaryReply{Problems: []pastProblem{}}
 	parts, err := m.partsOf(c)
-	if err != nil || len(parts) == 0 {
+	if err != nil {
 		return reply, err
+	}
+	if len(parts) == 0 {
+		return reply, nil
 	}
 	reply.Complete = len(parts) <= maxParts
 	var all []report
@@ -80,7 +83,8 @@ func (m *Monitor) getSummary(c *api.Call, _, _ *api.None) (summaryReply, error) 
 func mergeReports(reports []report) (all []vitals.Problem) {
 	for _, r := range reports {
 		for _, p := range r.Problems {
-			if slices.ContainsFunc(all, func(q vitals.Problem) bool { return q.Code == p.Code && q.Since.Equal(p.Since) && p.Seconds > 0 }) {
+			isSame := func(q vitals.Problem) bool { return q.Code == p.Code && q.Since.Equal(p.Since) && p.Seconds > 0 }
+			if slices.ContainsFunc(all, isSame) {
 				p.Count-- // it continued through a rollover
 			}
 			all = vitals.AddProblem(all, p)
@@ -105,8 +109,11 @@ func (m *Monitor) partsOf(c *api.Call) ([]part, error) {
 		s.UUID = c.Video.Recordings[0].Session
 	}
 	err = catalog.IgnoreNotFound(err)
-	if err != nil || s.UUID == "" {
+	if err != nil {
 		return nil, err
+	}
+	if s.UUID == "" {
+		return nil, nil
 	}
 	parts := []part{{session: s.UUID, recording: s.UUID}}
 	if s.Video != c.Video.UUID {
@@ -152,10 +159,12 @@ func (m *Monitor) postLine(c *api.Call, _, _ *api.None) (lineReply, error) {
 	bits, err := m.testLine(c.Context(), server)
 	switch {
 	case errors.Is(err, errLineInUse):
-		return lineReply{}, api.CodeErrorf(http.StatusConflict, codeLineInUse, "A broadcast or another test is using the line. Try again when it has ended.")
+		return lineReply{}, api.CodeErrorf(http.StatusConflict, codeLineInUse,
+			"A broadcast or another test is using the line. Try again when it has ended.")
 	case err != nil:
 		m.o.Log.Info("line test failed", "error", err)
-		return lineReply{}, api.CodeErrorf(http.StatusConflict, codeLineTestFailed, "The public server did not answer. Check the Internet connection, and that the server is up to date.")
+		return lineReply{}, api.CodeErrorf(http.StatusConflict, codeLineTestFailed,
+			"The public server did not answer. Check the Internet connection, and that the server is up to date.")
 	}
 	return m.describeLine(bits), nil
 }

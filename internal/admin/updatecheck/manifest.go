@@ -51,7 +51,10 @@ type Source struct {
 // of the PEM certificates in keyring. It returns nil without a URL or a certificate.
 func NewSource(bundleURL string, keyring []byte) *Source {
 	base, err := url.Parse(bundleURL)
-	if err != nil || base.Host == "" {
+	if err != nil {
+		return nil
+	}
+	if base.Host == "" {
 		return nil
 	}
 	s := &Source{manifest: base.ResolveReference(&url.URL{Path: manifestName})}

@@ -41,7 +41,10 @@ func (s *Service) MayInstall(ctx context.Context) bool {
 		return false
 	}
 	zone, err := recurrence.Zone(setting.TimeZone)
-	if hour := now.In(zone).Hour(); err != nil || hour < nightStartHour || hour >= nightEndHour {
+	if err != nil {
+		return false
+	}
+	if hour := now.In(zone).Hour(); hour < nightStartHour || hour >= nightEndHour {
 		return false
 	}
 	if isBusy := s.noteActivity(); isBusy {

@@ -25,8 +25,12 @@ func (p Plans) HasAny(ctx context.Context, from, to time.Time) (bool, error) {
 	for _, has := range []func(context.Context, time.Time, time.Time) (bool, error){
 		p.Catalog.HasStartBetween, p.Talks.HasTalkBetween, p.hasRecurringTime,
 	} {
-		if found, err := has(ctx, from, to); found || err != nil {
+		found, err := has(ctx, from, to)
+		if err != nil {
 			return found, err
+		}
+		if found {
+			return true, nil
 		}
 	}
 	return false, nil

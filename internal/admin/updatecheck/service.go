@@ -113,7 +113,10 @@ func (s *Service) poll(ctx context.Context) error {
 // consent returns the setting if this node may act on it, and otherwise nil.
 func (s *Service) consent(ctx context.Context) *Setting {
 	setting, err := s.opts.Setting(ctx)
-	if err != nil || setting == nil || !s.IsAvailable() || s.waitsForReview(ctx) {
+	if err != nil {
+		return nil
+	}
+	if setting == nil || !s.IsAvailable() || s.waitsForReview(ctx) {
 		return nil
 	}
 	return setting

@@ -31,7 +31,8 @@ func (s *Service) Operations() []api.Operation {
 		api.Handle(op("changeInternet", "PUT", "", "Set the DNS name, open or close the node, or certify the hall's name."),
 			func(c *api.Call, _ *nodeQuery, change *Change) (api.None, error) {
 				if s.node.LockedBy != "" {
-					return api.None{}, api.CodeErrorf(http.StatusConflict, "setting_locked", "These settings are locked by %s.", s.node.LockedBy)
+					return api.None{}, api.CodeErrorf(http.StatusConflict, "setting_locked",
+						"These settings are locked by %s.", s.node.LockedBy)
 				}
 				return api.None{}, s.change(c, change)
 			}),

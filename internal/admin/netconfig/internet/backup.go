@@ -12,8 +12,11 @@ import (
 // if the node has no name.
 func Export(dataDir string) (json.RawMessage, error) {
 	s, err := readSettings(dataDir)
-	if err != nil || s.Account.Name == "" {
+	if err != nil {
 		return nil, err
+	}
+	if s.Account.Name == "" {
+		return nil, nil
 	}
 	return json.Marshal(s)
 }

@@ -184,7 +184,8 @@ func (s *Service) retry() error {
 	st := s.state()
 	repeatsOrder := st.Public.CertificateError != "" || st.Hall.CertificateError != ""
 	if repeatsOrder && !s.retries.Allow() {
-		return api.CodeErrorf(http.StatusTooManyRequests, "certificate_attempts", "Too many attempts to get a certificate. Wait 15 minutes.")
+		return api.CodeErrorf(http.StatusTooManyRequests, "certificate_attempts",
+			"Too many attempts to get a certificate. Wait 15 minutes.")
 	}
 	if st.PortError != "" {
 		s.mapping.Store(nil) // the next order waits for the router's new answer

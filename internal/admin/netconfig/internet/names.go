@@ -210,8 +210,13 @@ func (s *Service) Failures() (all []Failure) {
 	check := func(n *managedName, host string) {
 		addressErr, certErr, valid := n.addressError(), n.certificateError(host), n.hasCertificate(host)
 		isMissing := !valid && addressErr != nil && n.manager.Load() != nil
-		if certErr != nil || isMissing || dyndns.NeedsAttention(addressErr) {
-			all = append(all, Failure{Host: host, Err: errors.Join(certErr, addressErr), StillValid: valid})
+		failure := Failure{Host: host, Err: errors.Join(certErr, addressErr), StillValid: valid}
+		if certErr != nil {
+			all = append(all, failure)
+			return
+		}
+		if isMissing || dyndns.NeedsAttention(addressErr) {
+			all = append(all, failure)
 		}
 	}
 	current := s.settings.Load()

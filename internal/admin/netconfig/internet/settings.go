@@ -83,8 +83,11 @@ func (s *Service) update(edit func(*settings) error) error {
 	defer func() { <-s.updating }()
 	old := *s.settings.Load()
 	next := old
-	if err := edit(&next); err != nil || next == old {
+	if err := edit(&next); err != nil {
 		return err
+	}
+	if next == old {
+		return nil
 	}
 	text, err := json.Marshal(next)
 	if err == nil {
