@@ -32,7 +32,8 @@ func (c *Call) authenticate() error {
 	case !errors.Is(err, auth.ErrInvalidToken) && !errors.Is(err, auth.ErrBlocked):
 		return err
 	case isBearer && auth.IsAPIToken(token):
-		return CodeErrorf(http.StatusUnauthorized, CodeInvalidToken, "The API token is invalid or has been revoked. Create a new one on your account page.")
+		return CodeErrorf(http.StatusUnauthorized, CodeInvalidToken,
+			"The API token is invalid or has been revoked. Create a new one on your account page.")
 	case isBearer:
 		return InvalidToken()
 	}

@@ -123,12 +123,14 @@ func (m ErrorMap) Convert(err error) *Error {
 	case errors.Is(err, state.ErrUnavailable) && errors.Is(err, state.ErrNoQuorum):
 		return &Error{
 			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,
-			Detail: "This server cannot reach the rest of its cluster (no quorum), so the change was not saved. Try again when the connection is back.",
+			Detail: "This server cannot reach the rest of its cluster (no quorum), so the change was not saved. " +
+				"Try again when the connection is back.",
 		}
 	case errors.Is(err, state.ErrUnavailable):
 		return &Error{
 			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,
-			Detail: "The server cannot save changes right now. Try again in a moment. If the problem persists, ask an administrator to check Admin > System > Servers.",
+			Detail: "The server cannot save changes right now. Try again in a moment. " +
+				"If the problem persists, ask an administrator to check Admin > System > Servers.",
 		}
 	case errors.Is(err, state.ErrUnknownOutcome):
 		return &Error{

@@ -139,9 +139,15 @@ func describeParameters(o *Operation, gen *schema.Generator) []any {
 	}
 	if o.Subject == VideoSubject || o.Subject == LiveSubject {
 		parameters = append(parameters, schema.Object{
-			"name": HeaderVideoPassword, "in": "header", "schema": schema.Object{"type": "string"}, "description": "The password of a password-protected video (privacy 5).",
+			"name":        HeaderVideoPassword,
+			"in":          "header",
+			"schema":      schema.Object{"type": "string"},
+			"description": "The password of a password-protected video (privacy 5).",
 		}, schema.Object{
-			"name": media.TokenKey, "in": "query", "schema": schema.Object{"type": "string"}, "description": "A media token, used instead of a login or video password.",
+			"name":        media.TokenKey,
+			"in":          "query",
+			"schema":      schema.Object{"type": "string"},
+			"description": "A media token, used instead of a login or video password.",
 		})
 	}
 	return parameters

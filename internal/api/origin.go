@@ -33,10 +33,19 @@ func (o Origin) Hostname() string {
 // parsePublicURL parses the configured public URL, which may have only a scheme and a host.
 func parsePublicURL(text string) (Origin, error) {
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || !httpd.IsHost(u.Host) || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
-		return Origin{}, fmt.Errorf("invalid public URL %q: expected a URL without a path, such as https://live.example.org", text)
+	if err != nil {
+		return Origin{}, invalidOriginError(text)
+	}
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	hasExtras := u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != ""
+	if !isHTTP || !httpd.IsHost(u.Host) || hasExtras {
+		return Origin{}, invalidOriginError(text)
 	}
 	return Origin{u.Scheme, strings.ToLower(u.Host)}, nil
+}
+
+func invalidOriginError(text string) error {
+	return fmt.Errorf("invalid public URL %q: expected a URL without a path, such as https://live.example.org", text)
 }
 
 // Origin returns the public URL's origin. If no public URL is configured, it returns the origin

@@ -146,7 +146,8 @@ func (s *Server) writeError(w http.ResponseWriter, r *http.Request, operationID 
 	switch {
 	case apiErr.Status < http.StatusInternalServerError:
 	case apiErr.Status != http.StatusServiceUnavailable:
-		s.Log.ErrorContext(r.Context(), "API request failed", "call", operationID, "status", apiErr.Status, "error", cmp.Or(apiErr.Cause, err))
+		s.Log.ErrorContext(r.Context(), "API request failed",
+			"call", operationID, "status", apiErr.Status, "error", cmp.Or(apiErr.Cause, err))
 	case apiErr.Code == CodeUnknownOutcome && r.Context().Err() == nil:
 		s.Log.WarnContext(r.Context(), "change was not confirmed", "call", operationID, "error", err)
 	}
@@ -179,13 +180,15 @@ func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case len(allowed) == 0:
-		s.writeError(w, r, "", Errorf(http.StatusNotFound, "Unknown API endpoint. See /api/v1/shoal/openapi.json for the available endpoints."))
+		s.writeError(w, r, "", Errorf(http.StatusNotFound,
+			"Unknown API endpoint. See /api/v1/shoal/openapi.json for the available endpoints."))
 	case r.Method == http.MethodOptions:
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
 		if cors {
 			allowOrigins(w.Header())
 			w.Header().Set("Access-Control-Allow-Methods", strings.Join(allowed, ", "))
-			w.Header().Set("Access-Control-Allow-Headers", "Authorization, Content-Type, Content-Range, X-Upload-Content-Length, X-Upload-Content-Type, "+HeaderVideoPassword)
+			w.Header().Set("Access-Control-Allow-Headers",
+				"Authorization, Content-Type, Content-Range, X-Upload-Content-Length, X-Upload-Content-Type, "+HeaderVideoPassword)
 			w.Header().Set("Access-Control-Max-Age", "86400")
 		}
 		w.WriteHeader(http.StatusNoContent)

@@ -118,7 +118,7 @@ func (s Setting[In, Stored, Out]) put(c *Call, _ *None, in *In) (settingReply[Ou
 	if err := c.CheckConfigure(); err != nil {
 		return reply, err
 	}
-	err := streamconfig.Modify(c.Context(), c.Server.Settings, c.Video.LiveID(), s.Name, func(old *Stored, byAdmin bool) (*Stored, bool, error) {
+	save := func(old *Stored, byAdmin bool) (*Stored, bool, error) {
 		request := SettingRequest{Video: &c.Video, User: c.Caller(), Admin: auth.CanAdminister(c.Caller())}
 		if old != nil && s.KeepsTarget != nil && s.KeepsTarget(*in, *old) {
 			request.Admin = byAdmin
@@ -129,7 +129,8 @@ func (s Setting[In, Stored, Out]) put(c *Call, _ *None, in *In) (settingReply[Ou
 		}
 		reply.Value = redactSetting(s.Show, stored)
 		return &stored, request.Admin, nil
-	})
+	}
+	err := streamconfig.Modify(c.Context(), c.Server.Settings, c.Video.LiveID(), s.Name, save)
 	if errors.Is(err, fetch.ErrForbidden) {
 		return reply, CodeErrorf(http.StatusForbidden, CodePrivateAddress, "Only an administrator can use an address on a private network.")
 	}

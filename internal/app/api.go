@@ -32,7 +32,10 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 		Catalog: n.catalog, Auth: n.auth, Faces: n.avatars, Plugins: n.plugins, Webhooks: n.webhooks, Offline: n.offline,
 		Settings: n.settings, SiteConfig: n.siteConfig, SearchIndex: index,
 
-		Posters: n.gallery, Storage: monitoredStore{clusterStore: clusterStore{Store: n.store, replicas: n.replicas}, monitor: n.monitor}, Uploads: n.uploads, Trims: n.trims,
+		Posters:   n.gallery,
+		Storage:   monitoredStore{clusterStore: clusterStore{Store: n.store, replicas: n.replicas}, monitor: n.monitor},
+		Uploads:   n.uploads,
+		Trims:     n.trims,
 		Downloads: federation.Downloads{Movies: replica.NewMediaInfo(n.replicas)},
 
 		Node: nodeStatus{n.cluster, n.started}, Isolated: n.cluster.Isolated, Nodes: n.statusBoard, Ways: nodeAddresses(n.statusBoard),
@@ -132,7 +135,14 @@ func nodeAddresses(board *nodes.Board) func() []rest.NodeAddresses {
 		var all []rest.NodeAddresses
 		for _, route := range board.Routes() {
 			if route.Alive && !route.Draining {
-				all = append(all, rest.NodeAddresses{Node: route.Node, Name: board.NameOf(route.Node), Self: route.Self, Site: route.Site, URL: route.URL, RTMP: route.RTMP})
+				all = append(all, rest.NodeAddresses{
+					Node: route.Node,
+					Name: board.NameOf(route.Node),
+					Self: route.Self,
+					Site: route.Site,
+					URL:  route.URL,
+					RTMP: route.RTMP,
+				})
 			}
 		}
 		return all

@@ -76,7 +76,14 @@ func newFeatures(o *outputs) *features {
 	n.attachLanguages()
 	n.programs = n.attachTalks()
 	n.attachAutomation()
-	sender := &webhooks.Sender{Store: n.webhooks, Cluster: n.cluster, Nodes: n.webhookNodes, PublicURL: n.cfg.PublicURL, Review: n.review, Log: n.log}
+	sender := &webhooks.Sender{
+		Store:     n.webhooks,
+		Cluster:   n.cluster,
+		Nodes:     n.webhookNodes,
+		PublicURL: n.cfg.PublicURL,
+		Review:    n.review,
+		Log:       n.log,
+	}
 	n.serve(untilCanceled("webhooks", sender.Run))
 	return n
 }

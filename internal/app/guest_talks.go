@@ -40,8 +40,11 @@ func (g guestTalks) RecordedTalk(ctx context.Context, v *catalog.Video) (*shape.
 	key := replayVersion{uuid: v.UUID, description: v.Description}
 	return memo.Load(g.recorded, g.index(), key, func() (*shape.RecordedTalk, error) {
 		d, err := g.store.Details(ctx, v)
-		if err != nil || d == nil {
+		if err != nil {
 			return nil, err
+		}
+		if d == nil {
+			return nil, nil
 		}
 		return &shape.RecordedTalk{Speakers: d.Speakers, Room: d.Room, Date: d.Date, Abstract: d.Abstract}, nil
 	})
@@ -49,8 +52,11 @@ func (g guestTalks) RecordedTalk(ctx context.Context, v *catalog.Video) (*shape.
 
 func (g guestTalks) Lineup(ctx context.Context, stream int64) (*shape.Lineup, error) {
 	current, err := g.programs.Current(ctx, stream)
-	if err != nil || current.Count == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if current.Count == 0 {
+		return nil, nil
 	}
 	event, err := g.programs.Period(ctx, stream, g.now(), collections.EventGap)
 	if err != nil {

@@ -54,7 +54,8 @@ func (n *identity) inheritDomain(ctx context.Context) error {
 func (n *identity) warnIfNotFederating(ctx context.Context) error {
 	host, _, err := follows.New(n.cluster, n.cluster).Domain(ctx)
 	if host != "" && n.cfg.Federation.Enabled {
-		n.log.Warn("federation is off on this node although the instance has federated before; set public_url, and also federation.private if the domain is on a private network",
+		n.log.Warn("federation is off on this node although the instance has federated before; "+
+			"set public_url, and also federation.private if the domain is on a private network",
 			"name", host)
 	}
 	return err

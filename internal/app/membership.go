@@ -27,8 +27,11 @@ func (n *database) announcedSite() discover.Site {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	settings, err := n.catalog.Settings(ctx)
+	if err != nil {
+		return discover.Site{}
+	}
 	pristine, _ := n.catalog.IsPristine(ctx)
-	if err != nil || pristine && !settings.SetUp && !n.agent.Several() {
+	if pristine && !settings.SetUp && !n.agent.Several() {
 		return discover.Site{}
 	}
 	return discover.Site{Name: settings.Name, HTTPPort: int(n.port("http"))}

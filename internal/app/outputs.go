@@ -124,7 +124,11 @@ func (n *streams) attachMoQ() (*moq.Server, *webtransport.Server) {
 		return server, nil
 	}
 	limit := int(min(int64(n.cfg.MoQ.MaxConnections), n.cfg.Limits.MemoryBytes()/memoryPerQUICConnection)) + spareQUICConnections
-	o := webtransport.Options{Conn: n.webtransportUDP, Sessions: server, Places: n.listenMetrics.NewConnLimiter("webtransport", limit, limit)}
+	o := webtransport.Options{
+		Conn:     n.webtransportUDP,
+		Sessions: server,
+		Places:   n.listenMetrics.NewConnLimiter("webtransport", limit, limit),
+	}
 	o.TLS = n.trustedTLS() // Chromium's QUIC accepts only public certificate authorities
 	quic := webtransport.New(o)
 	n.mux.Handle(webtransport.HashPattern, http.HandlerFunc(quic.ServeHash))
@@ -136,7 +140,12 @@ func (n *services) attachRadio() *icecast.Server {
 	n.agent.Handle(titles.Service, n.titles.Serve)
 	stations := lookup.Stations{Library: n.library, Lives: n.lives, Viewers: n.viewerCount, Store: n.stations}
 	server := icecast.New(icecast.Options{
-		Config: n.cfg.Radio, Source: &n.source, Titles: n.titles, Describe: stations.Describe, Resolve: stations.Resolve, Public: stations.Public,
+		Config:   n.cfg.Radio,
+		Source:   &n.source,
+		Titles:   n.titles,
+		Describe: stations.Describe,
+		Resolve:  stations.Resolve,
+		Public:   stations.Public,
 		Cover: func(c titles.Cover, large bool) ([]byte, error) {
 			v, ok := n.library.Video(c.Video)
 			if !ok || v.Poster != c.Version || c.Privacy.MorePublicThan(v.Privacy) {
@@ -144,7 +153,11 @@ func (n *services) attachRadio() *icecast.Server {
 			}
 			return n.gallery.Cover(v, large)
 		},
-		PublicURL: n.cfg.PublicURL, PlainPort: receiverPort(n.port("http"), n.port("icecast")), Sandbox: n.sandbox, Log: n.log, Metrics: n.metrics,
+		PublicURL:    n.cfg.PublicURL,
+		PlainPort:    receiverPort(n.port("http"), n.port("icecast")),
+		Sandbox:      n.sandbox,
+		Log:          n.log,
+		Metrics:      n.metrics,
 		HasOnlyHTTPS: n.internet.IsForwarded,
 	})
 	if n.cfg.Radio.MaxListeners == 0 {

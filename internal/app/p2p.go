@@ -16,7 +16,11 @@ import (
 func (n *services) attachP2P() (*mesh.Server, error) {
 	modes := map[catalog.Sharing]socket.Mode{catalog.SharingLocal: socket.Local, catalog.SharingOn: socket.On, sharing.Auto: socket.Asked}
 	tracker, err := socket.New(socket.Options{
-		Self: n.agent.ID(), Mode: func() socket.Mode { return modes[n.sharingSetting()] }, Home: n.trackerNode, Network: n.agent, Metrics: n.metrics,
+		Self:    n.agent.ID(),
+		Mode:    func() socket.Mode { return modes[n.sharingSetting()] },
+		Home:    n.trackerNode,
+		Network: n.agent,
+		Metrics: n.metrics,
 	})
 	if err != nil {
 		return nil, err
@@ -25,7 +29,11 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 	n.mux.Handle(socket.Path, n.line.guard(tracker))
 	n.serve(untilCanceled("tracker", tracker.Run))
 
-	scopes := map[catalog.Sharing]mesh.Scope{catalog.SharingLocal: mesh.SameNetwork, catalog.SharingOn: mesh.Everybody, sharing.Auto: mesh.Asked}
+	scopes := map[catalog.Sharing]mesh.Scope{
+		catalog.SharingLocal: mesh.SameNetwork,
+		catalog.SharingOn:    mesh.Everybody,
+		sharing.Auto:         mesh.Asked,
+	}
 	server := mesh.New(mesh.Options{
 		Source: &n.source, Scope: func() mesh.Scope { return scopes[n.sharingSetting()] }, Busy: n.statusBoard.Overloaded,
 		STUN: n.webrtc.STUNURI, SpareRate: n.capacity.SpareLine, OnShortage: n.capacity.YieldLine, IsListed: n.line.isListed,

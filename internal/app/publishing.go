@@ -108,8 +108,11 @@ func (m publishedMedia) Caption(ctx context.Context, v *catalog.Video, language 
 		return nil, err
 	}
 	text, err := captions.Decompress(packed)
-	if err != nil || len(v.Recordings) == 0 {
+	if err != nil {
 		return text, err
+	}
+	if len(v.Recordings) == 0 {
+		return text, nil
 	}
 	trim, err := m.n.trims.Get(ctx, v.Recordings[0].Session)
 	return trim.Captions(text), err

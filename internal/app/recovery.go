@@ -51,7 +51,13 @@ func NewRecovery(ctx context.Context, cfg *config.Config, o Options, cause *dama
 	if err != nil {
 		return nil, err
 	}
-	server := httpd.New(httpd.Options{Handler: handler, Log: n.log, Metrics: n.metrics, IsLongRequest: backup.IsUpload, Proxies: n.cfg.Listen.TrustedProxies})
+	server := httpd.New(httpd.Options{
+		Handler:       handler,
+		Log:           n.log,
+		Metrics:       n.metrics,
+		IsLongRequest: backup.IsUpload,
+		Proxies:       n.cfg.Listen.TrustedProxies,
+	})
 	plain, err := n.listenTCP(ctx, "http", n.cfg.HTTP, maxRecoveryConnections)
 	if err != nil {
 		return nil, err

@@ -89,7 +89,13 @@ func (n *services) attachBackups(ctx context.Context) error {
 		n.backups.PrepareBackup(ctx)
 		return n.admin().BackupState(ctx, w)
 	}
-	files := &backup.Routes{Write: write, WriteState: writeState, Target: restoreTarget(n.cfg, n.opts.Version), Restart: n.requestRestart, IsNew: n.isNew}
+	files := &backup.Routes{
+		Write:      write,
+		WriteState: writeState,
+		Target:     restoreTarget(n.cfg, n.opts.Version),
+		Restart:    n.requestRestart,
+		IsNew:      n.isNew,
+	}
 	n.backups = recovery.NewScheduler(store, recovery.Source{
 		Node: n.agent.ID(), Index: n.cluster.Index, IsNew: n.isNew, DiskErr: n.store.Err, WorksOffline: n.queuesChanges,
 		Write: writeState,

@@ -36,7 +36,13 @@ func listenRTSP(ctx context.Context, n *core) (attachFunc, error) {
 		server := rtsp.New(rtsp.Options{
 			Listener: listener, RTP: rtp, RTCP: rtcp, Converter: n.converter,
 			Limiter: n.limiter("rtsp"),
-			Play: func(ctx context.Context, s *gortsplib.Server, r *base.Request, stream, query string, from netip.Addr) (rtsp.Playback, *base.Response) {
+			Play: func(
+				ctx context.Context,
+				s *gortsplib.Server,
+				r *base.Request,
+				stream, query string,
+				from netip.Addr,
+			) (rtsp.Playback, *base.Response) {
 				return output.Open(ctx, s, r, relay.Request{Stream: media.LiveID(stream), Query: query, From: from})
 			},
 		})

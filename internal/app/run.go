@@ -74,7 +74,12 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(untilCanceled("replay splitting", splitter.Run))
 	g.add(untilCanceled("uploads", n.runUploads))
 	if n.floating != nil { // added before the servers, so the address is released after they stop
-		local := floating.Node{Listeners: n.tcpListeners, Lives: n.lives, Audience: n.audience, LocalSources: []string{pull.Name, capture.Name, fallback.Protocol}}
+		local := floating.Node{
+			Listeners:    n.tcpListeners,
+			Lives:        n.lives,
+			Audience:     n.audience,
+			LocalSources: []string{pull.Name, capture.Name, fallback.Protocol},
+		}
 		g.add(untilCanceled("floating IP", func(ctx context.Context) error { return n.floating.Run(ctx, local) }))
 	}
 	for _, server := range n.servers {

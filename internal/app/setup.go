@@ -119,8 +119,11 @@ func (n *database) createDefaults(ctx context.Context) error {
 // commitConfig commits the configured streams. In a cluster it also creates the secrets that a
 // login and the studio need, because their first use may come without quorum.
 func (n *database) commitConfig(ctx context.Context) error {
-	if err := provision(ctx, n.cfg, n.catalog, n.cluster); err != nil || !n.agent.Several() {
+	if err := provision(ctx, n.cfg, n.catalog, n.cluster); err != nil {
 		return err
+	}
+	if !n.agent.Several() {
+		return nil
 	}
 	if _, err := rest.OAuthClient(ctx, n.catalog); err != nil {
 		return fmt.Errorf("create OAuth client: %w", err)

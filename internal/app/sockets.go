@@ -108,7 +108,8 @@ func (n *core) listenTCP(ctx context.Context, name, address string, limit int) (
 // listenUDP opens a socket that appears in addresses.json under the given name, and is closed with
 // the node.
 func (n *core) listenUDP(ctx context.Context, name, address string) (*net.UDPConn, error) {
-	c, err := openPreferringLastPort(n, name, address, func(address string) (*net.UDPConn, error) { return listen.ListenUDP(ctx, name, address) })
+	open := func(address string) (*net.UDPConn, error) { return listen.ListenUDP(ctx, name, address) }
+	c, err := openPreferringLastPort(n, name, address, open)
 	if err != nil {
 		return nil, err
 	}

@@ -16,13 +16,24 @@ import (
 // server.
 func (n *outputs) attachStreamMonitor(deadAir *deadair.Monitor) *streammon.Monitor {
 	monitor := streammon.New(streammon.Options{
-		Self: n.agent.ID(), Lives: n.lives, Catalog: n.catalog, Replicas: n.replicas, Proposer: n.cluster, Reader: n.cluster, DataDir: n.cfg.Data,
+		Self:     n.agent.ID(),
+		Lives:    n.lives,
+		Catalog:  n.catalog,
+		Replicas: n.replicas,
+		Proposer: n.cluster,
+		Reader:   n.cluster,
+		DataDir:  n.cfg.Data,
 		Audience: func(id media.LiveID) (viewers, freezing int) {
 			return n.viewerCount(string(id)), n.statusBoard.Delivery(string(id), n.delivery(id)).Freezing
 		},
-		IsSilent: func(id media.LiveID) bool { return deadAir.Active()[id] == deadair.Silence },
-		Nodes:    n.statusBoard, Alive: n.agent.Alive, Open: n.agent.Open,
-		Traffic: n.trafficWith, Flow: n.flowTo, OnSpareLine: n.spareLine.Load, Log: n.log,
+		IsSilent:    func(id media.LiveID) bool { return deadAir.Active()[id] == deadair.Silence },
+		Nodes:       n.statusBoard,
+		Alive:       n.agent.Alive,
+		Open:        n.agent.Open,
+		Traffic:     n.trafficWith,
+		Flow:        n.flowTo,
+		OnSpareLine: n.spareLine.Load,
+		Log:         n.log,
 		Reserve: func(id media.LiveID) (delay, reserve time.Duration, ok bool) {
 			if n.relay == nil {
 				return 0, 0, false

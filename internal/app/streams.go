@@ -114,7 +114,12 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	n.talkStarter = talks.NewStarter(talks.StarterOptions{Store: n.register.Talks, Lives: n.lives, Holds: n.talkHolds})
 	n.source = relay.Source{
 		Lives: n.hub, Gate: lookup.Gate{Library: n.library},
-		Capacity: relay.Capacity{ReserveFor: n.line.admit, Sent: &n.capacity.Sent, OnSent: n.line.meter.Count, ReserveCPU: n.capacity.ReserveCPU},
+		Capacity: relay.Capacity{
+			ReserveFor: n.line.admit,
+			Sent:       &n.capacity.Sent,
+			OnSent:     n.line.meter.Count,
+			ReserveCPU: n.capacity.ReserveCPU,
+		},
 		OnViewer: func(r relay.Request) (release func()) {
 			return n.audience.Join(string(n.languages.Store.Parent(r.Stream)), audience.ParseTransport(r.Transport), r.From)
 		},
@@ -196,10 +201,19 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		Rehearsals: rehearsals, Store: languageStore, Open: streamconfig.New(n.cluster, n.cluster), Status: n.broadcastStatus,
 	}
 	o := broadcast.Options{
-		Config: n.cfg.Broadcast, Hub: n.hub, Claims: n.claims, Recorder: n.recorder, HasMemory: n.capacity.AdmitStream,
-		Register: n.languages, HasFallback: station.HasFallback(n.stations), BreakTimeout: n.languages.BreakTimeout,
-		PausedBroadcast: breaks.PausedBroadcast(n.settings),
-		NewCutter:       n.newCutter, InUnrecordedTalk: n.library.InUnrecordedTalk, TalkHolds: n.talkHolds, NextSegment: n.claims.NextSegment,
+		Config:           n.cfg.Broadcast,
+		Hub:              n.hub,
+		Claims:           n.claims,
+		Recorder:         n.recorder,
+		HasMemory:        n.capacity.AdmitStream,
+		Register:         n.languages,
+		HasFallback:      station.HasFallback(n.stations),
+		BreakTimeout:     n.languages.BreakTimeout,
+		PausedBroadcast:  breaks.PausedBroadcast(n.settings),
+		NewCutter:        n.newCutter,
+		InUnrecordedTalk: n.library.InUnrecordedTalk,
+		TalkHolds:        n.talkHolds,
+		NextSegment:      n.claims.NextSegment,
 		OnAir: func(s broadcast.Status) {
 			if n.relay != nil {
 				defer n.relay.StartDelay(s.ID)
@@ -221,7 +235,9 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 				n.retention.Wake()
 			},
 		},
-		StateIndex: n.queue.Index, Log: n.log, Metrics: n.metrics,
+		StateIndex: n.queue.Index,
+		Log:        n.log,
+		Metrics:    n.metrics,
 	}
 	if !n.agent.Standalone() {
 		n.relay, o.Delays = n.newRelay(), n.delays

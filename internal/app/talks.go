@@ -49,7 +49,8 @@ func (n *streams) forwardToIngestNode(c *api.Call) (forwarded bool, err error) {
 		return false, nil
 	}
 	if forward.IsForwarded(c.Request) || n.proxy.Pass(c.Writer, c.Request, node) != nil {
-		return false, api.CodeErrorf(http.StatusServiceUnavailable, api.CodeUnavailable, "The server that receives this stream cannot be reached. Try again in a moment.")
+		return false, api.CodeErrorf(http.StatusServiceUnavailable, api.CodeUnavailable,
+			"The server that receives this stream cannot be reached. Try again in a moment.")
 	}
 	return true, nil
 }

@@ -67,8 +67,17 @@ func NewRelay(ctx context.Context, cfg *config.Config, o RelayOptions) (_ *Relay
 		return nil, err
 	}
 	relay := volunteer.New(volunteer.Options{
-		WebURLs: carrier.URLs, ViewerConn: viewers, RandomPort: int(n.port("viewers")) != o.Settings.Port, MapPort: o.Settings.MapPort,
-		Invitation: invitation, UploadLimit: o.Settings.UploadLimit, Version: o.Version, Conn: udp, Window: cfg.Live, Log: n.log, Metrics: n.metrics,
+		WebURLs:     carrier.URLs,
+		ViewerConn:  viewers,
+		RandomPort:  int(n.port("viewers")) != o.Settings.Port,
+		MapPort:     o.Settings.MapPort,
+		Invitation:  invitation,
+		UploadLimit: o.Settings.UploadLimit,
+		Version:     o.Version,
+		Conn:        udp,
+		Window:      cfg.Live,
+		Log:         n.log,
+		Metrics:     n.metrics,
 	})
 	n.serve(untilCanceled("relay", relay.Run))
 	if err := n.serveHTTP(ctx, relay, store); err != nil {
@@ -131,7 +140,10 @@ func localOnly(h http.Handler) http.Handler {
 		if !setupfile.IsLocalRequest(r, nil) {
 			// Listing the interface addresses is costly, and needed only for IPv6.
 			if ownAddrs, _ := net.InterfaceAddrs(); !setupfile.IsLocalRequest(r, ownAddrs) {
-				return &httpd.Error{Status: http.StatusForbidden, Message: "a relay serves only its local network: open it by its private IP address or .local name"}
+				return &httpd.Error{
+					Status:  http.StatusForbidden,
+					Message: "a relay serves only its local network: open it by its private IP address or .local name",
+				}
 			}
 		}
 		h.ServeHTTP(w, r)

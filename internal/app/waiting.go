@@ -30,7 +30,12 @@ func (n *database) awaitRepair(ctx context.Context) error {
 	}
 	g := group{log: n.log}
 	// The node's real server registers the same metrics later.
-	server := httpd.New(httpd.Options{Handler: handler, Log: n.log, Metrics: prometheus.NewRegistry(), Proxies: n.cfg.Listen.TrustedProxies})
+	server := httpd.New(httpd.Options{
+		Handler: handler,
+		Log:     n.log,
+		Metrics: prometheus.NewRegistry(),
+		Proxies: n.cfg.Listen.TrustedProxies,
+	})
 	g.add(borrowListener("http", n.http.plain, server.Serve))
 	if n.http.secure != nil {
 		if certificates, err := n.tlsWithoutState(); err != nil {

@@ -22,9 +22,17 @@ func (a Appliance) Validate() error {
 	if a.Helper != "" && !filepath.IsAbs(a.Helper) {
 		return fmt.Errorf("helper is %q: must be the absolute path of a socket", truncate(a.Helper))
 	}
-	if u, err := url.Parse(strings.ReplaceAll(a.UpdateURL, "{board}", "board")); a.UpdateURL != "" &&
-		(err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https") {
+	if a.UpdateURL != "" && !isUpdateURL(a.UpdateURL) {
 		return errors.New("update_url must be an http or https URL without a username or password")
 	}
 	return nil
+}
+
+// isUpdateURL reports whether text is an HTTP or HTTPS URL without credentials.
+func isUpdateURL(text string) bool {
+	u, err := url.Parse(strings.ReplaceAll(text, "{board}", "board"))
+	if err != nil {
+		return false
+	}
+	return u.Host != "" && u.User == nil && (u.Scheme == "http" || u.Scheme == "https")
 }

@@ -36,9 +36,9 @@ type Cluster struct {
 func (c Cluster) Validate() error {
 	var errs []error
 	if c.Listen != "" {
-		_, port, err := net.SplitHostPort(c.Listen)
-		if _, perr := strconv.ParseUint(port, 10, 16); err != nil || perr != nil {
-			errs = append(errs, fmt.Errorf("listen is %q: must be a UDP address (host:port or :port), or empty to disable clustering", truncate(c.Listen)))
+		if _, _, err := parseHostPort(c.Listen); err != nil {
+			errs = append(errs, fmt.Errorf("listen is %q: must be a UDP address (host:port or :port), or empty to disable clustering",
+				truncate(c.Listen)))
 		}
 	}
 	for _, n := range []struct{ key, value string }{{"name", c.Name}, {"site", c.Site}} {
@@ -55,8 +55,7 @@ func (c Cluster) Validate() error {
 		if a == "" {
 			continue
 		}
-		host, port, err := net.SplitHostPort(a)
-		if n, perr := strconv.ParseUint(port, 10, 16); err != nil || perr != nil || n == 0 || host == "" {
+		if !isDialable(a) {
 			key := "advertise contains"
 			if a == c.RTMP {
 				key = "rtmp is"
@@ -64,8 +63,9 @@ func (c Cluster) Validate() error {
 			errs = append(errs, fmt.Errorf("%s %q: must be host:port", key, truncate(a)))
 		}
 	}
-	if u, err := url.Parse(c.URL); c.URL != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "") {
-		errs = append(errs, fmt.Errorf("url is %q: must be an http or https URL without a path, such as https://node1.example.org", truncate(c.URL)))
+	if c.URL != "" && !isNodeURL(c.URL) {
+		errs = append(errs, fmt.Errorf("url is %q: must be an http or https URL without a path, such as https://node1.example.org",
+			truncate(c.URL)))
 	}
 	if _, err := listen.ParseFloatingIP(c.VirtualIP); c.VirtualIP != "" && err != nil {
 		errs = append(errs, fmt.Errorf("virtual_ip is %q: %w", truncate(c.VirtualIP), err))
@@ -80,4 +80,33 @@ func (c Cluster) Validate() error {
 		errs = append(errs, errors.New("virtual_name requires cluster.virtual_ip"))
 	}
 	return errors.Join(errs...)
+}
+
+// parseHostPort splits an address of the form host:port or :port. The port must be a number.
+func parseHostPort(address string) (host string, port uint64, err error) {
+	host, portText, err := net.SplitHostPort(address)
+	if err != nil {
+		return "", 0, err
+	}
+	port, err = strconv.ParseUint(portText, 10, 16)
+	return host, port, err
+}
+
+// isDialable reports whether address has a host and a port other than 0.
+func isDialable(address string) bool {
+	host, port, err := parseHostPort(address)
+	if err != nil {
+		return false
+	}
+	return host != "" && port != 0
+}
+
+// isNodeURL reports whether text is an HTTP or HTTPS URL without a path or a query.
+func isNodeURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil {
+		return false
+	}
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	return isHTTP && u.Host != "" && strings.Trim(u.Path, "/") == "" && u.RawQuery == ""
 }

@@ -48,7 +48,10 @@ func (f Federation) CertPool() (*x509.CertPool, error) {
 // IP address or a single-label name.
 func (c *Config) FederationURL() string {
 	u, err := url.Parse(c.PublicURL)
-	if !c.Federation.Enabled || err != nil || u.Scheme != "https" {
+	if err != nil {
+		return ""
+	}
+	if !c.Federation.Enabled || u.Scheme != "https" {
 		return ""
 	}
 	name := strings.ToLower(u.Hostname())

@@ -18,11 +18,13 @@ func (c *Config) http3Warnings() (warnings []string) {
 	udpHost, udpPort := splitAddress(c.Cluster.Listen)
 	// Chromium assumes that an unprivileged port may belong to a different user.
 	if 0 < httpsPort && httpsPort < firstUnprivilegedPort && udpPort >= firstUnprivilegedPort {
-		warnings = append(warnings, fmt.Sprintf("https is on port %d and cluster.listen, which serves HTTP/3, is on port %d: Chromium does not switch from a port below %d "+
+		warnings = append(warnings, fmt.Sprintf("https is on port %d and cluster.listen, which serves HTTP/3, is on port %d: "+
+			"Chromium does not switch from a port below %d "+
 			"to an unprivileged port; set cluster.listen to :%d", httpsPort, udpPort, firstUnprivilegedPort, httpsPort))
 	}
 	if udpHost != "" && udpHost != httpsHost {
-		warnings = append(warnings, fmt.Sprintf("HTTP/3 is served only on %s, the address of cluster.listen: viewers who connect to other addresses cannot use it", udpHost))
+		warnings = append(warnings, fmt.Sprintf("HTTP/3 is served only on %s, the address of cluster.listen: "+
+			"viewers who connect to other addresses cannot use it", udpHost))
 	}
 	return warnings
 }

@@ -16,7 +16,9 @@ func (c *Config) checkRTMPS(report reportFunc) {
 		c.HTTP: "http", c.HTTPS: "https", c.RTMP: "rtmp", c.WebRTC: "webrtc",
 	})
 	if c.RTMPS != "" && !c.TLS.Enabled() {
-		report("rtmps", "is %q, but no certificate is configured: set https, and tls.acme, tls.local_ca, or both tls.cert and tls.key", truncate(c.RTMPS))
+		report("rtmps",
+			"is %q, but no certificate is configured: set https, and tls.acme, tls.local_ca, or both tls.cert and tls.key",
+			truncate(c.RTMPS))
 	}
 }
 

@@ -92,7 +92,8 @@ func (c *Config) Warnings() []string {
 	warnings := slices.Clone(c.warnings)
 	for _, l := range c.Lives {
 		if n := len(l.Key); n < minSafeKeyLength {
-			warnings = append(warnings, fmt.Sprintf("the stream key of %q has %d characters and is easy to guess: use at least %d", l.Name, n, minSafeKeyLength))
+			warnings = append(warnings, fmt.Sprintf("the stream key of %q has %d characters and is easy to guess: use at least %d",
+				l.Name, n, minSafeKeyLength))
 		}
 	}
 	return append(warnings, c.http3Warnings()...)

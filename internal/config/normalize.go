@@ -53,7 +53,9 @@ func (ld *loader) expandPath(key, path string) (string, error) {
 	// A permission error inside an existing directory named "~" also counts as an existing path.
 	if _, dirErr := os.Lstat("~"); err == nil || dirErr == nil && errors.Is(err, fs.ErrPermission) {
 		if tilde {
-			ld.warnings = append(ld.warnings, key+" refers to ./"+path+", which exists in the working directory, and not to the home directory: use an absolute path")
+			warning := key + " refers to ./" + path + ", which exists in the working directory, " +
+				"and not to the home directory: use an absolute path"
+			ld.warnings = append(ld.warnings, warning)
 		}
 		return path, nil
 	}

@@ -2,11 +2,9 @@ package config
 
 import (
 	"fmt"
-	"net"
 	"net/url"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
 	"shoal/internal/network/httpd"
@@ -50,7 +48,7 @@ func (c *Config) check(knownProblems Problems) (found Problems) {
 	}
 	if u, err := url.Parse(c.PublicURL); err == nil && u.User != nil {
 		report("public_url", "must not contain a username or password")
-	} else if c.PublicURL != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || !httpd.IsHost(u.Host) || strings.Trim(u.Path, "/") != "" || u.RawQuery != "") {
+	} else if c.PublicURL != "" && !isPublicURL(c.PublicURL) {
 		report("public_url", "is %q: must be an http or https URL without a path, such as https://live.example.org", c.PublicURL)
 	}
 	if n := len([]rune(string(c.RootPassword))); n > 0 && n < minPasswordLength {
@@ -71,18 +69,35 @@ func (c *Config) check(knownProblems Problems) (found Problems) {
 	return found
 }
 
+// isPublicURL reports whether text is an HTTP or HTTPS URL with a valid host and no path or query.
+func isPublicURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil {
+		return false
+	}
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	return isHTTP && httpd.IsHost(u.Host) && strings.Trim(u.Path, "/") == "" && u.RawQuery == ""
+}
+
 func (c *Config) checkAddresses(report func(key, format string, args ...any)) {
 	taken := map[string]string{}
 	for _, a := range []struct {
 		key, address string
 		optional     bool
-	}{{"http", c.HTTP, false}, {"https", c.HTTPS, true}, {"rtmp", c.RTMP, false}, {"icecast", c.Icecast, true}, {"rtsp", c.RTSP, true}, {"webrtc", c.WebRTC, true}, {"webtransport", c.WebTransport, true}} {
+	}{
+		{"http", c.HTTP, false},
+		{"https", c.HTTPS, true},
+		{"rtmp", c.RTMP, false},
+		{"icecast", c.Icecast, true},
+		{"rtsp", c.RTSP, true},
+		{"webrtc", c.WebRTC, true},
+		{"webtransport", c.WebTransport, true},
+	} {
 		if a.address == "" && a.optional {
 			continue
 		}
-		_, port, err := net.SplitHostPort(a.address)
-		n, perr := strconv.ParseUint(port, 10, 16)
-		if err != nil || perr != nil {
+		_, n, err := parseHostPort(a.address)
+		if err != nil {
 			report(a.key, "is %q: must be host:port or :port, with a port from 0 (any free port) to 65535", truncate(a.address))
 			continue
 		}

@@ -43,8 +43,15 @@ func (ld *loader) setText(k key, text, source string) {
 		ld.set(&yaml.Node{Kind: yaml.ScalarNode, Value: text, Tag: yamlTag(t)}, k.value, k.path, sourceOf)
 	case isSection(t.Elem()) || strings.HasPrefix(strings.TrimSpace(text), "["):
 		var doc yaml.Node
-		if err := yaml.Unmarshal([]byte(text), &doc); err != nil || len(doc.Content) == 0 {
+		reportNotList := func() {
 			ld.addProblem(source, k.path, "is %s: must be a YAML list, such as [%s]", ld.quote(k.path, text), exampleItem(t.Elem()))
+		}
+		if err := yaml.Unmarshal([]byte(text), &doc); err != nil {
+			reportNotList()
+			return
+		}
+		if len(doc.Content) == 0 {
+			reportNotList()
 			return
 		}
 		ld.set(doc.Content[0], k.value, k.path, sourceOf)
@@ -104,7 +111,8 @@ func (ld *loader) set(n *yaml.Node, v reflect.Value, path string, source func(li
 		n.Tag, n.Style = "", 0 // templates put numbers and booleans in quotes
 	}
 	if v.Type() == reflect.TypeFor[Secret]() && n.Value == redacted {
-		ld.addProblem(source(n.Line), path, `is the placeholder that "shoal config print" shows for secrets: replace it with the real value`)
+		ld.addProblem(source(n.Line), path,
+			`is the placeholder that "shoal config print" shows for secrets: replace it with the real value`)
 		return
 	}
 	if err := setScalar(n, v, path); err != nil {
@@ -187,7 +195,10 @@ func (ld *loader) setList(n *yaml.Node, v reflect.Value, path string, source fun
 func setScalar(n *yaml.Node, v reflect.Value, path string) error {
 	if v.CanInt() && v.Type() != reflect.TypeFor[time.Duration]() && isBytes(path) {
 		size, err := parseSize(n.Value)
-		if err != nil || v.OverflowInt(size) {
+		if err != nil {
+			return fmt.Errorf("not a size: %q", n.Value)
+		}
+		if v.OverflowInt(size) {
 			return fmt.Errorf("not a size: %q", n.Value)
 		}
 		v.SetInt(size)

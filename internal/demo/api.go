@@ -39,7 +39,10 @@ func (d *demo) handler() http.Handler {
 func (d *demo) withSecret(next httpd.HandlerFunc) httpd.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		body, err := io.ReadAll(io.LimitReader(r.Body, int64(len(d.secret))+1))
-		if err != nil || subtle.ConstantTimeCompare(body, []byte(d.secret)) != 1 {
+		if err != nil {
+			return errWrongSecret
+		}
+		if subtle.ConstantTimeCompare(body, []byte(d.secret)) != 1 {
 			return errWrongSecret
 		}
 		return next(w, r)
@@ -99,7 +102,10 @@ func (d *demo) listNodes(w http.ResponseWriter, _ *http.Request) error {
 
 func (d *demo) requestedNode(r *http.Request) (*node, error) {
 	number, err := strconv.Atoi(r.PathValue("number"))
-	if err != nil || number < 1 || number > len(d.nodes) {
+	if err != nil {
+		return nil, errNoNode
+	}
+	if number < 1 || number > len(d.nodes) {
 		return nil, errNoNode
 	}
 	return d.nodes[number-1], nil

@@ -48,7 +48,11 @@ func (d *demo) startSource(ctx context.Context, flv string, s *source) error {
 		for text := range s.due {
 			// The visitor may stop a node or turn captions off, so a cue may be lost. The error
 			// can contain a key.
-			if n, err := d.anyNode(); err != nil || s.sendCue(n, text) != nil {
+			n, err := d.anyNode()
+			if err == nil {
+				err = s.sendCue(n, text)
+			}
+			if err != nil {
 				d.opts.Log.Debug("demo caption or title was not accepted", "stream", s.stream.Name)
 			}
 		}

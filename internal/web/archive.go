@@ -44,7 +44,10 @@ func readArchive(archive []byte) ([]entry, error) {
 	for _, line := range lines {
 		fields := strings.Split(line, " ")
 		size, err := strconv.Atoi(fields[0])
-		if err != nil || len(fields) != 3 || size < 0 || size > len(rest) {
+		if err != nil {
+			return nil, fmt.Errorf("invalid index line %q", line)
+		}
+		if len(fields) != 3 || size < 0 || size > len(rest) {
 			return nil, fmt.Errorf("invalid index line %q", line)
 		}
 		path, gzipped := strings.CutSuffix(fields[1], ".gz")

@@ -14,7 +14,10 @@ type Catalog struct{ *catalog.Catalog }
 // video's own URL, because its playlist may not be known yet.
 func (c Catalog) RemoteMediaURLs(ctx context.Context, ref string) []string {
 	v, err := c.Video(ctx, ref)
-	if err != nil || v.Remote == nil {
+	if err != nil {
+		return nil
+	}
+	if v.Remote == nil {
 		return nil
 	}
 	return []string{v.Remote.URL, v.Remote.Playlist, v.Remote.File.URL}

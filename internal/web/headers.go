@@ -62,7 +62,10 @@ func (h *Handler) policy(r *http.Request, mediaURLs []string) string {
 	var sockets []string
 	for _, text := range h.serverURLs(r) {
 		u, err := url.Parse(text)
-		if err != nil || !httpd.IsHost(u.Host) {
+		if err != nil {
+			continue
+		}
+		if !httpd.IsHost(u.Host) {
 			continue
 		}
 		mediaURLs = append(mediaURLs, text)

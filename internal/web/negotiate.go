@@ -26,7 +26,10 @@ func parseAccept(header string) []weighted {
 		q := 1.0
 		if w, ok := strings.CutPrefix(strings.TrimSpace(params), "q="); ok {
 			var err error
-			if q, err = strconv.ParseFloat(w, 64); err != nil || !(q >= 0 && q <= 1) {
+			if q, err = strconv.ParseFloat(w, 64); err != nil {
+				continue
+			}
+			if !(q >= 0 && q <= 1) {
 				continue
 			}
 		}

@@ -72,11 +72,23 @@ func (r BoardRoutes) Operations() []api.Operation {
 	return []api.Operation{
 		api.Handle(op("getBoard", "GET", "", "Get the machine's sensors, clock and versions."), r.getBoard),
 		api.Handle(op("rebootBoard", "POST", "/reboot", "Reboot the appliance."), applianceOnly(r, r.power(BoardControl.Reboot, false))),
-		api.Handle(op("shutDownBoard", "POST", "/shutdown", "Shut the appliance down."), applianceOnly(r, r.power(BoardControl.Shutdown, true))),
+		api.Handle(
+			op("shutDownBoard", "POST", "/shutdown", "Shut the appliance down."),
+			applianceOnly(r, r.power(BoardControl.Shutdown, true)),
+		),
 		api.Handle(logs, applianceOnly(r, r.getBoardLogs)),
-		api.Handle(op("setBoardClock", "PUT", "/clock", "Set the appliance's clock while it is not synchronized."), applianceOnly(r, r.putBoardClock)),
-		api.Handle(op("getBoardNetwork", "GET", "/network", "Get the appliance's network settings and state."), applianceOnly(r, r.getBoardNetwork)),
-		api.Handle(op("setBoardNetwork", "PUT", "/network", "Replace the appliance's network settings."), applianceOnly(r, r.putBoardNetwork)),
+		api.Handle(
+			op("setBoardClock", "PUT", "/clock", "Set the appliance's clock while it is not synchronized."),
+			applianceOnly(r, r.putBoardClock),
+		),
+		api.Handle(
+			op("getBoardNetwork", "GET", "/network", "Get the appliance's network settings and state."),
+			applianceOnly(r, r.getBoardNetwork),
+		),
+		api.Handle(
+			op("setBoardNetwork", "PUT", "/network", "Replace the appliance's network settings."),
+			applianceOnly(r, r.putBoardNetwork),
+		),
 	}
 }
 
@@ -112,7 +124,8 @@ func boardError(err error) error {
 	case isInvalid:
 		return api.InvalidFields(fields, "body")
 	case errors.Is(err, ErrClockSynchronized):
-		return api.CodeErrorf(http.StatusConflict, codeClockSynchronized, "The clock is synchronized with a time server and cannot be set manually.")
+		return api.CodeErrorf(http.StatusConflict, codeClockSynchronized,
+			"The clock is synchronized with a time server and cannot be set manually.")
 	}
 	return api.CodeErrorf(http.StatusServiceUnavailable, codeBoardFailed, "The board could not complete the request: %v", err)
 }
@@ -135,10 +148,12 @@ func (r BoardRoutes) power(action func(BoardControl, context.Context) error, sta
 			board = r.Board.Status(c.Context())
 		}
 		if board.Streams > 0 {
-			return api.None{}, api.CodeErrorf(http.StatusConflict, codeBoardStreaming, "A live stream is running on this node. End it first, or set force.")
+			return api.None{}, api.CodeErrorf(http.StatusConflict, codeBoardStreaming,
+				"A live stream is running on this node. End it first, or set force.")
 		}
 		if staysOff && board.Uploads > 0 {
-			return api.None{}, api.CodeErrorf(http.StatusConflict, codeBoardUploading, "A broadcast has not fully reached the public server. Wait for the upload, or set force.")
+			return api.None{}, api.CodeErrorf(http.StatusConflict, codeBoardUploading,
+				"A broadcast has not fully reached the public server. Wait for the upload, or set force.")
 		}
 		return api.None{}, boardError(action(r.BoardControl, c.Context()))
 	}

@@ -49,35 +49,76 @@ type UpdateRoutes struct {
 // Operations implements api.Routes.
 func (r UpdateRoutes) Operations() []api.Operation {
 	return []api.Operation{
-		api.Handle(api.Operation{ID: "getUpdates", Method: "GET", Path: updatesPath, Access: api.Admin, Summary: "Get every node's image version and the progress of updates."}, r.getUpdates),
+		api.Handle(api.Operation{
+			ID:      "getUpdates",
+			Method:  "GET",
+			Path:    updatesPath,
+			Access:  api.Admin,
+			Summary: "Get every node's image version and the progress of updates.",
+		}, r.getUpdates),
 		{
-			ID: "uploadBundle", Method: "PUT", Path: updatesPath + "/bundle", Access: api.Admin, Status: http.StatusOK,
-			Query: api.TypeOf[updateQuery](), Body: api.TypeOf[api.FileBody](), BodyTypes: []string{api.TypeBinary}, Reply: api.TypeOf[UpdateBundle](), ReplyType: api.TypeJSON,
-			Summary: "Store and verify an update bundle on a node. Content-Length is required.",
-			Run:     r.putBundle,
+			ID:        "uploadBundle",
+			Method:    "PUT",
+			Path:      updatesPath + "/bundle",
+			Access:    api.Admin,
+			Status:    http.StatusOK,
+			Query:     api.TypeOf[updateQuery](),
+			Body:      api.TypeOf[api.FileBody](),
+			BodyTypes: []string{api.TypeBinary},
+			Reply:     api.TypeOf[UpdateBundle](),
+			ReplyType: api.TypeJSON,
+			Summary:   "Store and verify an update bundle on a node. Content-Length is required.",
+			Run:       r.putBundle,
 		},
-		api.Handle(api.Operation{ID: "discardBundle", Method: "DELETE", Path: updatesPath + "/bundle", Access: api.Admin, Summary: "Stop a node's bundle transfer, or remove its stored bundle."},
-			func(c *api.Call, q *updateQuery, _ *api.None) (api.None, error) {
-				return r.withUpdates(func(u Updater) error { return u.Discard(c.Context(), q.Node) })
-			}),
-		api.Handle(api.Operation{ID: "downloadBundle", Method: "POST", Path: updatesPath + "/download", Access: api.Admin, Status: http.StatusAccepted, Summary: "Make a node download the bundle at its configured URL."},
-			func(c *api.Call, q *updateQuery, _ *api.None) (api.None, error) {
-				return r.withUpdates(func(u Updater) error { return u.Download(c.Context(), q.Node) })
-			}),
-		api.Handle(api.Operation{ID: "startRollout", Method: "POST", Path: updatesPath + "/rollout", Access: api.Admin, Status: http.StatusAccepted, Summary: "Install a stored bundle on every node that it fits, one node at a time."},
-			func(c *api.Call, _ *api.None, b *NewRollout) (api.None, error) {
-				return r.withUpdates(func(u Updater) error {
-					return u.Start(c.Context(), b.SHA256, b.Force != nil && *b.Force, b.Reinstall != nil && *b.Reinstall)
-				})
-			}),
-		api.Handle(api.Operation{ID: "forceRollout", Method: "POST", Path: updatesPath + "/rollout/force", Access: api.Admin, Summary: "Continue the running rollout even while a stream is live."},
-			func(c *api.Call, _ *api.None, _ *api.None) (api.None, error) {
-				return r.withUpdates(func(u Updater) error { return u.Force(c.Context()) })
-			}),
-		api.Handle(api.Operation{ID: "cancelRollout", Method: "DELETE", Path: updatesPath + "/rollout", Access: api.Admin, Summary: "Cancel the running rollout. A node that has rebooted finishes its trial."},
-			func(c *api.Call, _ *api.None, _ *api.None) (api.None, error) {
-				return r.withUpdates(func(u Updater) error { return u.Cancel(c.Context()) })
-			}),
+		api.Handle(api.Operation{
+			ID:      "discardBundle",
+			Method:  "DELETE",
+			Path:    updatesPath + "/bundle",
+			Access:  api.Admin,
+			Summary: "Stop a node's bundle transfer, or remove its stored bundle.",
+		}, func(c *api.Call, q *updateQuery, _ *api.None) (api.None, error) {
+			return r.withUpdates(func(u Updater) error { return u.Discard(c.Context(), q.Node) })
+		}),
+		api.Handle(api.Operation{
+			ID:      "downloadBundle",
+			Method:  "POST",
+			Path:    updatesPath + "/download",
+			Access:  api.Admin,
+			Status:  http.StatusAccepted,
+			Summary: "Make a node download the bundle at its configured URL.",
+		}, func(c *api.Call, q *updateQuery, _ *api.None) (api.None, error) {
+			return r.withUpdates(func(u Updater) error { return u.Download(c.Context(), q.Node) })
+		}),
+		api.Handle(api.Operation{
+			ID:      "startRollout",
+			Method:  "POST",
+			Path:    updatesPath + "/rollout",
+			Access:  api.Admin,
+			Status:  http.StatusAccepted,
+			Summary: "Install a stored bundle on every node that it fits, one node at a time.",
+		}, func(c *api.Call, _ *api.None, b *NewRollout) (api.None, error) {
+			return r.withUpdates(func(u Updater) error {
+				return u.Start(c.Context(), b.SHA256, b.Force != nil && *b.Force, b.Reinstall != nil && *b.Reinstall)
+			})
+		}),
+		api.Handle(api.Operation{
+			ID:      "forceRollout",
+			Method:  "POST",
+			Path:    updatesPath + "/rollout/force",
+			Access:  api.Admin,
+			Summary: "Continue the running rollout even while a stream is live.",
+		}, func(c *api.Call, _ *api.None, _ *api.None) (api.None, error) {
+			return r.withUpdates(func(u Updater) error { return u.Force(c.Context()) })
+		}),
+		api.Handle(api.Operation{
+			ID:      "cancelRollout",
+			Method:  "DELETE",
+			Path:    updatesPath + "/rollout",
+			Access:  api.Admin,
+			Summary: "Cancel the running rollout. A node that has rebooted finishes its trial.",
+		}, func(c *api.Call, _ *api.None, _ *api.None) (api.None, error) {
+			return r.withUpdates(func(u Updater) error { return u.Cancel(c.Context()) })
+		}),
 	}
 }
 
@@ -123,7 +164,8 @@ var updateStatuses = map[string]int{
 // error. It returns a 409 error if the node has no Updater.
 func (r UpdateRoutes) withUpdates(action func(Updater) error) (api.None, error) {
 	if r.Updates == nil {
-		return api.None{}, api.CodeErrorf(http.StatusConflict, "update_not_appliance", "This node does not run the appliance image. Update it the way you installed it.")
+		return api.None{}, api.CodeErrorf(http.StatusConflict, "update_not_appliance",
+			"This node does not run the appliance image. Update it the way you installed it.")
 	}
 	err := action(r.Updates)
 	if refusal, ok := errors.AsType[*state.Refusal](err); ok {

@@ -41,11 +41,16 @@ var Routes api.Routes = api.SiteSetting[Setting, storedSetting, Setting]{
 // validateSetting validates the proxy's URL and returns it in canonical form.
 func validateSetting(_ context.Context, in Setting, _ *Setting) (Setting, error) {
 	text := strings.TrimSuffix(strings.TrimSpace(in.URL), "/")
+	invalid := api.Invalid("url", "must be an http or https URL without a path, such as https://cdn.example.org")
 	u, err := url.Parse(text)
+	if err != nil {
+		return Setting{}, invalid
+	}
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
 	// IPv6 addresses are rejected, because a Content-Security-Policy cannot name them.
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || !httpd.IsHost(u.Host) || strings.Contains(u.Hostname(), ":") ||
-		!strings.EqualFold(text, u.Scheme+"://"+u.Host) {
-		return Setting{}, api.Invalid("url", "must be an http or https URL without a path, such as https://cdn.example.org")
+	isIPv6 := strings.Contains(u.Hostname(), ":")
+	if !isHTTP || !httpd.IsHost(u.Host) || isIPv6 || !strings.EqualFold(text, u.Scheme+"://"+u.Host) {
+		return Setting{}, invalid
 	}
 	return Setting{strings.ToLower(text)}, nil
 }

@@ -54,13 +54,60 @@ type Routes struct {
 // Operations implements api.Routes.
 func (r Routes) Operations() []api.Operation {
 	return []api.Operation{
-		api.Handle(api.Operation{ID: "listNodes", Method: "GET", Path: "/nodes", Access: api.Admin, Summary: "Get the cluster's nodes, their connections and the streams they serve."}, r.getNodes),
-		api.Handle(api.Operation{ID: "promoteNode", Method: "POST", Path: "/nodes/{id}/promote", Subject: NodeSubject, Access: api.Admin, Summary: "Promote a node to voter."}, r.manage(Manager.Promote)),
-		api.Handle(api.Operation{ID: "drainNode", Method: "POST", Path: "/nodes/{id}/drain", Subject: NodeSubject, Access: api.Admin, Summary: "Drain a node, moving its encoders, viewers and recordings to other nodes."}, r.manage(drain(true))),
-		api.Handle(api.Operation{ID: "undrainNode", Method: "POST", Path: "/nodes/{id}/undrain", Subject: NodeSubject, Access: api.Admin, Summary: "Return a drained node to service."}, r.manage(drain(false))),
-		api.Handle(api.Operation{ID: "removeNode", Method: "DELETE", Path: "/nodes/{id}", Subject: NodeSubject, Access: api.Admin, Summary: "Permanently remove a node from the cluster."}, r.manage(r.removeNode)),
-		api.Handle(api.Operation{ID: "createJoinToken", Method: "POST", Path: "/cluster/tokens", Access: api.Admin, Summary: "Create a cluster join token."}, r.postJoinToken),
-		api.Handle(api.Operation{ID: "revokeJoinToken", Method: "DELETE", Path: "/cluster/tokens/{id}", Subject: TokenSubject, Access: api.Admin, Summary: "Revoke a join token."}, r.manage(Manager.RevokeToken)),
+		api.Handle(api.Operation{
+			ID:      "listNodes",
+			Method:  "GET",
+			Path:    "/nodes",
+			Access:  api.Admin,
+			Summary: "Get the cluster's nodes, their connections and the streams they serve.",
+		}, r.getNodes),
+		api.Handle(api.Operation{
+			ID:      "promoteNode",
+			Method:  "POST",
+			Path:    "/nodes/{id}/promote",
+			Subject: NodeSubject,
+			Access:  api.Admin,
+			Summary: "Promote a node to voter.",
+		}, r.manage(Manager.Promote)),
+		api.Handle(api.Operation{
+			ID:      "drainNode",
+			Method:  "POST",
+			Path:    "/nodes/{id}/drain",
+			Subject: NodeSubject,
+			Access:  api.Admin,
+			Summary: "Drain a node, moving its encoders, viewers and recordings to other nodes.",
+		}, r.manage(drain(true))),
+		api.Handle(api.Operation{
+			ID:      "undrainNode",
+			Method:  "POST",
+			Path:    "/nodes/{id}/undrain",
+			Subject: NodeSubject,
+			Access:  api.Admin,
+			Summary: "Return a drained node to service.",
+		}, r.manage(drain(false))),
+		api.Handle(api.Operation{
+			ID:      "removeNode",
+			Method:  "DELETE",
+			Path:    "/nodes/{id}",
+			Subject: NodeSubject,
+			Access:  api.Admin,
+			Summary: "Permanently remove a node from the cluster.",
+		}, r.manage(r.removeNode)),
+		api.Handle(api.Operation{
+			ID:      "createJoinToken",
+			Method:  "POST",
+			Path:    "/cluster/tokens",
+			Access:  api.Admin,
+			Summary: "Create a cluster join token.",
+		}, r.postJoinToken),
+		api.Handle(api.Operation{
+			ID:      "revokeJoinToken",
+			Method:  "DELETE",
+			Path:    "/cluster/tokens/{id}",
+			Subject: TokenSubject,
+			Access:  api.Admin,
+			Summary: "Revoke a join token.",
+		}, r.manage(Manager.RevokeToken)),
 	}
 }
 
@@ -74,8 +121,16 @@ func (r Routes) getNodes(c *api.Call, _ *api.None, _ *api.None) (Nodes, error) {
 		return Nodes{}, err
 	}
 	reply := Nodes{
-		Self: snapshot.Self, Leader: snapshot.Leader, Quorum: snapshot.Quorum, Generation: snapshot.Generation, Commands: snapshot.Commands, Clustered: r.Manager != nil,
-		Nodes: []NodeState{}, Links: []NodeLink{}, Lives: []NodeLive{}, Tokens: []JoinToken{},
+		Self:       snapshot.Self,
+		Leader:     snapshot.Leader,
+		Quorum:     snapshot.Quorum,
+		Generation: snapshot.Generation,
+		Commands:   snapshot.Commands,
+		Clustered:  r.Manager != nil,
+		Nodes:      []NodeState{},
+		Links:      []NodeLink{},
+		Lives:      []NodeLive{},
+		Tokens:     []JoinToken{},
 	}
 	for i := range snapshot.Nodes {
 		reply.Nodes = append(reply.Nodes, toNodeState(&snapshot.Nodes[i]))
@@ -107,9 +162,21 @@ func (r Routes) getNodes(c *api.Call, _ *api.None, _ *api.None) (Nodes, error) {
 // toNodeState converts a node's status for the reply.
 func toNodeState(n *nodes.Node) NodeState {
 	reply := NodeState{
-		ID: n.ID, Name: n.Name, Role: n.Role, Vote: string(n.Vote), Leader: n.Leader, Alive: n.Alive, LastHeard: api.OptionalTime(n.LastContact),
-		Draining: n.Draining, Joined: api.OptionalTime(n.Joined), Site: n.Site, URL: n.URL, RTMP: api.EmptyIfNil(n.RTMP), Addresses: api.EmptyIfNil(n.Addresses),
-		Version: n.Version, Commands: n.Commands,
+		ID:        n.ID,
+		Name:      n.Name,
+		Role:      n.Role,
+		Vote:      string(n.Vote),
+		Leader:    n.Leader,
+		Alive:     n.Alive,
+		LastHeard: api.OptionalTime(n.LastContact),
+		Draining:  n.Draining,
+		Joined:    api.OptionalTime(n.Joined),
+		Site:      n.Site,
+		URL:       n.URL,
+		RTMP:      api.EmptyIfNil(n.RTMP),
+		Addresses: api.EmptyIfNil(n.Addresses),
+		Version:   n.Version,
+		Commands:  n.Commands,
 	}
 	// Soft is the status that the node reports in its heartbeats. It is nil before the first
 	// report.
@@ -143,7 +210,14 @@ func toNodeState(n *nodes.Node) NodeState {
 
 // toNodeLive converts a stream for the reply, and adds its title from the catalog.
 func toNodeLive(c *api.Call, stream *nodes.Live) (NodeLive, error) {
-	reply := NodeLive{UUID: stream.ID, Owner: stream.Owner, Shadow: stream.Shadow, Followers: []string{}, Viewers: stream.Viewers, Holders: []NodeHolder{}}
+	reply := NodeLive{
+		UUID:      stream.ID,
+		Owner:     stream.Owner,
+		Shadow:    stream.Shadow,
+		Followers: []string{},
+		Viewers:   stream.Viewers,
+		Holders:   []NodeHolder{},
+	}
 	for _, h := range stream.Holders {
 		reply.Holders = append(reply.Holders, NodeHolder{Node: h.Node, From: h.From, Viewers: h.Viewers})
 		if h.Node != stream.Owner {
@@ -196,7 +270,8 @@ func drain(on bool) func(Manager, context.Context, string) error {
 
 func (r Routes) removeNode(m Manager, ctx context.Context, id string) error {
 	if id == r.Node() {
-		return api.CodeErrorf(http.StatusConflict, "remove_own_node", "A node cannot remove itself. Remove it from another node's admin page.")
+		return api.CodeErrorf(http.StatusConflict, "remove_own_node",
+			"A node cannot remove itself. Remove it from another node's admin page.")
 	}
 	return m.Remove(ctx, id)
 }

@@ -276,7 +276,11 @@ func (d *decoder) numberText(in any) (string, bool) {
 func (d *decoder) integer(path string, in any, out reflect.Value, r *rule) {
 	s, ok := d.numberText(in)
 	n, err := strconv.ParseInt(s, 10, 64)
-	if !ok || err != nil || overflows(out, n) {
+	if err != nil {
+		d.invalid(path, "must be an integer")
+		return
+	}
+	if !ok || overflows(out, n) {
 		d.invalid(path, "must be an integer")
 		return
 	}
@@ -305,7 +309,11 @@ func overflows(out reflect.Value, n int64) bool {
 func (d *decoder) number(path string, in any, out reflect.Value, r *rule) {
 	s, ok := d.numberText(in)
 	n, err := strconv.ParseFloat(s, 64)
-	if !ok || err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
+	if err != nil {
+		d.invalid(path, "must be a number")
+		return
+	}
+	if !ok || math.IsNaN(n) || math.IsInf(n, 0) {
 		d.invalid(path, "must be a number")
 		return
 	}
