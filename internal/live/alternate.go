@@ -109,7 +109,8 @@ func (s *Stream) BeginAlternate(init *media.Init) error {
 	}
 	child := s.activeChild(id)
 	// Start a new child stream, unless the init directly continues the existing child.
-	if child == nil || child.position.Segment != init.Segment || child.position.DiscontinuitySequence != previousSeq || child.main.awaitingSegment {
+	if child == nil || child.position.Segment != init.Segment || child.position.DiscontinuitySequence != previousSeq ||
+		child.main.awaitingSegment {
 		child = s.newChild(id, media.Position{Segment: init.Segment, DiscontinuitySequence: previousSeq})
 		if err := s.attach(child); err != nil {
 			return err

@@ -142,7 +142,9 @@ func (s *Stream) fillable() bool {
 	init := retained[len(retained)-1].Init
 	video, audio := init.Track(media.Video), init.Track(media.Audio)
 	return init.CountsFillers && (audio == nil || audio.Codec.Silence() != nil) && (video == nil || video.Codec.Name() == "H.264") &&
-		slices.ContainsFunc(retained[max(0, len(retained)-MaxGroupSegments):], func(segment *media.Segment) bool { return segment.Independent && segment.Init == init })
+		slices.ContainsFunc(retained[max(0, len(retained)-MaxGroupSegments):], func(segment *media.Segment) bool {
+			return segment.Independent && segment.Init == init
+		})
 }
 
 // hasFillerKeyframe reports whether this node has the keyframe data from which fillers are

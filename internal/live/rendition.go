@@ -341,8 +341,12 @@ func (r *rendition) publish(version uint64, listedDuration time.Duration, ended,
 	}
 	listedDuration = min(listedDuration, max(6*TargetDuration, total/2))
 	first := len(all) - 1
-	for length := all[first].Duration; first > 0 && length+all[first-1].Duration <= listedDuration && all[first-1].Number >= r.firstListed; first-- {
-		length += all[first-1].Duration
+	for length := all[first].Duration; first > 0; first-- {
+		previous := all[first-1]
+		if length+previous.Duration > listedDuration || previous.Number < r.firstListed {
+			break
+		}
+		length += previous.Duration
 	}
 	r.firstListed = all[first].Number
 	w := &Window{

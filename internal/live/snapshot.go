@@ -87,9 +87,18 @@ func (s *Stream) snapshot() *Snapshot {
 	}
 	for _, r := range s.renditions {
 		rs := RenditionSnapshot{
-			ID: r.id, PartTarget: r.partTarget, Fed: r.init != nil, Fresh: r.awaitingSegment, Discontinuity: r.discontinuitySeq, End: r.lastPartEnd,
-			First: r.firstListed, Segments: slices.Clone(r.retained), Pending: slices.Clone(r.chunks),
-			Peak: r.peakBitRate, Bytes: r.measuredBytes, Listening: r.measuredDuration,
+			ID:            r.id,
+			PartTarget:    r.partTarget,
+			Fed:           r.init != nil,
+			Fresh:         r.awaitingSegment,
+			Discontinuity: r.discontinuitySeq,
+			End:           r.lastPartEnd,
+			First:         r.firstListed,
+			Segments:      slices.Clone(r.retained),
+			Pending:       slices.Clone(r.chunks),
+			Peak:          r.peakBitRate,
+			Bytes:         r.measuredBytes,
+			Listening:     r.measuredDuration,
 		}
 		if r.hasOpenSegment() {
 			rs.Segments = append(rs.Segments, r.segment)
@@ -127,7 +136,8 @@ func (s *Stream) Subscribe(from *Cursor) (*Snapshot, *Reader) {
 // chunksSince returns the chunks from a cursor onward, if all are in memory and the cursor is
 // recent enough.
 func (s *Stream) chunksSince(cursor *Cursor) ([]*media.Chunk, bool) {
-	if cursor == nil || s.init == nil || s.init.Epoch != s.epoch || cursor.Epoch != s.epoch || cursor.Init != s.init.Index || cursor.Chunk > s.nextChunkSeq {
+	if cursor == nil || s.init == nil || s.init.Epoch != s.epoch ||
+		cursor.Epoch != s.epoch || cursor.Init != s.init.Index || cursor.Chunk > s.nextChunkSeq {
 		return nil, false
 	}
 	var all []*media.Chunk
@@ -217,7 +227,8 @@ func (snap *Snapshot) isAheadOf(s *Stream) bool {
 // part is then a prefix of one of the snapshot's parts.
 func (snap *Snapshot) continues(open *media.Segment) bool {
 	return open != nil && slices.ContainsFunc(snap.Renditions[0].Segments, func(segment *media.Segment) bool {
-		return segment.Number == open.Number && segment.Init.Epoch == open.Init.Epoch && segment.Init.Index == open.Init.Index && len(segment.Parts) > len(open.Parts)
+		sameInit := segment.Init.Epoch == open.Init.Epoch && segment.Init.Index == open.Init.Index
+		return segment.Number == open.Number && sameInit && len(segment.Parts) > len(open.Parts)
 	})
 }
 
@@ -340,7 +351,9 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 			r.firstListed = max(r.firstListed, incoming.First)
 		}
 		r.listFrom = max(r.listFrom, plan.listFrom)
-		r.peakBitRate, r.measuredBytes, r.measuredDuration = max(r.peakBitRate, incoming.Peak), max(r.measuredBytes, incoming.Bytes), max(r.measuredDuration, incoming.Listening)
+		r.peakBitRate = max(r.peakBitRate, incoming.Peak)
+		r.measuredBytes = max(r.measuredBytes, incoming.Bytes)
+		r.measuredDuration = max(r.measuredDuration, incoming.Listening)
 		segments := incoming.segments(inits, previousEpoch, plan.shift)
 		if !plan.reusesNumbers {
 			segments = r.dropConflicting(r.mergeSegments(segments))
@@ -407,7 +420,8 @@ func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
 	var lastShared *media.Segment // the last segment that is both local and in the snapshot
 	for _, incomingSegment := range incoming {
 		if incomingSegment.Number < first || incomingSegment.Number >= next {
-			if lastShared != nil && incomingSegment.Init.Epoch == lastShared.Init.Epoch && incomingSegment.Init.Index == lastShared.Init.Index {
+			if lastShared != nil &&
+				incomingSegment.Init.Epoch == lastShared.Init.Epoch && incomingSegment.Init.Index == lastShared.Init.Index {
 				// The sending node may number its discontinuities from a different base.
 				incomingSegment.DiscontinuitySequence = lastShared.DiscontinuitySequence
 			}
@@ -416,7 +430,8 @@ func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
 		}
 		localSegment := local[incomingSegment.Number-first]
 		if localSegment.Init.Epoch == incomingSegment.Init.Epoch {
-			incomingSegment.Discontinuity, incomingSegment.DiscontinuitySequence = localSegment.Discontinuity, localSegment.DiscontinuitySequence
+			incomingSegment.Discontinuity = localSegment.Discontinuity
+			incomingSegment.DiscontinuitySequence = localSegment.DiscontinuitySequence
 			lastShared = incomingSegment
 		}
 		isOpen := localSegment.Init.Epoch == incomingSegment.Init.Epoch && !localSegment.Complete
@@ -449,7 +464,8 @@ func (r *rendition) dropConflicting(all []*media.Segment) []*media.Segment {
 		if n < first || n > last {
 			continue
 		}
-		if listed := r.window.Segments[n-first]; listed.Init.Epoch != all[i].Init.Epoch || listed.DiscontinuitySequence != all[i].DiscontinuitySequence {
+		listed := r.window.Segments[n-first]
+		if listed.Init.Epoch != all[i].Init.Epoch || listed.DiscontinuitySequence != all[i].DiscontinuitySequence {
 			return all[i+1:]
 		}
 	}

@@ -82,7 +82,14 @@ type Stream struct {
 }
 
 func newStream(id media.LiveID, cfg Config, at media.Position) *Stream {
-	s := &Stream{id: id, cfg: cfg, position: at, changed: make(chan struct{}), mu: new(sync.Mutex), renditionIDs: []media.RenditionID{media.Main}}
+	s := &Stream{
+		id:           id,
+		cfg:          cfg,
+		position:     at,
+		changed:      make(chan struct{}),
+		mu:           new(sync.Mutex),
+		renditionIDs: []media.RenditionID{media.Main},
+	}
 	if at.Discontinuity {
 		s.firstListable = at.Segment
 	}
@@ -379,7 +386,12 @@ func (s *Stream) findRendition(id media.RenditionID) *rendition {
 // ensureRendition adds a rendition unless it exists. Its part target never changes afterwards.
 func (s *Stream) ensureRendition(id media.RenditionID, partTarget time.Duration) {
 	if s.findRendition(id) == nil {
-		s.renditions = append(s.renditions, &rendition{id: id, firstListed: s.firstListable, partTarget: partTarget, listFrom: s.main.listFrom})
+		s.renditions = append(s.renditions, &rendition{
+			id:          id,
+			firstListed: s.firstListable,
+			partTarget:  partTarget,
+			listFrom:    s.main.listFrom,
+		})
 		s.renditionIDs = append(s.renditionIDs, id)
 	}
 }

@@ -56,5 +56,10 @@ type Omitted struct {
 
 // Max returns the larger of each count.
 func (o Omitted) Max(other Omitted) Omitted {
-	return Omitted{max(o.Segments, other.Segments), max(o.Discontinuities, other.Discontinuities), max(o.Fillers, other.Fillers), max(o.Away, other.Away)}
+	return Omitted{
+		Segments:        max(o.Segments, other.Segments),
+		Discontinuities: max(o.Discontinuities, other.Discontinuities),
+		Fillers:         max(o.Fillers, other.Fillers),
+		Away:            max(o.Away, other.Away),
+	}
 }

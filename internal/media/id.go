@@ -23,7 +23,10 @@ func ParseLiveID(s string) (LiveID, error) {
 		return "", ErrLiveID
 	}
 	u, err := uuid.Parse(s)
-	if err != nil || u.Version() != 4 || u.Variant() != uuid.RFC4122 {
+	if err != nil {
+		return "", ErrLiveID
+	}
+	if u.Version() != 4 || u.Variant() != uuid.RFC4122 {
 		return "", ErrLiveID
 	}
 	return LiveID(u.String()), nil

@@ -96,12 +96,22 @@ func (a *Audience) Watch(heartbeat Heartbeat, at time.Time) (isNewViewer bool) {
 
 	key := a.key(heartbeat)
 	v := a.viewers.find(key)
-	if !a.limiter.admit(heartbeat.From, v == nil, a.cfg.MaxPerAddress, a.cfg.MaxViewers) || v == nil && a.viewers.len() >= a.cfg.MaxViewers {
+	admitted := a.limiter.admit(heartbeat.From, v == nil, a.cfg.MaxPerAddress, a.cfg.MaxViewers)
+	if !admitted || v == nil && a.viewers.len() >= a.cfg.MaxViewers {
 		a.refused.Inc()
 		return false
 	}
 	if v == nil {
-		a.viewers.add(&viewer{key: key, video: heartbeat.Video, lastHeartbeat: at, position: heartbeat.Position, transport: heartbeat.Transport, freezing: heartbeat.Freezing, local: heartbeat.From.isLocal(), counted: heartbeat.Counted || a.counted.has(key)})
+		a.viewers.add(&viewer{
+			key:           key,
+			video:         heartbeat.Video,
+			lastHeartbeat: at,
+			position:      heartbeat.Position,
+			transport:     heartbeat.Transport,
+			freezing:      heartbeat.Freezing,
+			local:         heartbeat.From.isLocal(),
+			counted:       heartbeat.Counted || a.counted.has(key),
+		})
 		return true
 	}
 	v.addWatchTime(heartbeat.Position, at)

@@ -48,7 +48,12 @@ type viewerList struct {
 }
 
 func (l *viewerList) reset() {
-	*l = viewerList{byKey: map[uint64]*viewer{}, perVideo: map[string]int{}, perTransport: map[videoTransport]int{}, freezing: map[string]int{}}
+	*l = viewerList{
+		byKey:        map[uint64]*viewer{},
+		perVideo:     map[string]int{},
+		perTransport: map[videoTransport]int{},
+		freezing:     map[string]int{},
+	}
 }
 
 func (l *viewerList) len() int { return len(l.byKey) }

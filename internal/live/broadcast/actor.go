@@ -401,7 +401,8 @@ func (a *actor) resumeAfterRestart(o *OpenBroadcast) {
 	defer a.mu.Unlock()
 	a.awaitEncoder(o)
 	a.sourceLost = true
-	a.lives.Log.Info("recovered open broadcast; waiting for the encoder to reconnect", "live", a.settings.Name, "grace", a.lives.Config.Grace)
+	a.lives.Log.Info("recovered open broadcast; waiting for the encoder to reconnect",
+		"live", a.settings.Name, "grace", a.lives.Config.Grace)
 }
 
 // awaitEncoder puts a broadcast into the Interrupted state, as if its encoder had just been lost,

@@ -17,8 +17,11 @@ type Cut struct {
 // rolloverPolicy returns the policy for a session whose recording has the given length.
 func (a *actor) rolloverPolicy(ctx context.Context, session string, length time.Duration) (RolloverPolicy, error) {
 	cut, err := a.lives.Rollovers.PendingCut(ctx, session)
-	if err != nil || cut != nil {
+	if err != nil {
 		return RolloverPolicy{cut: cut}, err
+	}
+	if cut != nil {
+		return RolloverPolicy{cut: cut}, nil
 	}
 	if length < minRolloverLength {
 		return RolloverPolicy{}, nil

@@ -102,8 +102,11 @@ func (l *Lives) takeOverEarly(ctx context.Context, id media.LiveID) error {
 		return nil
 	}
 	owner, err := c.Owner(ctx, id)
-	if err != nil || !isResponsible(c, owner) {
+	if err != nil {
 		return err
+	}
+	if !isResponsible(c, owner) {
+		return nil
 	}
 	open, err := l.cachedOpen(ctx, c)
 	if i := slices.IndexFunc(open, func(o OpenBroadcast) bool { return o.Live.ID == id }); i >= 0 {

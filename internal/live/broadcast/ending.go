@@ -199,7 +199,8 @@ func (a *actor) finishWithRetry(ctx context.Context, broadcastUUID string, at ti
 			return outcome, nil
 		}
 		if outcome.Recorded != nil || time.Now().After(deadline) {
-			a.lives.Log.Error("failed to finalize recording; keeping partial recording", "live", a.liveName(), "session", broadcastUUID, "error", err)
+			a.lives.Log.Error("failed to finalize recording; keeping partial recording",
+				"live", a.liveName(), "session", broadcastUUID, "error", err)
 			outcome.Error = finishFailure(err)
 			return outcome, nil
 		}

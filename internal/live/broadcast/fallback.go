@@ -71,7 +71,10 @@ func (l *Lives) NeedsFallback(id media.LiveID) bool {
 	s, err := a.currentSession()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if err != nil || a.outageRemaining() != 0 {
+	if err != nil {
+		return false
+	}
+	if a.outageRemaining() != 0 {
 		return false
 	}
 	return s == nil || s.stalled()

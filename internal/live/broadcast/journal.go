@@ -58,7 +58,8 @@ func (j *journal) load() error {
 		err = json.Unmarshal(text, &all)
 	}
 	if err != nil {
-		return fmt.Errorf("read journal of uncommitted broadcasts: %w. Move %s away to start without them; their recordings are kept", err, j.path)
+		return fmt.Errorf("read journal of uncommitted broadcasts: %w. Move %s away to start without them; their recordings are kept",
+			err, j.path)
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()

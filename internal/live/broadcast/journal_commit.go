@@ -117,11 +117,18 @@ func (l *Lives) commitEntry(ctx context.Context, entry *journalEntry) (mergeTarg
 // broadcast of the stream is open or overlaps with the journaled broadcast, openAndEnd commits
 // nothing and returns the other broadcast's UUID.
 func (l *Lives) openAndEnd(ctx context.Context, entry *journalEntry) (mergeTarget string, err error) {
-	if mergeTarget, err = l.findMergeTarget(ctx, entry); mergeTarget != "" || err != nil {
+	if mergeTarget, err = l.findMergeTarget(ctx, entry); err != nil {
 		return mergeTarget, err
 	}
-	if conflict, err := l.Register.ReplayConflicts(ctx, &entry.Live, ""); conflict || err != nil {
+	if mergeTarget != "" {
+		return mergeTarget, nil
+	}
+	conflict, err := l.Register.ReplayConflicts(ctx, &entry.Live, "")
+	if err != nil {
 		return "", err
+	}
+	if conflict {
+		return "", nil
 	}
 	settings := entry.Live
 	opened, err := l.Register.Begin(ctx, &settings, entry.Session, entry.Start)
@@ -223,7 +230,12 @@ var errEnded = &Refusal{Reason: "ended", Text: "this stream has ended; create a 
 
 // beginWithoutQuorum is used when there is no quorum. It resumes the stream's open broadcast, or
 // starts a new, uncommitted broadcast.
-func (l *Lives) beginWithoutQuorum(ctx context.Context, settings *Live, session string, now time.Time) (open OpenBroadcast, uncommitted bool, err error) {
+func (l *Lives) beginWithoutQuorum(
+	ctx context.Context,
+	settings *Live,
+	session string,
+	now time.Time,
+) (open OpenBroadcast, uncommitted bool, err error) {
 	if len(l.journal.listEnded(settings.ID)) > 0 && !settings.Permanent {
 		return OpenBroadcast{}, false, errEnded
 	}
@@ -263,7 +275,11 @@ func (a *actor) journalUncommitted(o *OpenBroadcast, e media.Epoch) error {
 func (a *actor) journalEnd(o Outcome) error {
 	a.mu.Lock()
 	entry := journalEntry{
-		OpenBroadcast: OpenBroadcast{Session: a.broadcastUUID, Live: a.settings, Start: a.startedAt}, Opened: !a.uncommitted, Epoch: a.epoch, Over: true, Outcome: o,
+		OpenBroadcast: OpenBroadcast{Session: a.broadcastUUID, Live: a.settings, Start: a.startedAt},
+		Opened:        !a.uncommitted,
+		Epoch:         a.epoch,
+		Over:          true,
+		Outcome:       o,
 	}
 	a.mu.Unlock()
 	if err := a.lives.journal.put(entry); err != nil {

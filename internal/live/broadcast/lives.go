@@ -131,10 +131,12 @@ func New(o Options) *Lives {
 	l := &Lives{
 		Options: o,
 		sessionEnds: f.CounterVec("shoal_broadcast_sessions_total",
-			"Ended encoder sessions, by departure: goodbye (clean stop), lost (connection lost) or expelled (closed by the server).", "departure"),
+			"Ended encoder sessions, by departure: goodbye (clean stop), lost (connection lost) or expelled (closed by the server).",
+			"departure"),
 		broadcastEnds: f.CounterVec("shoal_broadcast_ends_total", "Ended broadcasts, by reason.", "reason"),
-		rolloverCount: f.Counter("shoal_broadcast_rollovers_total", "Recordings that rolled over into a replay while their broadcast continued."),
-		journal:       newJournal(o.Folder), commitLock: make(chan struct{}, 1), mergeLock: make(chan struct{}, 1),
+		rolloverCount: f.Counter("shoal_broadcast_rollovers_total",
+			"Recordings that rolled over into a replay while their broadcast continued."),
+		journal: newJournal(o.Folder), commitLock: make(chan struct{}, 1), mergeLock: make(chan struct{}, 1),
 		actors: map[media.LiveID]*actor{}, shadowStates: map[media.LiveID]*shadowState{}, orphans: map[media.LiveID]time.Time{},
 	}
 	l.workCtx, l.cancelWork = context.WithCancel(context.Background())

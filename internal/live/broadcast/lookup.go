@@ -34,7 +34,14 @@ func (l *Lives) Get(id media.LiveID) (Status, bool) {
 	if a == nil {
 		// The register lists the stream as live until the end is committed, so check the journal.
 		if entry, ok := l.pendingEnd(id); ok && entry.Live.Permanent {
-			return Status{Live: entry.Live, State: Ended, Since: entry.Outcome.At, Session: entry.Session, Started: entry.Start, Info: live.Info{Live: id}}, true
+			return Status{
+				Live:    entry.Live,
+				State:   Ended,
+				Since:   entry.Outcome.At,
+				Session: entry.Session,
+				Started: entry.Start,
+				Info:    live.Info{Live: id},
+			}, true
 		}
 		return Status{}, false
 	}
@@ -146,7 +153,10 @@ func (l *Lives) remoteStatuses() []Status {
 	var all []Status
 	for i := range open {
 		owner, err := c.Owner(ctx, open[i].Live.ID)
-		if err != nil || owner.Node == c.Self() || l.journal.ended(open[i].Session) && !c.Alive(owner.Node) {
+		if err != nil {
+			continue
+		}
+		if owner.Node == c.Self() || l.journal.ended(open[i].Session) && !c.Alive(owner.Node) {
 			continue
 		}
 		all = append(all, l.remoteStatus(c, &open[i], owner))

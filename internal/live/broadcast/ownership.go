@@ -224,8 +224,11 @@ func (a *actor) skipAhead(ctx context.Context, c Cluster) error {
 	}
 	defer a.unlockTransition()
 	owner, err := c.Owner(ctx, a.id)
-	if err != nil || owner.Node != c.Self() || !a.isOpen() || !a.hasSession() {
+	if err != nil {
 		return err
+	}
+	if owner.Node != c.Self() || !a.isOpen() || !a.hasSession() {
+		return nil
 	}
 	e, at, err := c.ClaimIf(ctx, a.id, ClaimConditions{Last: &owner.Epoch, May: requireNoEncoders})
 	if errors.Is(err, errOwnerAlive) {
@@ -308,7 +311,12 @@ func (a *actor) switchBroadcast(ctx context.Context, target *OpenBroadcast, prev
 	a.mu.Lock()
 	// An ended broadcast was committed, even if this node did not notice.
 	neverCommitted := a.uncommitted && !ended
-	entry := journalEntry{OpenBroadcast: OpenBroadcast{Session: previousUUID, Live: a.settings, Start: a.startedAt}, Epoch: a.epoch, Over: true, Into: target.Session}
+	entry := journalEntry{
+		OpenBroadcast: OpenBroadcast{Session: previousUUID, Live: a.settings, Start: a.startedAt},
+		Epoch:         a.epoch,
+		Over:          true,
+		Into:          target.Session,
+	}
 	a.mu.Unlock()
 	if neverCommitted {
 		if err := a.lives.journal.put(entry); err != nil {

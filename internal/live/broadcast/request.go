@@ -100,9 +100,15 @@ type Refusal struct {
 // Error returns r.Text.
 func (r *Refusal) Error() string { return r.Text }
 
-var errDraining = &Refusal{Reason: "draining", Text: "this node is draining and accepts no new streams; publish to another node in the cluster"}
+var errDraining = &Refusal{
+	Reason: "draining",
+	Text:   "this node is draining and accepts no new streams; publish to another node in the cluster",
+}
 
-var errNoMemory = &Refusal{Reason: "memory", Text: "the server does not have enough memory for another stream; end a stream or use another node"}
+var errNoMemory = &Refusal{
+	Reason: "memory",
+	Text:   "the server does not have enough memory for another stream; end a stream or use another node",
+}
 
 // ErrUnconfirmed means that a broadcast is open, and that its ingest node has not confirmed that its
 // encoder is connected.

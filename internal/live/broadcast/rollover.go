@@ -121,8 +121,11 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 	if pending == nil {
 		var err error
 		policy, err = a.rolloverPolicy(ctx, session, recording.Progress().Duration)
-		if err != nil || policy == (RolloverPolicy{}) {
+		if err != nil {
 			return err
+		}
+		if policy == (RolloverPolicy{}) {
+			return nil
 		}
 		if _, due := splitPoint(stream, recording.Progress(), policy); !due {
 			return nil
@@ -141,8 +144,11 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 	if err == nil && pending == nil {
 		pending, err = a.split(ctx, recording, stream, policy)
 	}
-	if err != nil || pending == nil {
+	if err != nil {
 		return err
+	}
+	if pending == nil {
+		return nil
 	}
 	return a.commitRollover(ctx, pending)
 }
@@ -210,7 +216,8 @@ func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, pol
 	a.mu.Unlock()
 	recorded, err := r.FinishBefore(ctx, segment)
 	if err != nil {
-		a.lives.Log.Error("failed to finalize recording; keeping partial recording", "live", settings.Name, "session", session, "error", err)
+		a.lives.Log.Error("failed to finalize recording; keeping partial recording",
+			"live", settings.Name, "session", session, "error", err)
 	}
 	if recorded != nil {
 		pending.split.Recorded = *recorded
@@ -291,7 +298,12 @@ func (a *actor) adoptRollover(ctx context.Context) {
 // switchRecording finishes the previous recording of a shadow (backup node), and starts to record the
 // given broadcast at the returned segment. After a rollover, it splits the recording at the same
 // segment as the ingest node.
-func (l *Lives) switchRecording(ctx context.Context, shadow *shadowState, open *OpenBroadcast, stream *live.Stream) (r Recording, from uint64, err error) {
+func (l *Lives) switchRecording(
+	ctx context.Context,
+	shadow *shadowState,
+	open *OpenBroadcast,
+	stream *live.Stream,
+) (r Recording, from uint64, err error) {
 	if shadow.recording == nil || shadow.session != open.Previous || shadow.stream != stream {
 		l.finishShadow(ctx, shadow)
 		// A stream that has just been relayed may start before the last rollover.

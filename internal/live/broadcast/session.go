@@ -20,7 +20,8 @@ var ErrExpelled = errors.New("the encoder session has ended")
 var ErrBitRate = errors.New("the bit rate exceeds this instance's limit: lower it in the encoder")
 
 // ErrTooManyDiscontinuities means that the encoder's media has too many discontinuities.
-var ErrTooManyDiscontinuities = errors.New("the encoder's timestamps or settings change too often: restart it and send only one stream with this stream key")
+var ErrTooManyDiscontinuities = errors.New("the encoder's timestamps or settings change too often: " +
+	"restart it and send only one stream with this stream key")
 
 // DisconnectReason is the reason why an encoder disconnected.
 type DisconnectReason uint8
@@ -95,8 +96,15 @@ func newSession(a *actor, stream *live.Stream, epoch media.Epoch, r Request, lim
 	key, previous := r.Key, r.previous
 	r.Key, r.previous = "", nil
 	s := &Session{
-		actor: a, stream: stream, epoch: epoch, request: r, key: key, bitRateLimiter: windowLimiter{limit: limits.BitRate * int64(bitRateWindow/time.Second), window: bitRateWindow},
-		done: make(chan struct{}), ended: make(chan struct{}), disconnectOnce: new(sync.Once),
+		actor:          a,
+		stream:         stream,
+		epoch:          epoch,
+		request:        r,
+		key:            key,
+		bitRateLimiter: windowLimiter{limit: limits.BitRate * int64(bitRateWindow/time.Second), window: bitRateWindow},
+		done:           make(chan struct{}),
+		ended:          make(chan struct{}),
+		disconnectOnce: new(sync.Once),
 	}
 	if previous != nil {
 		s.done, s.disconnectOnce = previous.done, previous.disconnectOnce

@@ -31,14 +31,20 @@ func (a *actor) replaceableSession(ctx context.Context, settings *Live) (*Sessio
 		return old == nil || old.request.Fallback || settings.NewestWins || old.silence() >= a.lives.Config.Takeover
 	}
 	old, err := a.currentSession()
-	if err != nil || mayReplace(old) {
+	if err != nil {
 		return old, err
+	}
+	if mayReplace(old) {
+		return old, nil
 	}
 	// An encoder that reconnects at once can arrive before its old connection has closed.
 	old.wait(ctx, disconnectWait)
 	old, err = a.currentSession()
-	if err != nil || mayReplace(old) {
+	if err != nil {
 		return old, err
+	}
+	if mayReplace(old) {
+		return old, nil
 	}
 	return nil, ErrKeyInUse
 }

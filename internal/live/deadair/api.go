@@ -70,7 +70,10 @@ func (sel *Selector) List(ctx context.Context) (all []Stream, err error) {
 		}
 		if config.Seconds > 0 {
 			all = append(all, Stream{
-				ID: id, Threshold: time.Duration(config.Seconds) * time.Second, HasSource: sel.Lives.HasSource(id), Window: audioWindow(sel.Hub, id),
+				ID:        id,
+				Threshold: time.Duration(config.Seconds) * time.Second,
+				HasSource: sel.Lives.HasSource(id),
+				Window:    audioWindow(sel.Hub, id),
 			})
 		}
 	}

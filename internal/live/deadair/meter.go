@@ -33,7 +33,8 @@ var ffmpegLimits = sandbox.Limits{Memory: 256 << 20, Time: 20 * time.Second, Nic
 func ffmpegArgs(format string) []string {
 	return []string{
 		"-hide_banner", "-nostdin", "-v", "fatal", "-protocol_whitelist", "pipe", "-f", format, "-threads", "1", "-i", "pipe:0",
-		"-vn", "-sn", "-dn", "-filter_threads", "1", "-ac", strconv.Itoa(channels), "-ar", strconv.Itoa(sampleRate), "-f", "s16le", "pipe:1",
+		"-vn", "-sn", "-dn", "-filter_threads", "1", "-ac", strconv.Itoa(channels),
+		"-ar", strconv.Itoa(sampleRate), "-f", "s16le", "pipe:1",
 	}
 }
 

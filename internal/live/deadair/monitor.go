@@ -191,8 +191,11 @@ func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now tim
 			return nil
 		}
 		var err error
-		if level, err = m.Measure(ctx, s.Window.Rendition, segments); err != nil || level.TrailingSilence == 0 {
+		if level, err = m.Measure(ctx, s.Window.Rendition, segments); err != nil {
 			return err
+		}
+		if level.TrailingSilence == 0 {
+			return nil
 		}
 		if level.Audible {
 			break

@@ -36,5 +36,8 @@ func (m Meter) Audible(ctx context.Context, frames []byte) bool {
 		}
 	}
 	level, err := m.decode(ctx, format, bytes.NewReader(frames))
-	return err != nil || level.Audible
+	if err != nil {
+		return true
+	}
+	return level.Audible
 }

@@ -165,7 +165,11 @@ func (d *Delays) indirectPlayout(id media.LiveID) (p live.Playout, ok bool) {
 	if p.Delay == 0 {
 		return p, false
 	}
-	if owner, err := d.opts.Owner(context.Background(), id); err != nil || !d.Applies(id, owner.Node) {
+	owner, err := d.opts.Owner(context.Background(), id)
+	if err != nil {
+		return p, false
+	}
+	if !d.Applies(id, owner.Node) {
 		return p, false
 	}
 	if s, ok := d.opts.Hub.Stream(id); ok {

@@ -30,7 +30,8 @@ func Routes(lives *broadcast.Lives, upgraded func() bool) api.Routes {
 			}
 			// Viewers would have to wait for the whole delay.
 			if s, _ := lives.Get(r.Video.LiveID()); s.State.IsOpen() && old == nil {
-				return in, api.CodeErrorf(http.StatusConflict, "delay_while_live", "A safety delay cannot be turned on during a broadcast. End the stream first.")
+				return in, api.CodeErrorf(http.StatusConflict, "delay_while_live",
+					"A safety delay cannot be turned on during a broadcast. End the stream first.")
 			}
 			return in, nil
 		},

@@ -198,7 +198,14 @@ func firstWithParts(w *live.Window) int {
 
 // appendSegmentTags appends the tags that precede a segment and its parts. epoch and index name its
 // init segment.
-func appendSegmentTags(dst []byte, r media.RenditionID, s *media.Segment, previousInit *media.Init, epoch media.Epoch, index uint32) []byte {
+func appendSegmentTags(
+	dst []byte,
+	r media.RenditionID,
+	s *media.Segment,
+	previousInit *media.Init,
+	epoch media.Epoch,
+	index uint32,
+) []byte {
 	if s.Discontinuity {
 		dst = append(dst, "#EXT-X-DISCONTINUITY\n"...)
 	}

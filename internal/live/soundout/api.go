@@ -28,7 +28,12 @@ type Setting struct {
 // Register adds the job and returns the setting's routes. Only an administrator can save it,
 // because the card plays the stream whatever its privacy.
 func (svc *Service) Register(supervisor *jobs.Supervisor) api.Routes {
-	jobs.Register(supervisor, jobs.Spec[Setting]{Name: settingName, Node: func(s Setting) string { return s.Node }, Grants: Grants, Run: svc.run})
+	jobs.Register(supervisor, jobs.Spec[Setting]{
+		Name:   settingName,
+		Node:   func(s Setting) string { return s.Node },
+		Grants: Grants,
+		Run:    svc.run,
+	})
 	return api.Setting[Setting, storedSetting, Setting]{
 		Name: settingName, Summary: "sound card output", Grant: Grants.Name, AdminOnly: true,
 		Show: func(s storedSetting) Setting { return s.Setting },

@@ -120,7 +120,9 @@ func (m *Monitor) checkTracks() {
 	m.evaluate(noVideo, !explained && (!run.open || recent.frames == 0 && recent.audioFrames > 0), expected)
 	// Audio counts as absent if at least three quarters of it is silence that ingest inserted, or
 	// if video arrives without an audio track.
-	audioAbsent := run.open && (hasAudio && recent.frames+recent.audioFrames > 0 && recent.silentFrames >= 3*realAudioFrames || !hasAudio && recent.frames > 0)
+	isSilent := hasAudio && recent.frames+recent.audioFrames > 0 && recent.silentFrames >= 3*realAudioFrames
+	isVideoOnly := !hasAudio && recent.frames > 0
+	audioAbsent := run.open && (isSilent || isVideoOnly)
 	mismatch := announced.Mismatch.Format != ""
 	announcedAudioAbsent := announced.Audio && !hasAudio && (audioAbsent || announcedAudioOnly && !run.open)
 	m.evaluate(audioMismatch, mismatch, float64(announced.Mismatch.PayloadType))

@@ -97,7 +97,8 @@ func (t *frameTiming) countIrregular(s *secondStats) (changed bool) {
 		}
 		addSaturating(&s.irregular, 1)
 		multiple := (interval + usual/2) / usual
-		if deviation, tolerance := interval-multiple*usual, max(usual/4, t.tolerance()); multiple >= 2 && deviation <= tolerance && deviation >= -tolerance {
+		deviation, tolerance := interval-multiple*usual, max(usual/4, t.tolerance())
+		if multiple >= 2 && deviation <= tolerance && deviation >= -tolerance {
 			addSaturating(&s.missingFrames, int(min(multiple-1, 1<<16)))
 		} else {
 			addSaturating(&s.nonMultiple, 1)

@@ -54,7 +54,8 @@ func (m *Monitor) Restarted(at time.Time) {
 }
 
 func (m *Monitor) addEvent(code string, at time.Time) {
-	m.history = AddProblem(m.history, Problem{Finding: Finding{Code: code, Severity: Error, Since: at, Values: map[string]float64{}}, Count: 1})
+	finding := Finding{Code: code, Severity: Error, Since: at, Values: map[string]float64{}}
+	m.history = AddProblem(m.history, Problem{Finding: finding, Count: 1})
 }
 
 // updateHistory adds the warnings and errors that held in the second that has just ended.

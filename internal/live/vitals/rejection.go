@@ -25,14 +25,16 @@ var rejectionTexts = map[string]string{
 	RejectedVideoConfig: "The video header is invalid. Restart the encoder or choose another video encoder.",
 	RejectedAudioConfig: "The audio settings are not supported. Set the encoder to AAC-LC, mono or stereo, at 44.1 or 48 kHz.",
 	RejectedMultitrack:  "The stream has too many tracks. Send fewer video tracks, or turn off multitrack streaming.",
-	RejectedBitRate:     "The bit rate was {actual}, above the limit of {limit}. Lower the encoder's bit rate, and send files in real time (ffmpeg: -re).",
+	RejectedBitRate: "The bit rate was {actual}, above the limit of {limit}. " +
+		"Lower the encoder's bit rate, and send files in real time (ffmpeg: -re).",
 	RejectedFrameSize:   "A frame or segment was too large. Lower the encoder's bit rate or resolution.",
 	RejectedTimestamps:  "The timestamps or settings changed too often. Restart the encoder and send only one stream with this key.",
 	RejectedMalformed:   "The encoder sent invalid data. Restart or update it, and set it to H.264 and AAC.",
 	RejectedKeyInUse:    "A second encoder tried to use this stream key. Stop one of them, or reset the key if it is not yours.",
 	RejectedStreamLimit: "Too many streams are live. End another stream or ask an administrator to raise the limit.",
-	RejectedMemory:      "The server does not have enough memory for another stream. End another stream, use another node, or ask an administrator to raise the memory budget.",
-	RejectedInternal:    "The server failed to process the stream. Try again, and ask an administrator to check the log.",
+	RejectedMemory: "The server does not have enough memory for another stream. " +
+		"End another stream, use another node, or ask an administrator to raise the memory budget.",
+	RejectedInternal: "The server failed to process the stream. Try again, and ask an administrator to check the log.",
 }
 
 // keyInUseSpan is how long a second encoder's attempt is reported.

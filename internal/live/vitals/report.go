@@ -45,7 +45,14 @@ func (m *Monitor) Report(at time.Time) Report {
 		return Report{Findings: m.rejections(at), History: m.history, Cleared: m.cleared}
 	}
 	m.advance(at)
-	r := Report{Connected: m.connected, Samples: m.samples(), Findings: m.rejections(at), History: m.history, Cleared: m.cleared, Internet: m.delivery.Internet}
+	r := Report{
+		Connected: m.connected,
+		Samples:   m.samples(),
+		Findings:  m.rejections(at),
+		History:   m.history,
+		Cleared:   m.cleared,
+		Internet:  m.delivery.Internet,
+	}
 	for i := range m.conditions {
 		if m.conditions[i].active {
 			r.Findings = append(r.Findings, m.finding(ruleIndex(i)))

@@ -45,7 +45,9 @@ func DropLiveAcross(vtt []byte, cuts ...time.Duration) []byte {
 	kept := slices.DeleteFunc(strings.SplitAfter(string(vtt), "\n\n"), func(block string) bool {
 		header, _, _ := strings.Cut(block, "\n")
 		c := parseTiming(header)
-		return c != nil && slices.ContainsFunc(cuts, func(cut time.Duration) bool { return c.start < cut.Truncate(time.Millisecond) && cut < c.end })
+		return c != nil && slices.ContainsFunc(cuts, func(cut time.Duration) bool {
+			return c.start < cut.Truncate(time.Millisecond) && cut < c.end
+		})
 	})
 	return []byte(strings.Join(kept, ""))
 }

@@ -100,7 +100,9 @@ func onlyCodePage(raw string, fits func(*charmap.Charmap) bool) (found *charmap.
 // isOneLanguage reports whether one of a code page's alphabets has all characters of text.
 func isOneLanguage(page *charmap.Charmap, text string) bool {
 	return slices.ContainsFunc(alphabets[page], func(alphabet string) bool {
-		return !strings.ContainsFunc(strings.ToLower(text), func(r rune) bool { return r > unicode.MaxASCII && !strings.ContainsRune(alphabet, r) })
+		return !strings.ContainsFunc(strings.ToLower(text), func(r rune) bool {
+			return r > unicode.MaxASCII && !strings.ContainsRune(alphabet, r)
+		})
 	})
 }
 

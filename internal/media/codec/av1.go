@@ -73,7 +73,8 @@ func newAV1(header []byte) (*AV1, error) {
 	// Build the av1C record: four bytes of profile, level and flags, followed by the sequence
 	// header.
 	color, flags := &c.info.ColorConfig, byte(0)
-	for _, set := range []bool{c.info.SeqTier[0], color.HighBitDepth, color.TwelveBit, color.MonoChrome, color.SubsamplingX, color.SubsamplingY} {
+	flagBits := []bool{c.info.SeqTier[0], color.HighBitDepth, color.TwelveBit, color.MonoChrome, color.SubsamplingX, color.SubsamplingY}
+	for _, set := range flagBits {
 		if flags <<= 1; set {
 			flags |= 1
 		}

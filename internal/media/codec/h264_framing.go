@@ -103,7 +103,10 @@ func nalUnits(data []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for pos := 0; pos < len(data); {
 			nal, end, err := nalAt(data, pos)
-			if err != nil || !yield(nal) {
+			if err != nil {
+				return
+			}
+			if !yield(nal) {
 				return
 			}
 			pos = end

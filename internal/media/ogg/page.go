@@ -107,8 +107,11 @@ func (r *Reader) Next() (Page, error) {
 // peek returns the unverified page at the current position, or nil if none starts there.
 func (r *Reader) peek() (Page, error) {
 	b, err := r.in.Peek(headerSize)
-	if err != nil || string(b[:5]) != Magic+"\x00" {
+	if err != nil {
 		return nil, err
+	}
+	if string(b[:5]) != Magic+"\x00" {
+		return nil, nil
 	}
 	if b, err = r.in.Peek(headerSize + int(b[26])); err != nil {
 		return nil, err

@@ -68,7 +68,11 @@ func (f *fonts) hasGlyph(buf *sfnt.Buffer, r rune) bool {
 		return false
 	}
 	for _, typeface := range []*sfnt.Font{f.bold, f.regular} {
-		if i, err := typeface.GlyphIndex(buf, r); err != nil || i == 0 {
+		i, err := typeface.GlyphIndex(buf, r)
+		if err != nil {
+			return false
+		}
+		if i == 0 {
 			return false
 		}
 	}

@@ -67,7 +67,8 @@ func FromSegment(ctx context.Context, box *sandbox.Sandbox, init, segment []byte
 var ffmpegLimits = sandbox.Limits{Memory: 256 << 20, Time: 20 * time.Second, Nice: 15}
 
 // scaleFilter is a filter that makes pixels square and fits the frame within maxSide.
-var scaleFilter = fmt.Sprintf("scale='max(2,iw*sar)':ih,setsar=1,scale='min(%d,iw)':'min(%d,ih)':force_original_aspect_ratio=decrease", maxSide, maxSide)
+var scaleFilter = fmt.Sprintf("scale='max(2,iw*sar)':ih,setsar=1,scale='min(%d,iw)':'min(%d,ih)':force_original_aspect_ratio=decrease",
+	maxSide, maxSide)
 
 var ffmpegArgs = []string{
 	"-hide_banner", "-nostdin", "-v", "error",
@@ -128,7 +129,11 @@ func (b *limitedBuffer) Write(p []byte) (int, error) {
 func parsePPM(b []byte) (image.Image, error) {
 	var w, h, headerSize int
 	head := b[:min(len(b), 40)]
-	if got, err := fmt.Sscanf(string(head), "P6\n%d %d\n255\n", &w, &h); err != nil || got != 2 {
+	got, err := fmt.Sscanf(string(head), "P6\n%d %d\n255\n", &w, &h)
+	if err != nil {
+		return nil, fmt.Errorf("invalid image header from ffmpeg: %q", head)
+	}
+	if got != 2 {
 		return nil, fmt.Errorf("invalid image header from ffmpeg: %q", head)
 	}
 	headerSize = len(fmt.Sprintf("P6\n%d %d\n255\n", w, h))

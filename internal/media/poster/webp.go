@@ -28,7 +28,10 @@ func webpConfig(r io.Reader) (c image.Config, err error) {
 		switch string(id[:]) {
 		case "VP8X":
 			var b [10]byte // flags, then width-1 and height-1 in 24 bits each
-			if _, err := io.ReadFull(data, b[:]); err != nil || canvas != (image.Point{}) {
+			if _, err := io.ReadFull(data, b[:]); err != nil {
+				return c, errCanvas
+			}
+			if canvas != (image.Point{}) {
 				return c, errCanvas
 			}
 			canvas.X = 1 + (int(b[4]) | int(b[5])<<8 | int(b[6])<<16)

@@ -94,7 +94,10 @@ func (w *tsWriter) writePES(pts uint64, frames []byte) {
 		0, 0, 1, 0xc0, byte(length >> 8), byte(length), 0x84, 0x80, 5,
 		0x21 | byte(pts>>29)&0x0e, byte(pts >> 22), byte(pts>>14) | 1, byte(pts >> 7), byte(pts<<1) | 1,
 	}, frames...)
-	adaptation := []byte{randomAccessFlag | pcrFlag, byte(pts >> 25), byte(pts >> 17), byte(pts >> 9), byte(pts >> 1), byte(pts<<7) | 0x7e, 0}
+	adaptation := []byte{
+		randomAccessFlag | pcrFlag, byte(pts >> 25), byte(pts >> 17),
+		byte(pts >> 9), byte(pts >> 1), byte(pts<<7) | 0x7e, 0,
+	}
 	if w.packets == 0 {
 		adaptation[0] |= discontinuityFlag
 	}

@@ -89,7 +89,10 @@ func New(c Catalog, recordings Recordings, o Options) *Register {
 // Refusals that this package creates. Refusals for limits take their messages from the catalog
 // instead.
 var (
-	errEnded    = &broadcast.Refusal{Reason: "ended", Text: "this stream has ended; create a new stream, or a permanent one to reuse its stream key"}
+	errEnded = &broadcast.Refusal{
+		Reason: "ended",
+		Text:   "this stream has ended; create a new stream, or a permanent one to reuse its stream key",
+	}
 	errDisabled = &broadcast.Refusal{Reason: "disabled", Text: "live streaming is disabled on this instance"}
 	errBlocked  = &broadcast.Refusal{Reason: "blocked", Text: "the stream's owner is blocked on this instance"}
 )
@@ -168,7 +171,14 @@ func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string,
 	if err != nil {
 		return broadcast.OpenBroadcast{}, fmt.Errorf("read the settings: %w", err)
 	}
-	request := catalog.NewSession{UUID: session, Video: string(l.ID), At: r.clusterTime(at), MaxLives: settings.Live.MaxLives, MaxUser: settings.Live.MaxUser, NoReplay: !settings.Replays.Allowed}
+	request := catalog.NewSession{
+		UUID:     session,
+		Video:    string(l.ID),
+		At:       r.clusterTime(at),
+		MaxLives: settings.Live.MaxLives,
+		MaxUser:  settings.Live.MaxUser,
+		NoReplay: !settings.Replays.Allowed,
+	}
 	if l.Free {
 		request.MaxLives, request.MaxUser = catalog.Unlimited, catalog.Unlimited
 	}
@@ -245,8 +255,12 @@ func (r *Register) ReplayConflicts(ctx context.Context, l *broadcast.Live, sessi
 	if l.ReplayPrivacy == 0 || !l.Permanent {
 		return false, nil
 	}
-	if conflict, err := r.joinsOtherTalk(ctx, l, session); conflict || err != nil {
+	conflict, err := r.joinsOtherTalk(ctx, l, session)
+	if err != nil {
 		return conflict, err
+	}
+	if conflict {
+		return true, nil
 	}
 	privacy, err := r.catalog.ReplayPrivacy(ctx, string(l.ID), session)
 	if err != nil {
@@ -269,8 +283,11 @@ func (r *Register) savesReplay(ctx context.Context, id media.LiveID, session str
 		return s.SaveReplay, catalog.IgnoreNotFound(err)
 	}
 	v, err := r.catalog.Video(ctx, string(id))
-	if err != nil || v.Live == nil {
+	if err != nil {
 		return false, err
+	}
+	if v.Live == nil {
+		return false, nil
 	}
 	settings, err := r.catalog.Settings(ctx)
 	return v.Live.SaveReplay && settings.Replays.Allowed, err

@@ -61,7 +61,13 @@ func (r Rehearsals) Begin(ctx context.Context, l *broadcast.Live, session string
 	if err != nil {
 		return broadcast.OpenBroadcast{}, fmt.Errorf("read settings: %w", err)
 	}
-	request := catalog.NewSession{UUID: session, Video: string(l.RehearsalOf), At: r.clusterTime(at), MaxLives: settings.Live.MaxLives, MaxUser: settings.Live.MaxUser}
+	request := catalog.NewSession{
+		UUID:     session,
+		Video:    string(l.RehearsalOf),
+		At:       r.clusterTime(at),
+		MaxLives: settings.Live.MaxLives,
+		MaxUser:  settings.Live.MaxUser,
+	}
 	if l.Free {
 		request.MaxLives, request.MaxUser = catalog.Unlimited, catalog.Unlimited
 	}

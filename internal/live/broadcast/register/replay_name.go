@@ -31,11 +31,17 @@ func (r *Register) localName(ctx context.Context, session string) string {
 		return ""
 	}
 	stream, err := r.catalog.Video(ctx, s.Video)
-	if err != nil || stream.Live == nil || !stream.Live.Permanent {
+	if err != nil {
+		return ""
+	}
+	if stream.Live == nil || !stream.Live.Permanent {
 		return ""
 	}
 	zone, err := r.Zone(ctx, stream.LiveID())
-	if err != nil || zone == nil {
+	if err != nil {
+		return ""
+	}
+	if zone == nil {
 		return ""
 	}
 	return catalog.NameWithSuffix(stream.Name, s.Start.In(zone).Format(" - 2006-01-02 15:04"))

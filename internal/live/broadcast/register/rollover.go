@@ -42,15 +42,22 @@ type Rollovers struct {
 // Policy implements broadcast.Rollovers.
 func (r *Rollovers) Policy(ctx context.Context, id media.LiveID) (policy broadcast.RolloverPolicy, err error) {
 	v, err := r.Register.catalog.Video(ctx, string(id))
-	if err != nil || v.Live == nil || !v.Live.SaveReplay {
+	if err != nil {
 		return policy, err
+	}
+	if v.Live == nil || !v.Live.SaveReplay {
+		return policy, nil
 	}
 	settings, err := r.Register.catalog.Settings(ctx)
 	if err != nil {
 		return policy, err
 	}
-	if ok, err := r.Catalog.CanRollOver(ctx); err != nil || !ok {
+	ok, err := r.Catalog.CanRollOver(ctx)
+	if err != nil {
 		return policy, err
+	}
+	if !ok {
+		return policy, nil
 	}
 	if policy.Length, err = r.Length(ctx, id); err != nil {
 		return policy, err
@@ -125,10 +132,20 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, split *broa
 	}
 	recorded := &split.Recorded
 	rollover := catalog.Rollover{
-		Session: split.Session, Next: broadcast.NextSession(split.Session), Segment: split.Segment, At: r.Register.clusterTime(split.At), NoReplay: !settings.Replays.Allowed,
+		Session:    split.Session,
+		Next:       broadcast.NextSession(split.Session),
+		Segment:    split.Segment,
+		At:         r.Register.clusterTime(split.At),
+		NoReplay:   !settings.Replays.Allowed,
 		ReplayName: r.Register.ReplayName(ctx, split.Session),
 		Recording: catalog.Recording{
-			Duration: recorded.Duration, Bytes: recorded.Bytes, Width: recorded.Width, Height: recorded.Height, Rate: recorded.FrameRate, HasVideo: recorded.Video, HasAudio: recorded.Audio,
+			Duration: recorded.Duration,
+			Bytes:    recorded.Bytes,
+			Width:    recorded.Width,
+			Height:   recorded.Height,
+			Rate:     recorded.FrameRate,
+			HasVideo: recorded.Video,
+			HasAudio: recorded.Audio,
 		},
 	}
 	if recorded.Lost > 0 {

@@ -23,7 +23,10 @@ func (r *Register) talk(ctx context.Context, session string) (*talks.Session, er
 func (r *Register) talkRecording(session string, length time.Duration, partial bool) talks.Recording {
 	lengthFrom := func(segment uint64) time.Duration {
 		rest, err := r.LengthFrom(session, segment)
-		if err != nil || partial {
+		if err != nil {
+			return talks.Unknown
+		}
+		if partial {
 			return talks.Unknown
 		}
 		return rest

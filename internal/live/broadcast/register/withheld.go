@@ -26,8 +26,10 @@ func (r *Register) withheld(ctx context.Context, session string, recorded broadc
 	switch {
 	case talk != nil:
 		return r.Talks.Withheld(ctx, talk, r.talkRecording(session, recorded.Duration, partial))
-	case err != nil || r.Shows == nil:
+	case err != nil:
 		return false, err
+	case r.Shows == nil:
+		return false, nil
 	}
 	return r.Shows.Finish(ctx, session, recorded)
 }

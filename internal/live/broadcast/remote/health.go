@@ -58,8 +58,12 @@ func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.
 		return s, true
 	}
 	h, err := ctl.fetchHealth(ctx, s.Node, id)
-	if err != nil || h.Session != s.Session {
-		s.Vitals.Findings = []vitals.Finding{{Code: vitals.HealthUnknown, Severity: vitals.Warning, Since: s.Since, Values: map[string]float64{}}}
+	if err != nil {
+		s.Vitals.Findings = unknownHealth(s.Since)
+		return s, true
+	}
+	if h.Session != s.Session {
+		s.Vitals.Findings = unknownHealth(s.Since)
 		return s, true
 	}
 	s.State, s.Since, s.Encoder, s.Protocol, s.Fallback, s.Vitals = h.State, h.Since, h.Encoder, h.Protocol, h.Fallback, h.Vitals
@@ -70,6 +74,11 @@ func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.
 		s.Recording.Err = errors.New(h.RecordingError)
 	}
 	return s, true
+}
+
+// unknownHealth returns the findings of a stream whose node did not report on it.
+func unknownHealth(since time.Time) []vitals.Finding {
+	return []vitals.Finding{{Code: vitals.HealthUnknown, Severity: vitals.Warning, Since: since, Values: map[string]float64{}}}
 }
 
 // latestRejections returns the rejections from the node that most recently saw an encoder. If that
@@ -131,9 +140,19 @@ func (ctl *Controller) diskFree() *int64 {
 func (ctl *Controller) localHealth(id media.LiveID) health {
 	s, _ := ctl.Get(id)
 	h := health{
-		Session: s.Session, State: s.State, Since: s.Since, Encoder: s.Encoder, Protocol: s.Protocol, Fallback: s.Fallback, SourceName: s.SourceName,
-		Vitals: s.Vitals, Recording: s.Recording.On, RecordedBytes: s.Recording.Bytes, RecordedDuration: s.Recording.Duration,
-		DiskFree: ctl.diskFree(), Scheduled: s.Scheduled,
+		Session:          s.Session,
+		State:            s.State,
+		Since:            s.Since,
+		Encoder:          s.Encoder,
+		Protocol:         s.Protocol,
+		Fallback:         s.Fallback,
+		SourceName:       s.SourceName,
+		Vitals:           s.Vitals,
+		Recording:        s.Recording.On,
+		RecordedBytes:    s.Recording.Bytes,
+		RecordedDuration: s.Recording.Duration,
+		DiskFree:         ctl.diskFree(),
+		Scheduled:        s.Scheduled,
 	}
 	if s.Recording.Err != nil {
 		h.RecordingError = s.Recording.Err.Error()

@@ -32,8 +32,11 @@ func (ctl *Controller) AwaitCut(ctx context.Context, id media.LiveID) (segment u
 			start, err = ctl.position(ctx, id)
 		}
 	}
-	if err != nil || start.Session == "" {
+	if err != nil {
 		return 0, false, err
+	}
+	if start.Session == "" {
+		return 0, false, nil
 	}
 	deadline := time.Now().Add(keyframeTimeout)
 	for at := start; at.Current < at.Next && time.Now().Before(deadline); {
