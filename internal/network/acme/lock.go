@@ -134,7 +134,10 @@ func (l *locker) awaitRelease(ctx context.Context, name string) {
 		if expires != previousExpires {
 			previousExpires, renewedAt = expires, time.Now()
 		}
-		if err != nil || retry.Sleep(ctx, pollInterval) != nil {
+		if err != nil {
+			return
+		}
+		if retry.Sleep(ctx, pollInterval) != nil {
 			return
 		}
 	}

@@ -111,8 +111,11 @@ func (r *Rollover) attempt(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, rolloverTimeout)
 	defer cancel()
 	pending, err := r.files(ctx, path.Join(accountsFolder, certmagic.StorageKeys.Safe(r.issuer)), pendingSuffix)
-	if err != nil || len(pending) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(pending) == 0 {
+		return nil
 	}
 	client, err := r.newClient()
 	if err != nil {

@@ -29,7 +29,13 @@ func ClientAddr(r *http.Request) net.Addr {
 
 // Accept turns a request for Path into a connection, which outlives the request. The context
 // applies only to the handshake. After an error, the request needs no further response.
-func Accept(ctx context.Context, w http.ResponseWriter, r *http.Request, config *tls.Config, limits func(alpn string) Limits) (Conn, error) {
+func Accept(
+	ctx context.Context,
+	w http.ResponseWriter,
+	r *http.Request,
+	config *tls.Config,
+	limits func(alpn string) Limits,
+) (Conn, error) {
 	ws, err := upgrader.Upgrade(w, r, nil)
 	if err != nil {
 		return nil, err
@@ -43,8 +49,11 @@ func Accept(ctx context.Context, w http.ResponseWriter, r *http.Request, config 
 		return nil, err
 	}
 	c, err := newTCPConn(ctx, secure, ClientAddr(r), limits(secure.ConnectionState().NegotiatedProtocol), false)
-	if err != nil || !keep() {
+	if err != nil {
 		return nil, errors.Join(err, ctx.Err())
+	}
+	if !keep() {
+		return nil, ctx.Err()
 	}
 	return c, nil
 }

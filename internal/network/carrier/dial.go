@@ -29,9 +29,12 @@ var ErrHandshake = errors.New("TLS handshake failed")
 func URLs(addresses []string) (urls []string) {
 	for _, address := range addresses {
 		host, port, err := net.SplitHostPort(address)
+		if err != nil {
+			continue
+		}
 		ip := net.ParseIP(host)
 		isLocal := host == "" || host == "localhost" || ip.IsLoopback() || ip.IsUnspecified()
-		if err != nil || isLocal {
+		if isLocal {
 			continue
 		}
 		add := func(scheme, port string) {
@@ -125,8 +128,11 @@ func dialURL(ctx context.Context, u string, config *tls.Config, limits Limits) (
 		return nil, fmt.Errorf("%w: %w", ErrHandshake, err)
 	}
 	c, err := newTCPConn(ctx, secure, ws.RemoteAddr(), limits, true)
-	if err != nil || !keep() {
+	if err != nil {
 		return nil, errors.Join(err, ctx.Err())
+	}
+	if !keep() {
+		return nil, ctx.Err()
 	}
 	return c, nil
 }

@@ -68,7 +68,10 @@ func (c *Client) request(ctx context.Context, method, path string, body any) (*h
 	}
 	defer func() { _ = res.Body.Close() }()
 	var failure errorResponse
-	if err := json.NewDecoder(io.LimitReader(res.Body, maxRequestBytes)).Decode(&failure); err != nil || failure.Error == "" {
+	if err := json.NewDecoder(io.LimitReader(res.Body, maxRequestBytes)).Decode(&failure); err != nil {
+		return nil, fmt.Errorf("contact node: unexpected status %s", res.Status)
+	}
+	if failure.Error == "" {
 		return nil, fmt.Errorf("contact node: unexpected status %s", res.Status)
 	}
 	return nil, errors.New(failure.Error)

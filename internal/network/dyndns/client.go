@@ -70,7 +70,10 @@ func dialIPv4(ctx context.Context, _, address string) (net.Conn, error) {
 // IsUpdateURL reports whether text is an HTTPS URL that does not name a private address.
 func IsUpdateURL(text string) bool {
 	u, err := url.Parse(text)
-	if err != nil || strings.Contains(text, " ") {
+	if err != nil {
+		return false
+	}
+	if strings.Contains(text, " ") {
 		return false
 	}
 	return u.Scheme == "https" && u.Hostname() != "" && fetch.CheckHost(u.Hostname()) == nil

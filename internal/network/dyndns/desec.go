@@ -100,8 +100,11 @@ func (c *Client) SetTXT(ctx context.Context, name, value string) error {
 		return err
 	}
 	_, err = c.send(ctx, http.MethodPut, desecDomainsURL+url.PathEscape(z.Name)+"/rrsets/", c.account.Token, body)
-	if err != nil || value == "" {
+	if err != nil {
 		return err
+	}
+	if value == "" {
+		return nil
 	}
 	replicated := time.Now().Add(replicationDelay)
 	c.awaitRecord(ctx, func(ctx context.Context, r resolver) bool {

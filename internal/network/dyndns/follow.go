@@ -39,7 +39,12 @@ func (r Record) isRecent(addr netip.Addr, maxAge time.Duration) bool {
 
 // Follow keeps host pointed at the result of the address function until ctx ends. After each check
 // it yields the last update, and an error if that may be out of date.
-func (c *Client) Follow(ctx context.Context, host string, last Record, address func(context.Context) (netip.Addr, error)) iter.Seq2[Record, error] {
+func (c *Client) Follow(
+	ctx context.Context,
+	host string,
+	last Record,
+	address func(context.Context) (netip.Addr, error),
+) iter.Seq2[Record, error] {
 	f := &follower{client: c, host: host, address: address, last: last}
 	return func(yield func(Record, error) bool) {
 		backoff := retry.Backoff{Min: minRetryDelay, Max: checkInterval}

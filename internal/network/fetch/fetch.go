@@ -67,7 +67,10 @@ func Temporary(err error) bool {
 		}
 		return s.Status >= 500
 	}
-	return err != nil && !errors.Is(err, ErrForbidden) && !errors.Is(err, ErrTooLarge) && !errors.Is(err, ErrRedirect) && !errors.Is(err, ErrInvalidURL)
+	if err == nil {
+		return false
+	}
+	return !errors.Is(err, ErrForbidden) && !errors.Is(err, ErrTooLarge) && !errors.Is(err, ErrRedirect) && !errors.Is(err, ErrInvalidURL)
 }
 
 // Options configures a Client.
@@ -182,7 +185,10 @@ func (c *Client) Do(ctx context.Context, r Request) (*Response, error) {
 // parseURL parses and validates a URL.
 func (c *Client) parseURL(s string) (*url.URL, error) {
 	u, err := url.Parse(s)
-	if err != nil || len(s) > maxURLLength || u.Host == "" || u.Hostname() == "" || u.User != nil || u.Opaque != "" {
+	if err != nil {
+		return nil, ErrInvalidURL
+	}
+	if len(s) > maxURLLength || u.Host == "" || u.Hostname() == "" || u.User != nil || u.Opaque != "" {
 		return nil, ErrInvalidURL
 	}
 	u.Fragment, u.RawFragment = "", ""
@@ -269,7 +275,10 @@ func (c *Client) roundTrip(ctx context.Context, r *Request, u *url.URL, limit in
 // It ignores dates.
 func retryAfter(s string) time.Duration {
 	n, err := strconv.Atoi(s)
-	if err != nil || n < 0 {
+	if err != nil {
+		return 0
+	}
+	if n < 0 {
 		return 0
 	}
 	return min(time.Duration(min(n, 86400))*time.Second, 24*time.Hour)

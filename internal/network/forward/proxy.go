@@ -66,7 +66,8 @@ func New(open Open, reg prometheus.Registerer) (*Proxy, error) {
 // hopByHop lists the hop-by-hop headers (RFC 9110, section 7.6.1) and those that identify the
 // client.
 var hopByHop = []string{
-	"Connection", "Proxy-Connection", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade", "Proxy-Authorization", "Proxy-Authenticate", "Expect",
+	"Connection", "Proxy-Connection", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding",
+	"Upgrade", "Proxy-Authorization", "Proxy-Authenticate", "Expect",
 	"Forwarded", "X-Forwarded-For", "X-Real-Ip", "Via",
 }
 

@@ -236,7 +236,10 @@ func (c *fastConn) serve() (handOver bool) {
 		if !handled {
 			return keepOpen
 		}
-		if !keepOpen || err != nil || r.close {
+		if err != nil {
+			return false
+		}
+		if !keepOpen || r.close {
 			return false
 		}
 		c.buffered = copy(c.buf, c.buf[n:c.buffered])

@@ -137,7 +137,8 @@ func (m *middleware) handlePanic(w *response, r *http.Request, p any) (mustAbort
 		return true
 	}
 	m.panics.Inc()
-	m.log.Error("HTTP handler panicked", "route", routeLabel(r), "method", methodLabel(r), "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+	m.log.Error("HTTP handler panicked",
+		"route", routeLabel(r), "method", methodLabel(r), "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 	if w.status != 0 {
 		return true
 	}

@@ -15,7 +15,10 @@ import (
 // certificate for the host.
 func RedirectToHTTPS(base string, hasCertificate func(name string) bool, next http.Handler) http.Handler {
 	u, err := url.Parse(base)
-	if err != nil || u.Scheme != "https" {
+	if err != nil {
+		return next
+	}
+	if u.Scheme != "https" {
 		return next
 	}
 	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
@@ -26,7 +29,8 @@ func RedirectToHTTPS(base string, hasCertificate func(name string) bool, next ht
 		if err != nil {
 			name = r.Host
 		}
-		if r.TLS != nil || r.Method != http.MethodGet && r.Method != http.MethodHead || !strings.EqualFold(name, u.Hostname()) || isProxied(r.Header) ||
+		isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
+		if r.TLS != nil || !isRead || !strings.EqualFold(name, u.Hostname()) || isProxied(r.Header) ||
 			hasCertificate != nil && !hasCertificate(u.Hostname()) {
 			next.ServeHTTP(w, r)
 			return

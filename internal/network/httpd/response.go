@@ -87,8 +87,11 @@ func (w *response) Write(p []byte) (int, error) {
 		n, err := w.ResponseWriter.Write(next)
 		written += n
 		w.count(int64(n))
-		if err != nil || written == len(p) {
+		if err != nil {
 			return written, err
+		}
+		if written == len(p) {
+			return written, nil
 		}
 	}
 }
@@ -130,8 +133,11 @@ func (w *response) ReadFrom(r io.Reader) (written int64, err error) {
 		if fileRange != nil {
 			fileRange.pos += n
 		}
-		if err != nil || n < want { // a short count means end of file
+		if err != nil {
 			return written, err
+		}
+		if n < want { // a short count means end of file
+			return written, nil
 		}
 	}
 	return written, nil

@@ -108,7 +108,8 @@ func New(o Options) *Server {
 	if o.MaxBody == 0 {
 		o.MaxBody = 64 << 10
 	}
-	faults := obs.Must(o.Metrics).Counter("shoal_httpd_connection_faults_total", "Connections with protocol errors, such as failed TLS handshakes.")
+	faults := obs.Must(o.Metrics).Counter("shoal_httpd_connection_faults_total",
+		"Connections with protocol errors, such as failed TLS handshakes.")
 
 	base, cancel := context.WithCancel(context.Background())
 	stopping, stop := context.WithCancel(base)

@@ -125,7 +125,10 @@ func (a *localCA) isUsable(leaf *x509.Certificate, wanted altNames) bool {
 // not matter, because issuing a new certificate is cheap.
 func (a *localCA) loadStored(ca *x509.Certificate, wanted altNames) *tls.Certificate {
 	leaf, err := tls.LoadX509KeyPair(a.path("server.pem"), a.path("server-key.pem"))
-	if err != nil || leaf.Leaf.CheckSignatureFrom(ca) != nil || !a.isUsable(leaf.Leaf, wanted) {
+	if err != nil {
+		return nil
+	}
+	if leaf.Leaf.CheckSignatureFrom(ca) != nil || !a.isUsable(leaf.Leaf, wanted) {
 		return nil
 	}
 	return &leaf
@@ -227,5 +230,7 @@ func createCertificate(template *x509.Certificate, ca *tls.Certificate) (cert, k
 	if err != nil {
 		return nil, nil, err
 	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), nil
+	certBlock := &pem.Block{Type: "CERTIFICATE", Bytes: der}
+	keyBlock := &pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}
+	return pem.EncodeToMemory(certBlock), pem.EncodeToMemory(keyBlock), nil
 }

@@ -81,7 +81,10 @@ func (f *certFiles) load() (*loadedCert, error) {
 	}
 	return &loadedCert{cert: &cert, stale: func() bool {
 		after, err := f.stat()
-		return err != nil || after != before
+		if err != nil {
+			return true
+		}
+		return after != before
 	}}, nil
 }
 

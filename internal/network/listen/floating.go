@@ -15,9 +15,13 @@ func ParseFloatingIP(text string) (netip.Addr, error) {
 	if p, prefixErr := netip.ParsePrefix(text); prefixErr == nil {
 		addr, err = p.Addr(), nil
 	}
+	notAnAddress := errors.New("must be an IP address without a port, such as 192.168.1.50")
+	if err != nil {
+		return netip.Addr{}, notAnAddress
+	}
 	switch {
-	case err != nil || addr.Zone() != "":
-		return netip.Addr{}, errors.New("must be an IP address without a port, such as 192.168.1.50")
+	case addr.Zone() != "":
+		return netip.Addr{}, notAnAddress
 	case !addr.IsGlobalUnicast():
 		return netip.Addr{}, errors.New("must not be a loopback, link-local, multicast or broadcast address")
 	}

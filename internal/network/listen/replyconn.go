@@ -41,8 +41,11 @@ func NewReplyConn(udp *net.UDPConn) *ReplyConn {
 // ReadFromUDPAddrPort reads a datagram and records its destination address.
 func (c *ReplyConn) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 	n, oobn, _, from, err := c.ReadMsgUDPAddrPort(b, c.oob[:])
-	if err != nil || oobn == 0 {
+	if err != nil {
 		return n, from, err
+	}
+	if oobn == 0 {
+		return n, from, nil
 	}
 	// Clear the interface index, so that replies follow the routing table as usual.
 	if info := c.oob[syscall.CmsgLen(0):]; from.Addr().Is4() {

@@ -12,8 +12,11 @@ import (
 // port in address is rounded up, and port 0 picks a free pair.
 func ListenRTP(address string) (rtp, rtcp *net.UDPConn, err error) {
 	host, portText, err := net.SplitHostPort(address)
-	port, portErr := strconv.Atoi(portText)
-	if err != nil || portErr != nil {
+	if err != nil {
+		return nil, nil, fmt.Errorf("listen for RTP: invalid address %q", address)
+	}
+	port, err := strconv.Atoi(portText)
+	if err != nil {
 		return nil, nil, fmt.Errorf("listen for RTP: invalid address %q", address)
 	}
 	open := func(name string, port int) (*net.UDPConn, error) {

@@ -42,8 +42,9 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return &Metrics{
 		open:     f.GaugeVec("shoal_listen_connections", "Open connections.", "listener"),
 		accepted: f.CounterVec("shoal_listen_accepted_connections_total", "Accepted connections.", "listener"),
-		refused:  f.CounterVec("shoal_listen_refused_connections_total", "Connections rejected because the connection limit was reached.", "listener"),
-		evicted:  f.CounterVec("shoal_listen_evicted_connections_total", "Idle connections closed to make room for new ones.", "listener"),
+		refused: f.CounterVec("shoal_listen_refused_connections_total",
+			"Connections rejected because the connection limit was reached.", "listener"),
+		evicted: f.CounterVec("shoal_listen_evicted_connections_total", "Idle connections closed to make room for new ones.", "listener"),
 	}
 }
 
@@ -79,9 +80,11 @@ func ListenTCP(ctx context.Context, name, address string, limit int, m *Metrics)
 	inner, err := lc.Listen(ctx, "tcp", address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("listen for %s: another process is using %s; stop it or configure a different address: %w", name, address, err)
+		return nil, fmt.Errorf("listen for %s: another process is using %s; stop it or configure a different address: %w",
+			name, address, err)
 	case errors.Is(err, syscall.EACCES):
-		return nil, fmt.Errorf("listen for %s: %s is a privileged port; use a port above 1023 or grant CAP_NET_BIND_SERVICE: %w", name, address, err)
+		return nil, fmt.Errorf("listen for %s: %s is a privileged port; use a port above 1023 or grant CAP_NET_BIND_SERVICE: %w",
+			name, address, err)
 	case err != nil:
 		return nil, fmt.Errorf("listen for %s: %w", name, err)
 	}

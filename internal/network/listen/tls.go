@@ -48,7 +48,7 @@ func (c TLSConfig) Validate() error {
 	if c.ACME && len(c.Hosts) == 0 {
 		errs = append(errs, errors.New("hosts is required when acme is enabled: list the hostnames to obtain certificates for"))
 	}
-	if u, err := url.Parse(c.Directory); c.Directory != "" && (err != nil || u.Scheme != "https" || u.Host == "") {
+	if c.Directory != "" && !isHTTPSURL(c.Directory) {
 		errs = append(errs, fmt.Errorf("acme_directory is %q: must be an https:// URL", c.Directory))
 	}
 	for _, h := range c.Hosts {
@@ -60,6 +60,14 @@ func (c TLSConfig) Validate() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func isHTTPSURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil {
+		return false
+	}
+	return u.Scheme == "https" && u.Host != ""
 }
 
 // Enabled reports whether a certificate source is configured.
@@ -75,13 +83,26 @@ func (c TLSConfig) ServerTLS(dataDir string, shared SharedSecretFunc, log *slog.
 
 // ServerTLSWithAliases is like ServerTLS. Certificates of the local CA also cover the .local names
 // and private addresses that the aliases function currently returns.
-func (c TLSConfig) ServerTLSWithAliases(dataDir string, shared SharedSecretFunc, aliases func() []string, log *slog.Logger) (*tls.Config, error) {
+func (c TLSConfig) ServerTLSWithAliases(
+	dataDir string,
+	shared SharedSecretFunc,
+	aliases func() []string,
+	log *slog.Logger,
+) (*tls.Config, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
 	var source interface{ load() (*loadedCert, error) }
 	if c.LocalCA {
-		source = &localCA{dir: filepath.Join(dataDir, "tls"), hosts: c.Hosts, aliases: aliases, sharedSecret: shared, now: time.Now, addrs: net.InterfaceAddrs, log: log}
+		source = &localCA{
+			dir:          filepath.Join(dataDir, "tls"),
+			hosts:        c.Hosts,
+			aliases:      aliases,
+			sharedSecret: shared,
+			now:          time.Now,
+			addrs:        net.InterfaceAddrs,
+			log:          log,
+		}
 	} else {
 		source = &certFiles{cert: c.Cert, key: c.Key}
 	}

@@ -19,9 +19,11 @@ func ListenUDP(ctx context.Context, name, address string) (*net.UDPConn, error) 
 	c, err := lc.ListenPacket(ctx, "udp", address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("listen for %s: another process is using %s (UDP); stop it or configure a different address: %w", name, address, err)
+		return nil, fmt.Errorf("listen for %s: another process is using %s (UDP); stop it or configure a different address: %w",
+			name, address, err)
 	case errors.Is(err, syscall.EACCES):
-		return nil, fmt.Errorf("listen for %s: %s (UDP) is a privileged port; use a port above 1023 or grant CAP_NET_BIND_SERVICE: %w", name, address, err)
+		return nil, fmt.Errorf("listen for %s: %s (UDP) is a privileged port; use a port above 1023 or grant CAP_NET_BIND_SERVICE: %w",
+			name, address, err)
 	case err != nil:
 		return nil, fmt.Errorf("listen for %s: %w", name, err)
 	}

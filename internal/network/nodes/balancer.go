@@ -77,7 +77,8 @@ func (b *Balancer) Assign(a Assignment) string {
 	overloaded := func(route Route) bool { return route.Load >= overloadThreshold && route.Load >= leastLoad+loadMargin }
 	// penalty sets one bit for each drawback of a route. More serious drawbacks use higher bits.
 	penalty := func(route Route) (p int) {
-		for _, bad := range []bool{route.Full, route.Draining, overloaded(route), !slices.Contains(a.Holders, route.Node), route.Site != a.Site} {
+		drawbacks := []bool{route.Full, route.Draining, overloaded(route), !slices.Contains(a.Holders, route.Node), route.Site != a.Site}
+		for _, bad := range drawbacks {
 			if p *= 2; bad {
 				p++
 			}
@@ -96,11 +97,16 @@ func (b *Balancer) Assign(a Assignment) string {
 	}
 	swarmRank := swarmOrder(a.Swarm, routes, freeSlots)
 	best := slices.MinFunc(routes, func(x, y Route) int {
-		return cmp.Or(cmp.Compare(penalty(x), penalty(y)), cmp.Compare(swarmRank[y.Node], swarmRank[x.Node]), cmp.Compare(viewersPerCore[x.Node], viewersPerCore[y.Node]))
+		return cmp.Or(
+			cmp.Compare(penalty(x), penalty(y)),
+			cmp.Compare(swarmRank[y.Node], swarmRank[x.Node]),
+			cmp.Compare(viewersPerCore[x.Node], viewersPerCore[y.Node]),
+		)
 	})
 	if i := slices.IndexFunc(routes, func(route Route) bool { return route.Node == a.Current }); i >= 0 {
 		currentSwarm, bestSwarm := routes[i].heldStream(a.Swarm), best.heldStream(a.Swarm)
-		canMerge := swarmRank[best.Node] > swarmRank[a.Current] && bestSwarm.Delivery.Mesh > 0 && currentSwarm.Viewers+bestSwarm.Viewers <= swarmSize
+		fitsOneSwarm := currentSwarm.Viewers+bestSwarm.Viewers <= swarmSize
+		canMerge := swarmRank[best.Node] > swarmRank[a.Current] && bestSwarm.Delivery.Mesh > 0 && fitsOneSwarm
 		shouldLeave := routes[i].Draining || canMerge
 		if overloaded(routes[i]) {
 			b.overloadedRequests++

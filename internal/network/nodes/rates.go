@@ -32,7 +32,12 @@ func (r *rates) sample(links []Link, at time.Time) {
 		present[l.ID] = true
 		entry := r.byNode[l.ID]
 		if entry == nil {
-			entry = &rate{olderAt: at, newerAt: at, sent: [2]int64{l.SentBytes, l.SentBytes}, received: [2]int64{l.ReceivedBytes, l.ReceivedBytes}}
+			entry = &rate{
+				olderAt:  at,
+				newerAt:  at,
+				sent:     [2]int64{l.SentBytes, l.SentBytes},
+				received: [2]int64{l.ReceivedBytes, l.ReceivedBytes},
+			}
 			r.byNode[l.ID] = entry
 			continue
 		}

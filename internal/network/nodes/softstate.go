@@ -221,7 +221,11 @@ func (e *encoder) held(all []HeldStream) (written []HeldStream) {
 	all = slices.DeleteFunc(slices.Clone(all), func(h HeldStream) bool { _, ok := parseUUID(h.Live); return !ok })
 	if len(all) > MaxHeldStreams {
 		slices.SortFunc(all, func(a, b HeldStream) int {
-			return cmp.Or(-cmp.Compare(streamFlags(a)&flagOwned, streamFlags(b)&flagOwned), -cmp.Compare(a.Viewers, b.Viewers), cmp.Compare(a.Live, b.Live))
+			return cmp.Or(
+				-cmp.Compare(streamFlags(a)&flagOwned, streamFlags(b)&flagOwned),
+				-cmp.Compare(a.Viewers, b.Viewers),
+				cmp.Compare(a.Live, b.Live),
+			)
 		})
 		all = all[:MaxHeldStreams]
 	}

@@ -39,7 +39,10 @@ func (st systemStats) read(name string) []byte {
 func (st systemStats) load() float64 {
 	first, _, _ := bytes.Cut(st.read("proc/loadavg"), []byte(" "))
 	n, err := strconv.ParseFloat(string(first), 64)
-	if err != nil || !(n >= 0) || math.IsInf(n, 0) || st.cores < 1 {
+	if err != nil {
+		return 0
+	}
+	if !(n >= 0) || math.IsInf(n, 0) || st.cores < 1 {
 		return 0
 	}
 	return n / float64(st.cores)
@@ -52,7 +55,10 @@ func (st systemStats) memory() (s Space) {
 		name, rest, _ := strings.Cut(in.Text(), ":")
 		number, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
 		kib, err := strconv.ParseInt(number, 10, 64)
-		if err != nil || kib < 0 || kib > math.MaxInt64>>10 {
+		if err != nil {
+			continue
+		}
+		if kib < 0 || kib > math.MaxInt64>>10 {
 			continue
 		}
 		switch name {
@@ -73,7 +79,10 @@ func (st systemStats) temperature() float64 {
 	zones, _ := fs.Glob(st.root, "sys/class/thermal/thermal_zone*/temp")
 	for _, zone := range zones {
 		n, err := strconv.ParseInt(strings.TrimSpace(string(st.read(zone))), 10, 64)
-		if err != nil || n <= -50_000 || n >= 200_000 {
+		if err != nil {
+			continue
+		}
+		if n <= -50_000 || n >= 200_000 {
 			continue
 		}
 		if t := float64(n) / 1000; !(t <= hottest) { // also true while hottest is NaN

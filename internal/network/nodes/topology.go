@@ -112,8 +112,11 @@ func behindNAT(announced []string, sourceAddr string, ownAddrs []string) bool {
 	private, translated := false, true
 	for _, text := range announced {
 		a, err := netip.ParseAddrPort(text)
+		if err != nil {
+			return false
+		}
 		addr := a.Addr().Unmap()
-		if err != nil || addr.Is4() && scopeOf(addr) != localScope {
+		if addr.Is4() && scopeOf(addr) != localScope {
 			return false
 		}
 		private, translated = private || addr.Is4(), translated && addr != source

@@ -262,7 +262,10 @@ func (c *Client) drain() {
 // statusError returns the error in an onStatus command, or nil if it has none.
 func statusError(body []byte) error {
 	values, err := amf0.Decode(body)
-	if err != nil || len(values) < 3 || values[0] != "onStatus" {
+	if err != nil {
+		return nil
+	}
+	if len(values) < 3 || values[0] != "onStatus" {
 		return nil
 	}
 	if info, ok := values[len(values)-1].(amf0.Object); ok && info.Get("level") == "error" {

@@ -32,7 +32,10 @@ func splitAddress(address string, defaultPort uint16) (host string, port uint16,
 	host, port = address, defaultPort
 	if h, p, err := net.SplitHostPort(address); err == nil {
 		n, err := strconv.ParseUint(p, 10, 16)
-		if err != nil || n == 0 {
+		if err != nil {
+			return "", 0, false
+		}
+		if n == 0 {
 			return "", 0, false
 		}
 		host, port = h, uint16(n)

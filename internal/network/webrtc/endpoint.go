@@ -84,7 +84,11 @@ func New(udp *net.UDPConn, tcp net.Listener, cfg Config, reg prometheus.Register
 // API returns a factory for connections on this endpoint. They have no interceptors, and must be
 // negotiated with Answer.
 func (e *Endpoint) API(codecs *pion.MediaEngine) *pion.API {
-	return pion.NewAPI(pion.WithSettingEngine(e.settings), pion.WithMediaEngine(codecs), pion.WithInterceptorRegistry(&interceptor.Registry{}))
+	return pion.NewAPI(
+		pion.WithSettingEngine(e.settings),
+		pion.WithMediaEngine(codecs),
+		pion.WithInterceptorRegistry(&interceptor.Registry{}),
+	)
 }
 
 // ReceiverAPI is like API, for connections that receive media.

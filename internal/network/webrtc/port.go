@@ -67,8 +67,11 @@ var _ ice.AddrPortReaderWriter = (*portConn)(nil)
 func (c *portConn) ReadFromAddrPort(b []byte) (int, netip.AddrPort, error) {
 	for {
 		n, from, err := c.ReadFromUDPAddrPort(b)
-		if err != nil || !stun.IsMessage(b[:n]) || !c.takeResponse(b[:n], from) {
+		if err != nil {
 			return n, from, err
+		}
+		if !stun.IsMessage(b[:n]) || !c.takeResponse(b[:n], from) {
+			return n, from, nil
 		}
 	}
 }

@@ -108,8 +108,12 @@ func (c *portConn) takeResponse(packet []byte, from netip.AddrPort) bool {
 		return false
 	}
 	addr, _ := netip.AddrFromSlice(mapped.IP)
+	answer := binding{
+		server: netip.AddrPortFrom(from.Addr().Unmap(), from.Port()),
+		mapped: netip.AddrPortFrom(addr.Unmap(), uint16(mapped.Port)),
+	}
 	select {
-	case answers.(chan binding) <- binding{server: netip.AddrPortFrom(from.Addr().Unmap(), from.Port()), mapped: netip.AddrPortFrom(addr.Unmap(), uint16(mapped.Port))}:
+	case answers.(chan binding) <- answer:
 	default:
 	}
 	return true

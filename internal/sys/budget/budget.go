@@ -36,7 +36,8 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("memory_bytes is %d: must be at least 64MiB, or 0 to derive it from the machine", c.Memory))
 	}
 	if c.Uplink != 0 && c.Uplink < minUplink {
-		errs = append(errs, fmt.Errorf("uplink_bit_rate is %d: must be at least %d bit/s, or 0; 50 Mbit/s is 50000000", c.Uplink, minUplink))
+		errs = append(errs, fmt.Errorf("uplink_bit_rate is %d: must be at least %d bit/s, or 0; 50 Mbit/s is 50000000",
+			c.Uplink, minUplink))
 	}
 	return errors.Join(errs...)
 }

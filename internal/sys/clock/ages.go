@@ -56,7 +56,10 @@ func OpenAges(path string, c *Clock, trustedUntil time.Time) *Ages {
 	a := &Ages{path: path, clock: c, trustedUntil: trustedUntil, countedAt: now, savedAt: now, saveInterval: firstSaveInterval}
 	data, err := os.ReadFile(path)
 	a.isNew = errors.Is(err, fs.ErrNotExist)
-	if err != nil || !damage.Intact(data) || json.Unmarshal(data, &a.entries) != nil {
+	if err != nil {
+		return a
+	}
+	if !damage.Intact(data) || json.Unmarshal(data, &a.entries) != nil {
 		a.entries = nil
 	}
 	a.storedCount = len(a.entries)

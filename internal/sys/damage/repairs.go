@@ -70,7 +70,10 @@ func Record(dataDir string, r Repair) error {
 func Repairs(dataDir string) []Repair {
 	var all []Repair
 	raw, err := os.ReadFile(filepath.Join(dataDir, historyFile))
-	if err != nil || json.Unmarshal(raw, &all) != nil {
+	if err != nil {
+		return nil
+	}
+	if json.Unmarshal(raw, &all) != nil {
 		return nil
 	}
 	return all

@@ -128,7 +128,8 @@ var (
 	logPrefix = regexp.MustCompile(`\[[^\]]* @ 0x[0-9a-f]+\] `)
 	// logFollowUp matches the generic lines that ffmpeg 7 prints after the actual cause of a
 	// failure.
-	logFollowUp = regexp.MustCompile(`^(Error (opening input|muxing|submitting|writing trailer|closing)|Task finished|Terminating thread|Nothing was written)`)
+	logFollowUp = regexp.MustCompile(`^(Error (opening input|muxing|submitting|writing trailer|closing)|` +
+		`Task finished|Terminating thread|Nothing was written)`)
 )
 
 func (t *logTail) Write(p []byte) (int, error) {

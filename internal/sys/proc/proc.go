@@ -169,8 +169,15 @@ const sampleInterval = 100 * time.Millisecond
 // descendants.
 func Start(pid int, except ...int) *Sampler {
 	s := &Sampler{
-		pid: pid, except: except, start: time.Now(), machineStart: machineCPU(), selfStart: cpuOrZero(os.Getpid()), cpuAtStart: map[int]time.Duration{},
-		cpuLatest: map[int]time.Duration{}, quit: make(chan struct{}), done: make(chan struct{}),
+		pid:          pid,
+		except:       except,
+		start:        time.Now(),
+		machineStart: machineCPU(),
+		selfStart:    cpuOrZero(os.Getpid()),
+		cpuAtStart:   map[int]time.Duration{},
+		cpuLatest:    map[int]time.Duration{},
+		quit:         make(chan struct{}),
+		done:         make(chan struct{}),
 	}
 	for _, p := range processTree(pid, except) {
 		s.cpuAtStart[p] = cpuOrZero(p)

@@ -19,9 +19,12 @@ func Zone(name string) (*time.Location, error) {
 	// "" and "Local" would differ between nodes. Dots and empty path elements would allow unlimited
 	// spellings of one zone, which could fill the cache.
 	zone, err := time.LoadLocation(name)
+	if err != nil {
+		return time.UTC, fmt.Errorf("unknown time zone %q", name)
+	}
 	dependsOnNode := name == "" || name == "Local"
 	isRespelled := strings.Contains(name, ".") || strings.Contains(name, "//")
-	if err != nil || dependsOnNode || isRespelled {
+	if dependsOnNode || isRespelled {
 		return time.UTC, fmt.Errorf("unknown time zone %q", name)
 	}
 	zones.Store(name, zone)

@@ -14,8 +14,11 @@ import (
 // A program may read and execute the files under systemLibraryDirs, and read systemFiles, where
 // they exist. Node data must not be stored there.
 var (
-	systemLibraryDirs = []string{"/usr", "/bin", "/lib", "/lib32", "/lib64", "/opt/vc", "/nix/store", "/gnu/store", "/sys/devices/system/cpu"}
-	systemFiles       = []string{"/etc/ld.so.cache", "/etc/ld.so.preload", "/proc/cpuinfo", "/dev/urandom"}
+	systemLibraryDirs = []string{
+		"/usr", "/bin", "/lib", "/lib32", "/lib64", "/opt/vc", "/nix/store",
+		"/gnu/store", "/sys/devices/system/cpu",
+	}
+	systemFiles = []string{"/etc/ld.so.cache", "/etc/ld.so.preload", "/proc/cpuinfo", "/dev/urandom"}
 )
 
 const (
@@ -89,7 +92,8 @@ func applyLandlock(cmd *exec.Cmd, devices []string) error {
 		return fmt.Errorf("locate executable: %w", err)
 	}
 	err = errors.Join(
-		allowPath(fd, os.DevNull, readFile|unix.LANDLOCK_ACCESS_FS_WRITE_FILE), allowPath(fd, program, readFile|unix.LANDLOCK_ACCESS_FS_EXECUTE),
+		allowPath(fd, os.DevNull, readFile|unix.LANDLOCK_ACCESS_FS_WRITE_FILE),
+		allowPath(fd, program, readFile|unix.LANDLOCK_ACCESS_FS_EXECUTE),
 	)
 	for _, path := range libraryDirs(program) {
 		err = errors.Join(err, allowPath(fd, path, readAll))
@@ -122,7 +126,11 @@ func allowPath(rules uintptr, path string, access uint64) error {
 
 func allowFile(rules uintptr, fd int, access uint64) error {
 	rule := unix.LandlockPathBeneathAttr{Allowed_access: access, Parent_fd: int32(fd)}
-	if _, _, errno := unix.Syscall6(unix.SYS_LANDLOCK_ADD_RULE, rules, unix.LANDLOCK_RULE_PATH_BENEATH, uintptr(unsafe.Pointer(&rule)), 0, 0, 0); errno != 0 {
+	_, _, errno := unix.Syscall6(
+		unix.SYS_LANDLOCK_ADD_RULE, rules, unix.LANDLOCK_RULE_PATH_BENEATH,
+		uintptr(unsafe.Pointer(&rule)), 0, 0, 0,
+	)
+	if errno != 0 {
 		return fmt.Errorf("add Landlock rule: %w", errno)
 	}
 	return nil

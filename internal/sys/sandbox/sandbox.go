@@ -59,7 +59,10 @@ const (
 )
 
 // protectionNames holds the name of each protection, in bit order, for the log.
-var protectionNames = [numProtections]string{"user isolation", "network namespace", "Landlock", "seccomp filter", "resource limits at startup", "mount namespace"}
+var protectionNames = [numProtections]string{
+	"user isolation", "network namespace", "Landlock", "seccomp filter",
+	"resource limits at startup", "mount namespace",
+}
 
 func (p protection) String() string {
 	var s []string

@@ -147,7 +147,8 @@ func restrict(cmd *exec.Cmd, l Limits, protections protection) (err error) {
 // withRlimits wraps cmd in a shell that sets the limits and then execs the program. The shell is
 // needed because in most containers, even root cannot set the limits of another user's process.
 func withRlimits(cmd *exec.Cmd, l Limits) {
-	script := fmt.Sprintf(`ulimit -c 0 && ulimit -f 0 && ulimit -t %d && ulimit -d %d || exit; { ulimit -u %d || ulimit -p %[3]d; } 2>/dev/null; exec "$0" "$@"`,
+	script := fmt.Sprintf(`ulimit -c 0 && ulimit -f 0 && ulimit -t %d && ulimit -d %d || exit; `+
+		`{ ulimit -u %d || ulimit -p %[3]d; } 2>/dev/null; exec "$0" "$@"`,
 		capToHardLimit(unix.RLIMIT_CPU, seconds(l.Time)), capToHardLimit(unix.RLIMIT_DATA, uint64(l.Memory))>>10, maxThreads)
 	cmd.Args = append([]string{"sh", "-c", script, cmd.Path}, cmd.Args[1:]...)
 	cmd.Path = "/bin/sh"
@@ -156,7 +157,13 @@ func withRlimits(cmd *exec.Cmd, l Limits) {
 // setRlimits applies the limits to a running process, on a best-effort basis. It is the fallback
 // for systems without a shell (see withRlimits).
 func setRlimits(pid int, l Limits) {
-	for resource, n := range map[int]uint64{unix.RLIMIT_CORE: 0, unix.RLIMIT_FSIZE: 0, unix.RLIMIT_CPU: seconds(l.Time), unix.RLIMIT_DATA: uint64(l.Memory)} {
+	limits := map[int]uint64{
+		unix.RLIMIT_CORE:  0,
+		unix.RLIMIT_FSIZE: 0,
+		unix.RLIMIT_CPU:   seconds(l.Time),
+		unix.RLIMIT_DATA:  uint64(l.Memory),
+	}
+	for resource, n := range limits {
 		_ = unix.Prlimit(pid, resource, &unix.Rlimit{Cur: n, Max: n}, nil)
 	}
 }

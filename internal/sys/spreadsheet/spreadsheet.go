@@ -28,14 +28,16 @@ var spreadsheetFormula = regexp.MustCompile(`(^|[;\r\n])([\s"]*[=+\-@＝＋－�
 
 // spreadsheetValue matches text that an English-language spreadsheet would convert to a boolean, a
 // date or a time, such as "True", "May 4" and "3 AM".
-var spreadsheetValue = regexp.MustCompile(`(?i)^\s*(true|false|[\d\W]*(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\W*\d[\d\W]*|` +
+var spreadsheetValue = regexp.MustCompile(`(?i)^\s*(true|false|` +
+	`[\d\W]*(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\W*\d[\d\W]*|` +
 	`\d[\d\W]*((jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*|[ap]m?)|#n/a)\s*$`)
 
 // Text inserts apostrophes where a spreadsheet would see a formula, a number or a date.
 func Text(cell string) string {
 	cell = spreadsheetFormula.ReplaceAllString(cell, "$1'$2")
 	_, parseErr := strconv.ParseFloat(cell, 64)
-	if cell != "" && cell[0] != '\'' && (parseErr == nil || spreadsheetValue.MatchString(cell) || !strings.ContainsFunc(cell, unicode.IsLetter)) {
+	if cell != "" && cell[0] != '\'' &&
+		(parseErr == nil || spreadsheetValue.MatchString(cell) || !strings.ContainsFunc(cell, unicode.IsLetter)) {
 		return "'" + cell
 	}
 	return cell

@@ -36,8 +36,12 @@ func checksum(ctx context.Context, q state.Querier, all []Rows) (string, error) 
 
 // read returns an encoding of each row.
 func (r Rows) read(ctx context.Context, q state.Querier) (encoded []string, err error) {
-	if exists, err := state.HasTable(ctx, q, r.Table); err != nil || !exists {
+	exists, err := state.HasTable(ctx, q, r.Table)
+	if err != nil {
 		return nil, err
+	}
+	if !exists {
+		return nil, nil
 	}
 	query, args := r.query()
 	rows, err := q.QueryContext(ctx, query, args...)
