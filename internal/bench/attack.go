@@ -54,7 +54,8 @@ func (b *bench) attack(ctx context.Context) error {
 			figure{"attack", "growth of RssAnon", mb(growth), "MB", 16, note},
 			figure{
 				"attack", "added viewer latency, max", loaded.frameLatency.Max - baseline.frameLatency.Max, "ms", 100,
-				fmt.Sprintf("%d viewers; max %.0f ms before the attack, %.0f ms during it", probeViewers, baseline.frameLatency.Max, loaded.frameLatency.Max),
+				fmt.Sprintf("%d viewers; max %.0f ms before the attack, %.0f ms during it",
+					probeViewers, baseline.frameLatency.Max, loaded.frameLatency.Max),
 			},
 			figure{"attack", "added viewer latency, p99", loaded.frameLatency.P99 - baseline.frameLatency.P99, "ms", 0, loaded.stallNote()})
 	})

@@ -61,7 +61,12 @@ func (b *bench) measureViewers(ctx context.Context, n *node, l live, viewers int
 	defer stopViewers()
 	start := time.Now()
 	for i := range viewers {
-		o := viewer.Options{Addr: n.http, Playlist: l.playlist(), UsePreloadHint: b.opt.hint, ReadMarks: i%max(1, viewers/timingViewers) == 0}
+		o := viewer.Options{
+			Addr:           n.http,
+			Playlist:       l.playlist(),
+			UsePreloadHint: b.opt.hint,
+			ReadMarks:      i%max(1, viewers/timingViewers) == 0,
+		}
 		if i == 0 {
 			o.OnBody = onBody
 		}

@@ -67,7 +67,8 @@ func (c *testCluster) measureRejoin(ctx context.Context) error {
 	return c.b.report.add(
 		figure{
 			"shelf", "recovery time of a wiped node", joined.Seconds(), "s", 10,
-			fmt.Sprintf("%d videos; from exec until the node has replicated the state and is listening; other programs %.0f %%", c.b.opt.videos, 100*otherCPU),
+			fmt.Sprintf("%d videos; from exec until the node has replicated the state and is listening; other programs %.0f %%",
+				c.b.opt.videos, 100*otherCPU),
 		},
 		figure{"shelf", "time until all state checksums match", elapsed.Seconds(), "s", 0, "from exec"})
 }
@@ -102,7 +103,8 @@ func (c *testCluster) measureSnapshot(ctx context.Context) error {
 		wg.Go(func() {
 			for k := 0; writeCtx.Err() == nil && errs[w] == nil; k++ {
 				at := time.Now()
-				errs[w] = admin.call(ctx, http.MethodPut, "/api/v1/videos/"+list.Data[w].UUID, map[string]any{"name": fmt.Sprint("Evening of many ", k)}, nil)
+				body := map[string]any{"name": fmt.Sprint("Evening of many ", k)}
+				errs[w] = admin.call(ctx, http.MethodPut, "/api/v1/videos/"+list.Data[w].UUID, body, nil)
 				writeSpans[w] = append(writeSpans[w], timeSpan{at, time.Now()})
 			}
 		})
@@ -131,9 +133,13 @@ func (c *testCluster) measureSnapshot(ctx context.Context) error {
 	return c.b.report.add(
 		figure{
 			"shelf", "write pause during a snapshot, max", during.Seconds() * 1000, "ms", 100,
-			fmt.Sprintf("%d videos, %d writers at the leader made %d changes over HTTP; other programs %.0f %%", c.b.opt.videos, writerCount, len(changes), 100*otherCPU),
+			fmt.Sprintf("%d videos, %d writers at the leader made %d changes over HTTP; other programs %.0f %%",
+				c.b.opt.videos, writerCount, len(changes), 100*otherCPU),
 		},
-		figure{"shelf", "write pause outside snapshots, max", outside.Seconds() * 1000, "ms", 0, fmt.Sprintf("in %v", time.Since(start).Round(time.Second))})
+		figure{
+			"shelf", "write pause outside snapshots, max", outside.Seconds() * 1000, "ms", 0,
+			fmt.Sprintf("in %v", time.Since(start).Round(time.Second)),
+		})
 }
 
 // timeSpan is the time span of a write or snapshot.

@@ -173,7 +173,8 @@ func checkSameState(statuses []control.Status) error {
 		case s.Error != "":
 			return errors.New(s.Error)
 		case s.Applied != first.Applied || s.Hash != first.Hash:
-			return fmt.Errorf("states differ: index %d with checksum %.8s, index %d with checksum %.8s", s.Applied, s.Hash, first.Applied, first.Hash)
+			return fmt.Errorf("states differ: index %d with checksum %.8s, index %d with checksum %.8s",
+				s.Applied, s.Hash, first.Applied, first.Hash)
 		}
 	}
 	return nil

@@ -85,11 +85,17 @@ func (b *bench) edge(ctx context.Context) error {
 	marginal := shoal
 	marginal.CPU -= time.Duration(idle.Cores() * float64(shoal.Wall))
 	return b.report.add(
-		figure{"edge", "copies of each segment sent by the origin", copies, "times", 1.1, fmt.Sprintf("%d viewers on three nodes", b.viewerCount(500))},
+		figure{
+			"edge", "copies of each segment sent by the origin", copies, "times", 1.1,
+			fmt.Sprintf("%d viewers on three nodes", b.viewerCount(500)),
+		},
 		figure{"edge", "CPU per GB, three nodes together", shoal.perGB(), "s", 0, shoal.String()},
 		figure{"edge", "CPU per GB, nginx proxy cache", nginx.perGB(), "s", 0, nginx.String()},
 		figure{"edge", "ratio of nodes to nginx", shoal.perGB() / nginx.perGB(), "times", 1.5, "same stream and viewers, one run"},
-		figure{"edge", "the same without the nodes' idle CPU", marginal.perGB() / nginx.perGB(), "times", 0, fmt.Sprintf("three idle nodes use %.1f %% of a core", 100*idle.Cores())})
+		figure{
+			"edge", "the same without the nodes' idle CPU", marginal.perGB() / nginx.perGB(), "times", 0,
+			fmt.Sprintf("three idle nodes use %.1f %% of a core", 100*idle.Cores()),
+		})
 }
 
 // writeHLS runs ffmpeg until stop is called, and returns once it has written a playlist.
@@ -246,7 +252,10 @@ func originCopies(root, log string) (float64, error) {
 	for line := range strings.Lines(string(text)) {
 		var name string
 		var n int64
-		if _, err := fmt.Sscan(line, &name, &n); err != nil || !strings.HasSuffix(name, ".ts") {
+		if _, err := fmt.Sscan(line, &name, &n); err != nil {
+			continue
+		}
+		if !strings.HasSuffix(name, ".ts") {
 			continue
 		}
 		if sent += n; !seen[name] {

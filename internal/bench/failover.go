@@ -43,7 +43,8 @@ func (b *bench) failover(ctx context.Context) error {
 		note := fmt.Sprintf("%d rounds of SIGKILL, over HTTP through a surviving node", leaderKills)
 		if err := b.report.add(
 			figure{"lost", "leader killed to next write acknowledged, p50", quantile(elapsed, 0.5), "s", 1.5, note},
-			figure{"lost", "leader killed to next write acknowledged, max", slices.Max(elapsed), "s", 3, formatValues("rounds", elapsed)}); err != nil {
+			figure{"lost", "leader killed to next write acknowledged, max", slices.Max(elapsed), "s", 3, formatValues("rounds", elapsed)},
+		); err != nil {
 			return err
 		}
 		var stalls []float64
@@ -56,7 +57,8 @@ func (b *bench) failover(ctx context.Context) error {
 		}
 		return b.report.add(figure{
 			"lost", "ingest node killed: media gap on other nodes, max", slices.Max(stalls), "s", 4,
-			fmt.Sprintf("encoder reconnects to another node after %v, keyframes every 2 s; %s", reconnectDelay, formatValues("viewers on 2 nodes; the killed node is the leader in every other round", stalls)),
+			fmt.Sprintf("encoder reconnects to another node after %v, keyframes every 2 s; %s", reconnectDelay,
+				formatValues("viewers on 2 nodes; the killed node is the leader in every other round", stalls)),
 		})
 	})
 }
@@ -82,7 +84,8 @@ func (c *testCluster) killLeader(ctx context.Context, clients []*client, round i
 		return 0, err
 	}
 	name := fmt.Sprintf("root, round %d", round)
-	if err := await(ctx, time.Minute, "a write is accepted", func(ctx context.Context) error { return survivor.rename(ctx, name) }); err != nil {
+	rename := func(ctx context.Context) error { return survivor.rename(ctx, name) }
+	if err := await(ctx, time.Minute, "a write is accepted", rename); err != nil {
 		return 0, err
 	}
 	elapsed := time.Since(start)

@@ -42,7 +42,10 @@ func (b *bench) fediverse(ctx context.Context) error {
 		args:        []string{"--public-url", "https://" + publicHost, "--federation.private", "127.0.0.0/8", "--federation.roots", p.cert},
 	}
 	return b.withNode(ctx, s, func(n *node) error {
-		for _, part := range []func(context.Context, *node, *peers) error{b.measureRemoteSearch, b.notifyLatency, b.measureVerification, b.measureDelivery} {
+		parts := []func(context.Context, *node, *peers) error{
+			b.measureRemoteSearch, b.notifyLatency, b.measureVerification, b.measureDelivery,
+		}
+		for _, part := range parts {
 			if err := part(ctx, n, p); err != nil {
 				return err
 			}
@@ -64,8 +67,12 @@ func (b *bench) storeRemoteVideos(ctx context.Context, n *cluster.Node) error {
 	group.SetLimit(senderCount)
 	for batch := range slices.Chunk(videos, 1000) {
 		group.Go(func() error {
-			if rejected, err := cat.PutElsewhere(groupCtx, batch); err != nil || len(rejected) > 0 {
+			rejected, err := cat.PutElsewhere(groupCtx, batch)
+			if err != nil {
 				return fmt.Errorf("store remote videos (%d rejected): %w", len(rejected), err)
+			}
+			if len(rejected) > 0 {
+				return fmt.Errorf("store remote videos: %d rejected", len(rejected))
 			}
 			return nil
 		})
@@ -83,11 +90,21 @@ func remoteVideo(i int) catalog.Video {
 	baseURL, username, id := "https://"+host, fmt.Sprint("person", i/50), uuid.NewString()
 	published := time.Date(2026, 1, 1, 0, i, 0, 0, time.UTC)
 	return catalog.Video{
-		UUID: id, Name: fmt.Sprintf("Evening %d of the season", i), Description: strings.Repeat("About this evening. ", 10), Tags: []string{"evening"},
-		Comments: activitypub.CommentsOn, Download: true, State: catalog.Published, Duration: time.Hour, Published: published, Updated: published,
+		UUID:        id,
+		Name:        fmt.Sprintf("Evening %d of the season", i),
+		Description: strings.Repeat("About this evening. ", 10),
+		Tags:        []string{"evening"},
+		Comments:    activitypub.CommentsOn,
+		Download:    true,
+		State:       catalog.Published,
+		Duration:    time.Hour,
+		Published:   published,
+		Updated:     published,
 		Channel: catalog.Channel{
-			Name: username + "_channel@" + host, DisplayName: "The channel of " + username, URL: baseURL + "/video-channels/" + username + "_channel",
-			Account: catalog.Account{Name: username + "@" + host, DisplayName: username, URL: baseURL + "/accounts/" + username},
+			Name:        username + "_channel@" + host,
+			DisplayName: "The channel of " + username,
+			URL:         baseURL + "/video-channels/" + username + "_channel",
+			Account:     catalog.Account{Name: username + "@" + host, DisplayName: username, URL: baseURL + "/accounts/" + username},
 		},
 		Remote: &catalog.Remote{
 			URL: baseURL + "/videos/watch/" + id, Host: host, Page: baseURL + "/w/" + id, Playlist: baseURL + "/hls/" + id + "/master.m3u8",
@@ -119,7 +136,10 @@ func (b *bench) measureRemoteSearch(ctx context.Context, n *node, _ *peers) erro
 	}
 	note := fmt.Sprintf("%d remote videos", b.opt.videos)
 	return b.report.add(
-		figure{"fediverse", "search, p95", quantile(elapsed, 0.95), "ms", 50, note + fmt.Sprintf(", over HTTP; median %s ms", formatNumber(quantile(elapsed, 0.5)))},
+		figure{
+			"fediverse", "search, p95", quantile(elapsed, 0.95), "ms", 50,
+			note + fmt.Sprintf(", over HTTP; median %s ms", formatNumber(quantile(elapsed, 0.5))),
+		},
 		figure{"fediverse", "RssAnon", anon, "MB", 120, note + ", after the searches"})
 }
 
@@ -192,7 +212,8 @@ func (b *bench) measureVerification(ctx context.Context, n *node, p *peers) erro
 	}
 	return b.report.add(figure{
 		"fediverse", "CPU per 1,000 verified activities", u.CPU.Seconds() / verifyActivities * 1000, "s", 5,
-		fmt.Sprintf("%d instances; %.0f per second, node %.0f %% of a core", len(p.hosts), verifyActivities/u.Wall.Seconds(), 100*u.Cores()),
+		fmt.Sprintf("%d instances; %.0f per second, node %.0f %% of a core",
+			len(p.hosts), verifyActivities/u.Wall.Seconds(), 100*u.Cores()),
 	})
 }
 
@@ -201,7 +222,8 @@ func (b *bench) measureVerification(ctx context.Context, n *node, p *peers) erro
 func (b *bench) measureDelivery(ctx context.Context, n *node, p *peers) (err error) {
 	pub := b.publish(ctx, n, n.lives[0])
 	defer func() { err = errors.Join(err, pub.stop()) }()
-	if err := p.awaitDeliveries(ctx, activitypub.TypeUpdate+" https://"+publicHost+"/videos/watch/"+n.lives[0].id, len(p.hosts), deliveryTimeout); err != nil {
+	update := activitypub.TypeUpdate + " https://" + publicHost + "/videos/watch/" + n.lives[0].id
+	if err := p.awaitDeliveries(ctx, update, len(p.hosts), deliveryTimeout); err != nil {
 		return err
 	}
 	baseline, err := b.measureViewers(ctx, n, n.lives[0], probeViewers, nil)
@@ -227,7 +249,8 @@ func (b *bench) measureDelivery(ctx context.Context, n *node, p *peers) (err err
 	announcePrefix := activitypub.TypeAnnounce + " "
 	before, start := p.delivered(announcePrefix), time.Now()
 	for i := range streamCount {
-		if err := c.call(ctx, http.MethodPost, "/api/v1/videos/live", map[string]any{"name": fmt.Sprint("Live number ", i), "channelId": me.Channels[0].ID, "privacy": 1}, nil); err != nil {
+		body := map[string]any{"name": fmt.Sprint("Live number ", i), "channelId": me.Channels[0].ID, "privacy": 1}
+		if err := c.call(ctx, http.MethodPost, "/api/v1/videos/live", body, nil); err != nil {
 			return err
 		}
 	}
@@ -243,10 +266,12 @@ func (b *bench) measureDelivery(ctx context.Context, n *node, p *peers) (err err
 	return b.report.add(
 		figure{
 			"fediverse", "time to deliver all new streams to all followers", elapsed.Seconds(), "s", 300,
-			fmt.Sprintf("%d deliveries to %d hosts; node %.0f %% of a core, other programs %.0f %%", streamCount*len(p.hosts), len(p.hosts), 100*loaded.server.Cores(), 100*loaded.server.OtherCPU),
+			fmt.Sprintf("%d deliveries to %d hosts; node %.0f %% of a core, other programs %.0f %%",
+				streamCount*len(p.hosts), len(p.hosts), 100*loaded.server.Cores(), 100*loaded.server.OtherCPU),
 		},
 		figure{
 			"fediverse", "added frame latency during delivery, p95", loaded.frameLatency.P95 - baseline.frameLatency.P95, "ms", 20,
-			fmt.Sprintf("%d viewers; %.0f ms before; %d deliveries by the end of the measurement", probeViewers, baseline.frameLatency.P95, deliveredSoFar),
+			fmt.Sprintf("%d viewers; %.0f ms before; %d deliveries by the end of the measurement",
+				probeViewers, baseline.frameLatency.P95, deliveredSoFar),
 		})
 }

@@ -55,7 +55,8 @@ func (c *testCluster) measureRelayLatency(ctx context.Context) (err error) {
 	if len(lagsMs) == 0 {
 		return errors.New("no part was received from two nodes")
 	}
-	note := fmt.Sprintf("%d complete 210 ms parts fetched over HTTP from two relay nodes; other programs %.0f %%", len(lagsMs), 100*otherCPU)
+	note := fmt.Sprintf("%d complete 210 ms parts fetched over HTTP from two relay nodes; other programs %.0f %%",
+		len(lagsMs), 100*otherCPU)
 	return b.report.add(
 		figure{"hop", "added relay latency, p50", quantile(lagsMs, 0.5), "ms", 10, note},
 		figure{"hop", "added relay latency, p99", quantile(lagsMs, 0.99), "ms", 60, fmt.Sprintf("max %.1f ms", slices.Max(lagsMs))})
@@ -87,12 +88,14 @@ func (c *testCluster) measureWriteLatency(ctx context.Context) (err error) {
 		return err
 	}
 	mbit := float64(sent()-before) * 8 / 1e6 / time.Since(start).Seconds()
-	note := fmt.Sprintf("%d writes spread over all nodes; %d streams, %.1f Mbit/s in total, each recorded on two nodes; other programs %.0f %%",
+	note := fmt.Sprintf("%d writes spread over all nodes; "+
+		"%d streams, %.1f Mbit/s in total, each recorded on two nodes; other programs %.0f %%",
 		len(elapsed), ingestStreams, mbit, 100*otherCPU)
+	baselineNote := fmt.Sprintf("without ingest: p50 %s ms, p95 %s ms",
+		formatNumber(quantile(baseline, 0.5)), formatNumber(quantile(baseline, 0.95)))
 	return b.report.add(
 		figure{"hop", "HTTP write latency during ingest, p50", quantile(elapsed, 0.5), "ms", 15, note},
-		figure{"hop", "HTTP write latency during ingest, p95", quantile(elapsed, 0.95), "ms", 0, fmt.Sprintf("without ingest: p50 %s ms, p95 %s ms",
-			formatNumber(quantile(baseline, 0.5)), formatNumber(quantile(baseline, 0.95)))})
+		figure{"hop", "HTTP write latency during ingest, p95", quantile(elapsed, 0.95), "ms", 0, baselineNote})
 }
 
 // timeWrites makes sequential writes for one window and returns their durations in milliseconds.

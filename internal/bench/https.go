@@ -92,7 +92,13 @@ func (o *observation) keptUp(mbit float64) bool {
 
 // watchHTTPS publishes to a server and measures it for a window while viewers watch over HTTP/2,
 // or over plain HTTP if client is nil.
-func (b *bench) watchHTTPS(ctx context.Context, n *node, playlist string, client *tls.Config, viewers int) (result *observation, err error) {
+func (b *bench) watchHTTPS(
+	ctx context.Context,
+	n *node,
+	playlist string,
+	client *tls.Config,
+	viewers int,
+) (result *observation, err error) {
 	pub := b.publish(ctx, n, n.lives[0])
 	defer func() { err = errors.Join(err, pub.stop()) }()
 	result = &observation{counts: &viewer.Counters{}}
@@ -104,7 +110,12 @@ func (b *bench) watchHTTPS(ctx context.Context, n *node, playlist string, client
 			if err := sleep(ctx, firstViewerDelay+time.Duration(i)*time.Second/joinRate); err != nil {
 				return err
 			}
-			o := viewer.Options{Addr: n.https, Playlist: playlist, UsePreloadHint: b.opt.hint, ReadMarks: i%max(1, viewers/timingViewers) == 0}
+			o := viewer.Options{
+				Addr:           n.https,
+				Playlist:       playlist,
+				UsePreloadHint: b.opt.hint,
+				ReadMarks:      i%max(1, viewers/timingViewers) == 0,
+			}
 			return viewer.RunHTTPS(ctx, o, client, result.counts)
 		})
 	}

@@ -54,7 +54,10 @@ func (b *bench) idle(ctx context.Context) error {
 		return b.report.add(
 			figure{"idle", "CPU of the busiest idle node", slices.Max(cpu), "% of a core", 1, formatValues("nodes", cpu)},
 			figure{"idle", "disk writes of three idle nodes", float64(after.writtenBytes - before.writtenBytes), "B", zeroTarget, note},
-			figure{"idle", "total traffic of three idle nodes", rate, "KB/s", 20, fmt.Sprintf("UDP payload, over %v; other programs %.0f %%", b.opt.idle, 100*otherCPU)})
+			figure{
+				"idle", "total traffic of three idle nodes", rate, "KB/s", 20,
+				fmt.Sprintf("UDP payload, over %v; other programs %.0f %%", b.opt.idle, 100*otherCPU),
+			})
 	})
 }
 

@@ -46,7 +46,11 @@ type mediaMTXJob struct {
 
 // The first job matches the node's work: the node always segments for LL-HLS, and records so that
 // viewers can rewind.
-var mediaMTXJobs = []mediaMTXJob{{"MediaMTX", true, true}, {"MediaMTX without recording", true, false}, {"MediaMTX without recording or HLS", false, false}}
+var mediaMTXJobs = []mediaMTXJob{
+	{"MediaMTX", true, true},
+	{"MediaMTX without recording", true, false},
+	{"MediaMTX without recording or HLS", false, false},
+}
 
 // compare publishes the same streams with ffmpeg to all servers at the same time, so that unrelated
 // load affects all servers equally.

@@ -60,11 +60,13 @@ type options struct {
 func (o *options) register(fs *flag.FlagSet) {
 	fs.StringVar(&o.sections, "sections", "", "comma-separated sections to run (default "+sectionNames()+")")
 	fs.DurationVar(&o.window, "window", 15*time.Second, "duration of each measurement")
-	fs.IntVar(&o.viewers, "viewers", 0, "number of viewers (default: delay 50, https 120, cost and -compare 200, static 400, edge 500, push 100 to 3000)")
+	fs.IntVar(&o.viewers, "viewers", 0,
+		"number of viewers (default: delay 50, https 120, cost and -compare 200, static 400, edge 500, push 100 to 3000)")
 	fs.IntVar(&o.crowdViewers, "crowd", 1000, "number of viewers in the crowd section")
 	fs.StringVar(&o.push, "push", "http,https,https-no-aes,webtransport", "comma-separated connections to measure in the push section")
 	fs.IntVar(&o.streams, "streams", 8, "number of streams per server in the sections that compare ingest protocols")
-	fs.DurationVar(&o.settle, "settle", thumbnailDelay, "time for the node to make its thumbnails before ingest protocols or push are measured")
+	fs.DurationVar(&o.settle, "settle", thumbnailDelay,
+		"time for the node to make its thumbnails before ingest protocols or push are measured")
 	fs.IntVar(&o.videos, "shelf", 100_000, "number of videos in the state, fediverse and shelf sections")
 	fs.IntVar(&o.indexed, "indexed", 1_000_000, "number of videos in the search section; its index is cached")
 	fs.IntVar(&o.peers, "peers", 500, "number of follower instances in the fediverse section")
@@ -108,7 +110,10 @@ var sections = []section{
 	{"cost", "CPU time per request", (*bench).requestCost},
 	{"static", "CPU time per request, compared with nginx serving the same bytes", (*bench).compareStatic},
 	{"https", "CPU time over HTTP/2, compared with MediaMTX if it is in PATH", (*bench).https},
-	{"push", "CPU time, latency and memory of moq-lite, compared with one write per viewer and part, MediaMTX and an earlier release", (*bench).push},
+	{
+		"push", "CPU time, latency and memory of moq-lite, compared with one write per viewer and part, MediaMTX and an earlier release",
+		(*bench).push,
+	},
 	{"crowd", "latency and memory at the target viewer count for one core", (*bench).fullLoad},
 	{"inputs", "CPU time of ingesting and segmenting streams", (*bench).inputs},
 	{"unwatched", "CPU time of one recorded stream without viewers, compared with nginx-rtmp", (*bench).unwatched},
@@ -158,9 +163,17 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 		}
 		return 2
 	}
+	const usage = "bench: invalid arguments; use -h to list the flags."
 	chosen, err := selectSections(o.sections)
-	if err != nil || fs.NArg() > 0 || o.window <= 0 || o.viewers < 0 || o.crowdViewers < 1 || o.streams < 1 || o.videos < 20 || o.indexed < 1 || o.peers < 1 || o.peers > 10_000 || o.deliveries < 1 || o.idle <= 0 || o.streamDuration <= 0 || o.rounds < 1 {
-		fmt.Fprintln(errOut, "bench: invalid arguments; use -h to list the flags.", errorText(err))
+	if err != nil {
+		fmt.Fprintln(errOut, usage, err)
+		return 2
+	}
+	badDuration := o.window <= 0 || o.idle <= 0 || o.streamDuration <= 0
+	badLoad := o.viewers < 0 || o.crowdViewers < 1 || o.streams < 1 || o.deliveries < 1 || o.rounds < 1
+	badSize := o.videos < 20 || o.indexed < 1 || o.peers < 1 || o.peers > 10_000
+	if fs.NArg() > 0 || badDuration || badLoad || badSize {
+		fmt.Fprintln(errOut, usage)
 		return 2
 	}
 	if o.compare && o.sections+o.json != "" || !o.compare && o.baseline+o.baselineBin != "" {
@@ -177,13 +190,6 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 		return 1
 	}
 	return 0
-}
-
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return err.Error()
 }
 
 // selectSections returns the sections named in a comma-separated list, in their standard order.

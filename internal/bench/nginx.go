@@ -68,7 +68,12 @@ func (b *bench) withNginx(ctx context.Context, servers func(dir, addr string) (s
 // replayWithNginx measures nginx serving a responseLog, with the same bytes, client count and
 // request rate as the node. As with a live stream, all clients request a playlist and then its
 // media at the same moment.
-func (b *bench) replayWithNginx(ctx context.Context, responses *responseLog, clients int, shoal *observation) (result *observation, err error) {
+func (b *bench) replayWithNginx(
+	ctx context.Context,
+	responses *responseLog,
+	clients int,
+	shoal *observation,
+) (result *observation, err error) {
 	if len(responses.turns) == 0 {
 		return nil, errors.New("no viewer fetched anything: there is nothing for nginx to serve")
 	}
@@ -102,7 +107,8 @@ func (b *bench) replayWithNginx(ctx context.Context, responses *responseLog, cli
 		return err
 	})
 	if err == nil && (result.counts.Requests.Load() == 0 || result.counts.Errors.Load() > 0) {
-		err = fmt.Errorf("nginx: %d requests succeeded, %d failed: %v", result.counts.Requests.Load(), result.counts.Errors.Load(), result.counts.ErrorCauses())
+		err = fmt.Errorf("nginx: %d requests succeeded, %d failed: %v",
+			result.counts.Requests.Load(), result.counts.Errors.Load(), result.counts.ErrorCauses())
 	}
 	return result, err
 }

@@ -112,7 +112,8 @@ func (b *bench) boot(ctx context.Context, n *node) error {
 		return err
 	}
 	args := []string{
-		"serve", "--data", n.data, "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0", "--cluster.listen", "127.0.0.1:0", "--config", n.config(),
+		"serve", "--data", n.data, "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0",
+		"--cluster.listen", "127.0.0.1:0", "--config", n.config(),
 	}
 	args = append(args, n.args...)
 	ctx, n.cancel = context.WithCancel(ctx)
@@ -163,7 +164,9 @@ func (n *node) awaitListening(ctx context.Context, before string, limit time.Dur
 	start := time.Now()
 	var addrs struct{ HTTP, HTTPS, RTMP, Cluster, WebTransport string }
 	for {
-		if text := n.addresses(); text != before && json.Unmarshal([]byte(text), &addrs) == nil && acceptsTCP(addrs.HTTP) && acceptsTCP(addrs.RTMP) {
+		text := n.addresses()
+		isNew := text != before && json.Unmarshal([]byte(text), &addrs) == nil
+		if isNew && acceptsTCP(addrs.HTTP) && acceptsTCP(addrs.RTMP) {
 			n.http, n.https, n.rtmp, n.cluster, n.webtransport = addrs.HTTP, addrs.HTTPS, addrs.RTMP, addrs.Cluster, addrs.WebTransport
 			return nil
 		}

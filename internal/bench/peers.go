@@ -79,7 +79,10 @@ func newPeers(dir string, count int) (*peers, error) {
 		return nil, err
 	}
 	p.server = &http.Server{
-		Handler: p, TLSConfig: &tls.Config{Certificates: []tls.Certificate{cert}}, ReadHeaderTimeout: nodeTimeout, ErrorLog: log.New(io.Discard, "", 0),
+		Handler:           p,
+		TLSConfig:         &tls.Config{Certificates: []tls.Certificate{cert}},
+		ReadHeaderTimeout: nodeTimeout,
+		ErrorLog:          log.New(io.Discard, "", 0),
 	}
 	for _, l := range listeners {
 		p.serving.Go(func() { _ = p.server.ServeTLS(l, "", "") })

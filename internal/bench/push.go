@@ -121,7 +121,8 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 			if err != nil {
 				return fmt.Errorf("measure %s: %w", peer.name, err)
 			}
-			peerCPU, peerRatios = append(peerCPU, 100*peerResult.server.Cores()), append(peerRatios, shoal.server.Cores()/peerResult.server.Cores())
+			peerCPU = append(peerCPU, 100*peerResult.server.Cores())
+			peerRatios = append(peerRatios, shoal.server.Cores()/peerResult.server.Cores())
 			delivered, load = min(delivered, r.delivered(peerResult)), max(load, peerResult.generator.Cores())
 		}
 		if c.floor == "" {
@@ -162,7 +163,8 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 	add("CPU ratio of node to "+peer.name, peerRatios, "times", peer.target, "")
 	add("frame sent to received, p95", arrival, "ms", 300, "")
 	add("RssAnon per viewer", memory, "KB", memoryTarget, "")
-	return r.report.add(append(figures, figure{"push", "stalls" + label, float64(stalls), "stalls", zeroTarget, "pauses over 0.4 s, in all rounds"})...)
+	stallFigure := figure{"push", "stalls" + label, float64(stalls), "stalls", zeroTarget, "pauses over 0.4 s, in all rounds"}
+	return r.report.add(append(figures, stallFigure)...)
 }
 
 // pushPeer is a server to compare with the node.
@@ -212,7 +214,8 @@ func (r *pushRun) peer(ctx context.Context, c pushCase) (pushPeer, error) {
 
 // delivered returns the fraction of the stream that the viewers received.
 func (r *pushRun) delivered(s *observation) float64 {
-	return float64(s.counts.Bytes.Load()-s.counts.PlaylistBytes.Load()) * 8 / 1e6 / s.server.Wall.Seconds() / float64(r.viewers) / bitRateMbit(r.clip)
+	mediaBytes := s.counts.Bytes.Load() - s.counts.PlaylistBytes.Load()
+	return float64(mediaBytes) * 8 / 1e6 / s.server.Wall.Seconds() / float64(r.viewers) / bitRateMbit(r.clip)
 }
 
 // measureNode measures a new node with the run's viewers. It also returns the node's idle usage,

@@ -86,10 +86,12 @@ func (r *report) markdown(w io.Writer) error {
 		if f.Promise != 0 {
 			target = "<= " + formatNumber(f.Promise) + " " + f.Unit
 		}
-		text += fmt.Sprintf("| %s | %s | %s %s | %s | %s | %s |\n", f.Section, f.Name, formatNumber(f.Value), f.Unit, target, f.verdict(), f.Note)
+		text += fmt.Sprintf("| %s | %s | %s %s | %s | %s | %s |\n",
+			f.Section, f.Name, formatNumber(f.Value), f.Unit, target, f.verdict(), f.Note)
 	}
 	if r.otherCPU > noisyCPUThreshold {
-		text += fmt.Sprintf("\nOther programs used up to %.0f %% of a core during the run, which makes these figures worse.\n", 100*r.otherCPU)
+		text += fmt.Sprintf("\nOther programs used up to %.0f %% of a core during the run, which makes these figures worse.\n",
+			100*r.otherCPU)
 	}
 	if _, err := io.WriteString(w, text); err != nil {
 		return fmt.Errorf("write the report: %w", err)

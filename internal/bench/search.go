@@ -98,7 +98,10 @@ func (b *bench) searchIndex(ctx context.Context) (err error) {
 	}
 	size := fmt.Sprintf("%d videos", b.opt.indexed)
 	return b.report.add(append(figures,
-		figure{"search", "p95, all queries", quantile(allElapsed, 0.95), "ms", 100, fmt.Sprintf("%s, over HTTP; slowest %s ms", size, formatNumber(allElapsed[len(allElapsed)-1]))},
+		figure{
+			"search", "p95, all queries", quantile(allElapsed, 0.95), "ms", 100,
+			fmt.Sprintf("%s, over HTTP; slowest %s ms", size, formatNumber(allElapsed[len(allElapsed)-1])),
+		},
 		figure{"search", "p95 of the node's CPU time", quantile(cpu, 0.95), "ms", 0, "median " + formatNumber(quantile(cpu, 0.5)) + " ms"},
 		figure{"search", "RssAnon", peakAnonMB, "MB", 150, size + ", highest after each class of queries"},
 		figure{"search", "index file", mb(file.Size()), "MB", 0, size})...)

@@ -102,8 +102,14 @@ func (b *bench) frameLatency(ctx context.Context) error {
 		note := fmt.Sprintf("%d viewers, %s", viewers, s.note())
 		return b.report.add(
 			figure{"delay", "frame sent to part received, p50", s.frameLatency.P50, "ms", 130, note},
-			figure{"delay", "frame sent to part received, p95", s.frameLatency.P95, "ms", 250, fmt.Sprintf("%d frames sampled", s.frameLatency.N)},
-			figure{"delay", "frame sent to part received, p99", s.frameLatency.P99, "ms", 0, fmt.Sprintf("max %.0f ms", s.frameLatency.Max)},
+			figure{
+				"delay", "frame sent to part received, p95", s.frameLatency.P95, "ms", 250,
+				fmt.Sprintf("%d frames sampled", s.frameLatency.N),
+			},
+			figure{
+				"delay", "frame sent to part received, p99", s.frameLatency.P99, "ms", 0,
+				fmt.Sprintf("max %.0f ms", s.frameLatency.Max),
+			},
 			figure{"delay", "simulated player latency, p50", s.playerLatency.P50, "ms", 0, s.stallNote()})
 	})
 }
@@ -144,9 +150,18 @@ func (b *bench) compareStatic(ctx context.Context) error {
 		return err
 	}
 	return b.report.add(
-		figure{"static", "CPU per 1,000 requests, node", shoal.cpuPer1000Requests(), "s", 0, fmt.Sprintf("%d viewers, %s", viewers, shoal.note())},
-		figure{"static", "CPU per 1,000 requests, nginx", nginx.cpuPer1000Requests(), "s", 0, fmt.Sprintf("%d clients, %s", viewers, nginx.note())},
-		figure{"static", "ratio of node to nginx", shoal.cpuPer1000Requests() / nginx.cpuPer1000Requests(), "times", 1.5, "same bytes, clients and request rate, one run"})
+		figure{
+			"static", "CPU per 1,000 requests, node", shoal.cpuPer1000Requests(), "s", 0,
+			fmt.Sprintf("%d viewers, %s", viewers, shoal.note()),
+		},
+		figure{
+			"static", "CPU per 1,000 requests, nginx", nginx.cpuPer1000Requests(), "s", 0,
+			fmt.Sprintf("%d clients, %s", viewers, nginx.note()),
+		},
+		figure{
+			"static", "ratio of node to nginx", shoal.cpuPer1000Requests() / nginx.cpuPer1000Requests(), "times", 1.5,
+			"same bytes, clients and request rate, one run",
+		})
 }
 
 // fullLoad measures latency at the target viewer count for one core.
@@ -189,7 +204,8 @@ func (b *bench) inputs(ctx context.Context) error {
 		return b.report.add(
 			figure{
 				"inputs", "CPU per 2.5 Mbit/s input", 100 * server.Cores() / mbit * 2.5, "% of a core", 0.5,
-				fmt.Sprintf("%d streams, %.1f Mbit/s in total, load generator %.0f %%, other programs %.0f %%", publisherCount, mbit, 100*load.Cores(), 100*server.OtherCPU),
+				fmt.Sprintf("%d streams, %.1f Mbit/s in total, load generator %.0f %%, other programs %.0f %%",
+					publisherCount, mbit, 100*load.Cores(), 100*server.OtherCPU),
 			},
 			figure{"inputs", "peak RssAnon", mb(server.AnonPeak), "MB", 0, fmt.Sprintf("%d streams", publisherCount)})
 	})
@@ -214,7 +230,10 @@ func (b *bench) memory(ctx context.Context) error {
 			return err
 		}
 		return b.report.add(
-			figure{"memory", "RssAnon, one stream", anon, "MB", 40, fmt.Sprintf("after %v; peak %.1f MB, mean %.1f MB", windowFillTime, mb(u.AnonPeak), mb(u.AnonMean))},
+			figure{
+				"memory", "RssAnon, one stream", anon, "MB", 40,
+				fmt.Sprintf("after %v; peak %.1f MB, mean %.1f MB", windowFillTime, mb(u.AnonPeak), mb(u.AnonMean)),
+			},
 			figure{"memory", "RSS, one stream", rss, "MB", 0, "including the mapped binary"})
 	})
 }

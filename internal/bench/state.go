@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -88,8 +89,11 @@ func (b *bench) createVideos(ctx context.Context, n *cluster.Node) error {
 		return err
 	}
 	channels, _, err := cat.Channels(ctx, catalog.ChannelFilter{Account: "root", Count: 1})
-	if err != nil || len(channels) == 0 {
+	if err != nil {
 		return fmt.Errorf("find root's channel: %w", err)
+	}
+	if len(channels) == 0 {
+		return errors.New("root has no channel")
 	}
 	var writers errgroup.Group
 	writers.SetLimit(proposerCount)
@@ -116,13 +120,28 @@ func createVideo(ctx context.Context, cat *catalog.Catalog, channel int64, i int
 		return err
 	}
 	at := time.Date(2026, 1, 1, 0, i, 0, 0, time.UTC)
-	s, err := cat.BeginSession(ctx, catalog.NewSession{UUID: uuid.NewString(), Video: v.UUID, At: at, MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
+	s, err := cat.BeginSession(ctx, catalog.NewSession{
+		UUID:     uuid.NewString(),
+		Video:    v.UUID,
+		At:       at,
+		MaxLives: catalog.Unlimited,
+		MaxUser:  catalog.Unlimited,
+	})
 	if err != nil {
 		return err
 	}
 	_, err = cat.EndSession(ctx, catalog.EndSession{
 		UUID: s.UUID, At: at.Add(time.Hour), ReplayUUID: uuid.NewString(),
-		Recording: &catalog.Recording{Session: s.UUID, Duration: time.Hour, Bytes: 1, Width: 1280, Height: 720, Rate: 30, HasVideo: true, HasAudio: true},
+		Recording: &catalog.Recording{
+			Session:  s.UUID,
+			Duration: time.Hour,
+			Bytes:    1,
+			Width:    1280,
+			Height:   720,
+			Rate:     30,
+			HasVideo: true,
+			HasAudio: true,
+		},
 	})
 	return err
 }
@@ -151,7 +170,8 @@ func (b *bench) measureAPI(ctx context.Context, n *node) error {
 		return err
 	}
 	writeMs, err := timeRequests(func(i int) error {
-		return c.call(ctx, http.MethodPut, "/api/v1/videos/"+list.Data[i%20].UUID, map[string]any{"name": fmt.Sprintf("Evening of many %d", i)}, nil)
+		body := map[string]any{"name": fmt.Sprintf("Evening of many %d", i)}
+		return c.call(ctx, http.MethodPut, "/api/v1/videos/"+list.Data[i%20].UUID, body, nil)
 	})
 	if err != nil {
 		return err

@@ -63,7 +63,8 @@ func (b *bench) unwatched(ctx context.Context) (err error) {
 		return err
 	}
 	config := fmt.Sprintf(nginxRTMPConf, nginxRTMPModule, dir, nginx.addr)
-	if err := b.startServer(ctx, nginx.node, []string{"nginx", "-e", nginx.log, "-c"}, filepath.Join(dir, "nginx.conf"), config, nginx.addr); err != nil {
+	command := []string{"nginx", "-e", nginx.log, "-c"}
+	if err := b.startServer(ctx, nginx.node, command, filepath.Join(dir, "nginx.conf"), config, nginx.addr); err != nil {
 		return err
 	}
 	defer nginx.stop() //nolint:errcheck // its exit status does not affect the measurement
@@ -78,7 +79,10 @@ func (b *bench) unwatched(ctx context.Context) (err error) {
 		}
 	}
 	return b.report.add(
-		figure{"unwatched", "CPU, node", 100 * shoal.usage.Cores(), "% of a core", 0, fmt.Sprintf("other programs %.0f %%", 100*shoal.usage.OtherCPU)},
+		figure{
+			"unwatched", "CPU, node", 100 * shoal.usage.Cores(), "% of a core", 0,
+			fmt.Sprintf("other programs %.0f %%", 100*shoal.usage.OtherCPU),
+		},
 		figure{"unwatched", "CPU, nginx-rtmp", 100 * nginx.usage.Cores(), "% of a core", 0, ""},
 		figure{
 			"unwatched", "CPU ratio of node to nginx-rtmp", shoal.usage.Cores() / nginx.usage.Cores(), "times", 1.4,

@@ -52,7 +52,8 @@ func serve(secure bool) error {
 		if err != nil {
 			return err
 		}
-		listener = tls.NewListener(listener, &tls.Config{Certificates: []tls.Certificate{certificate}, NextProtos: []string{"h2", "http/1.1"}})
+		config := &tls.Config{Certificates: []tls.Certificate{certificate}, NextProtos: []string{"h2", "http/1.1"}}
+		listener = tls.NewListener(listener, config)
 	}
 	fmt.Print(listener.Addr())
 	return http.Serve(listener, nil)

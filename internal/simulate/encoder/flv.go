@@ -18,8 +18,11 @@ type flvReader struct{ r *bufio.Reader }
 func newFLVReader(r io.Reader) (*flvReader, error) {
 	f := &flvReader{bufio.NewReader(r)}
 	var h [9]byte
-	if _, err := io.ReadFull(f.r, h[:]); err != nil || string(h[:3]) != "FLV" {
+	if _, err := io.ReadFull(f.r, h[:]); err != nil {
 		return nil, errors.Join(ErrFLV, err)
+	}
+	if string(h[:3]) != "FLV" {
+		return nil, ErrFLV
 	}
 	// Skip the rest of a longer header, and PreviousTagSize0.
 	skip := int64(binary.BigEndian.Uint32(h[5:])) - int64(len(h)) + 4

@@ -86,7 +86,8 @@ func (p *Push) Run(ctx context.Context) error {
 // bytes, so its length fits in a one-byte varint.
 func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []byte) error {
 	track := func(id int, name string) error {
-		body := fmt.Sprintf("%c\x09live.hang%c%s\x00\x01%s\x00\x00", id, len(name), name, quicvarint.Append(nil, uint64(p.Backlog.Milliseconds())))
+		backlog := quicvarint.Append(nil, uint64(p.Backlog.Milliseconds()))
+		body := fmt.Sprintf("%c\x09live.hang%c%s\x00\x01%s\x00\x00", id, len(name), name, backlog)
 		return send(fmt.Appendf(nil, "\x02%c%s", len(body), body), false)
 	}
 	if err := track(3, "state.json"); err != nil {

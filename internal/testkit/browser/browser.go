@@ -77,7 +77,10 @@ func headlessShell(tb testing.TB) string {
 }
 
 // lightFlags make Chromium start fewer processes, which uses less CPU.
-var lightFlags = []string{"in-process-gpu", "disable-software-rasterizer", "enable-features=NetworkServiceInProcess2", "disable-audio-output"}
+var lightFlags = []string{
+	"in-process-gpu", "disable-software-rasterizer",
+	"enable-features=NetworkServiceInProcess2", "disable-audio-output",
+}
 
 var sharedFlags = []string{
 	// Pages close too soon for JIT compilation to pay off.

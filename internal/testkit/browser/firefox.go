@@ -106,9 +106,12 @@ func (b *bidiTab) call(method string, params object, result any) error {
 			Result        any
 			Params        struct{ Level, Text string }
 		}{Result: result}
-		switch err := b.conn.ReadJSON(&reply); {
-		case err != nil || reply.Type == "success":
+		if err := b.conn.ReadJSON(&reply); err != nil {
 			return err
+		}
+		switch {
+		case reply.Type == "success":
+			return nil
 		case reply.Type == "error":
 			return errors.New(reply.Message)
 		case reply.Params.Level == "error":

@@ -293,7 +293,10 @@ func (p *Page) click(selector string) {
 		}
 		// If the click navigated, window.struck is undefined.
 		missed, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`window.struck === false`))
-		if err != nil || !missed {
+		if err != nil {
+			return
+		}
+		if !missed {
 			return
 		}
 		p.tb.Logf("a click missed %s", selector)

@@ -51,10 +51,12 @@ func Start(tb testing.TB, o Options) *Server {
 		tb.Fatal(err)
 	}
 	s.env = append(
-		os.Environ(), "SSL_CERT_FILE="+o.Certificate, "GTS_CONFIG_PATH="+configFile, "GTS_LOG_LEVEL=info", "GTS_HOST="+s.Host, "GTS_BIND_ADDRESS=127.0.0.1",
+		os.Environ(), "SSL_CERT_FILE="+o.Certificate, "GTS_CONFIG_PATH="+configFile,
+		"GTS_LOG_LEVEL=info", "GTS_HOST="+s.Host, "GTS_BIND_ADDRESS=127.0.0.1",
 		"GTS_PORT="+port, "GTS_TLS_CERTIFICATE_CHAIN="+o.Certificate, "GTS_TLS_CERTIFICATE_KEY="+o.Key, "GTS_DB_TYPE=sqlite",
 		"GTS_DB_ADDRESS="+filepath.Join(data, "db"), "GTS_STORAGE_LOCAL_BASE_PATH="+filepath.Join(data, "storage"),
-		"GTS_WEB_TEMPLATE_BASE_DIR="+filepath.Join(toolDir, "web", "template"), "GTS_WEB_ASSET_BASE_DIR="+filepath.Join(toolDir, "web", "assets"),
+		"GTS_WEB_TEMPLATE_BASE_DIR="+filepath.Join(toolDir, "web", "template"),
+		"GTS_WEB_ASSET_BASE_DIR="+filepath.Join(toolDir, "web", "assets"),
 		"GTS_ADVANCED_RATE_LIMIT_REQUESTS=0",
 	)
 	c := exec.Command(s.program, "server", "start")

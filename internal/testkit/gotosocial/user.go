@@ -29,7 +29,8 @@ const (
 func (s *Server) NewUser(name string) *User {
 	s.tb.Helper()
 	mail := name + "@example.org"
-	for _, args := range [][]string{{"create", "--username", name, "--email", mail, "--password", password}, {"confirm", "--username", name}} {
+	commands := [][]string{{"create", "--username", name, "--email", mail, "--password", password}, {"confirm", "--username", name}}
+	for _, args := range commands {
 		c := exec.Command(s.program, append([]string{"admin", "account"}, args...)...)
 		c.Env = s.env
 		if out, err := c.CombinedOutput(); err != nil {
@@ -41,13 +42,18 @@ func (s *Server) NewUser(name string) *User {
 		ID     string `json:"client_id"`
 		Secret string `json:"client_secret"`
 	}
-	u.MustCall(http.MethodPost, "/api/v1/apps", map[string]any{"client_name": "test", "redirect_uris": outOfBandURI, "scopes": "read write"}, &app)
+	registration := map[string]any{"client_name": "test", "redirect_uris": outOfBandURI, "scopes": "read write"}
+	u.MustCall(http.MethodPost, "/api/v1/apps", registration, &app)
 	var token struct {
 		Token string `json:"access_token"`
 	}
 	u.MustCall(http.MethodPost, "/oauth/token", map[string]any{
-		"grant_type": "authorization_code", "client_id": app.ID, "client_secret": app.Secret, "redirect_uri": outOfBandURI, "scope": "read write",
-		"code": u.authorize(app.ID, mail),
+		"grant_type":    "authorization_code",
+		"client_id":     app.ID,
+		"client_secret": app.Secret,
+		"redirect_uri":  outOfBandURI,
+		"scope":         "read write",
+		"code":          u.authorize(app.ID, mail),
 	}, &token)
 	u.token = token.Token
 	return u
@@ -71,7 +77,11 @@ func (u *User) authorize(app, mail string) string {
 	for _, step := range []struct {
 		path string
 		form url.Values
-	}{{"/oauth/authorize?" + query.Encode(), nil}, {"/auth/sign_in", url.Values{"username": {mail}, "password": {password}}}, {"/oauth/authorize", url.Values{}}} {
+	}{
+		{"/oauth/authorize?" + query.Encode(), nil},
+		{"/auth/sign_in", url.Values{"username": {mail}, "password": {password}}},
+		{"/oauth/authorize", url.Values{}},
+	} {
 		r, err := browser.Get(base + step.path)
 		if step.form != nil {
 			if err == nil {

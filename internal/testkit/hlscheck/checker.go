@@ -118,7 +118,8 @@ func (c *checker) checkSegment(p *playlist, s *segment) {
 		// Independent parts and a segment's last part may be short (draft-pantos-hls-rfc8216bis,
 		// section 4.4.4.9).
 		if !q.independent && n < len(s.parts)-1 && q.duration < p.partTarget*85/100 {
-			c.recordViolation(ruleShortPart, partLabel(s, n), "duration %v, target %v, and not the last part of its segment", q.duration, p.partTarget)
+			c.recordViolation(ruleShortPart, partLabel(s, n), "duration %v, target %v, and not the last part of its segment",
+				q.duration, p.partTarget)
 		}
 	}
 	if s.complete() && len(s.parts) > 0 && (sum-s.duration).Abs() > time.Millisecond {
@@ -176,7 +177,8 @@ func (c *checker) checkAdjacent(previous, next *segment) {
 		c.recordViolation(ruleDate, segmentLabel(next), "overlaps the previous segment by %v", end.Sub(next.date))
 	case c.classic: // a classic playlist omits some discontinuities; compareWith checks its dates
 	case !next.discontinuity && next.date.Sub(end).Abs() > maxDateDrift:
-		c.recordViolation(ruleDate, segmentLabel(next), "starts at an offset of %v from the end of the previous segment", next.date.Sub(end))
+		c.recordViolation(ruleDate, segmentLabel(next),
+			"starts at an offset of %v from the end of the previous segment", next.date.Sub(end))
 	}
 	if !next.discontinuity && previous.init != next.init {
 		c.recordViolation(ruleDiscontinue, segmentLabel(next), "init changed to %q without a discontinuity", next.init)
@@ -198,7 +200,8 @@ func (c *checker) checkListedParts(p *playlist) {
 		switch inWindow := distanceToEnd < partsWindow; {
 		case s.gap:
 		case inWindow && len(s.parts) == 0:
-			c.recordViolation(ruleListedParts, segmentLabel(s), "lists no parts, but is only %v from the end of the playlist", distanceToEnd)
+			c.recordViolation(ruleListedParts, segmentLabel(s),
+				"lists no parts, but is only %v from the end of the playlist", distanceToEnd)
 		case !inWindow && len(s.parts) > 0:
 			c.recordViolation(ruleListedParts, segmentLabel(s), "still lists parts %v from the end of the playlist", distanceToEnd)
 		}

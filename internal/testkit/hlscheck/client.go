@@ -93,7 +93,8 @@ func (c *client) do(ctx context.Context, method, u string, useGzip bool, header 
 // checkCommonHeaders checks the headers that all responses must have.
 func (c *client) checkCommonHeaders(r *response, length int) {
 	if r.header.Get("Access-Control-Allow-Origin") != "*" {
-		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Access-Control-Allow-Origin is %q", r.header.Get("Access-Control-Allow-Origin"))
+		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Access-Control-Allow-Origin is %q",
+			r.header.Get("Access-Control-Allow-Origin"))
 	}
 	if got := r.header.Get("Content-Length"); got != strconv.Itoa(length) {
 		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Content-Length is %q for %d bytes", got, length)

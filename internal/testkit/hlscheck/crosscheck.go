@@ -42,8 +42,12 @@ func (sess *session) checkSameControl(ctx context.Context) {
 	var first string
 	for _, v := range sess.variants {
 		res, err := sess.client.get(ctx, sess.siblingURL(v.listed), false)
-		if err != nil || res.status != http.StatusOK {
+		if err != nil {
 			sess.rec.recordViolation(ruleMaster, v.listed, "cannot load the playlist (%v)", err)
+			continue
+		}
+		if res.status != http.StatusOK {
+			sess.rec.recordViolation(ruleMaster, v.listed, "cannot load the playlist (status %d)", res.status)
 			continue
 		}
 		got := string(serverControl.Find(res.body))
@@ -94,7 +98,8 @@ func (sess *session) checkRenditionReports(f *follower) {
 			// second.
 			unseen := uint64(max(0, r.at.Sub(last.at)/time.Second))
 			if r.segment > last.segment+1+unseen || last.at.Sub(r.at) > sess.opts.Tolerance {
-				sess.rec.recordViolation(ruleReport, where, "the part never existed; the last was segment %d part %d", last.segment, last.part)
+				sess.rec.recordViolation(ruleReport, where, "the part never existed; the last was segment %d part %d",
+					last.segment, last.part)
 			}
 			continue
 		case n > 0:
@@ -138,7 +143,9 @@ func (sess *session) checkAudioRendition(main, audio *follower) {
 		if d := audioSegment.date.Sub(mainSegment.date).Abs(); d > maxOffset {
 			fault("the audio and main segments start %v apart", d)
 		}
-		if d := audioSegment.date.Add(audioSegment.duration).Sub(mainSegment.date.Add(mainSegment.duration)).Abs(); d > maxOffset && !sess.opts.AllowStalls {
+		audioEnd := audioSegment.date.Add(audioSegment.duration)
+		mainEnd := mainSegment.date.Add(mainSegment.duration)
+		if d := audioEnd.Sub(mainEnd).Abs(); d > maxOffset && !sess.opts.AllowStalls {
 			fault("the audio and main segments end %v apart", d)
 		}
 		audioChunks := slices.DeleteFunc(slices.Clone(mainSegment.chunks), func(c chunk) bool { return c.video })
@@ -181,7 +188,8 @@ func (sess *session) checkVariants(ctx context.Context) {
 			}
 		}
 		if audioOnly > 1 || hasVideoAndAudio != (audioOnly == 1) {
-			sess.rec.recordViolation(ruleMaster, fileName(sess.masterURL), "%d additional audio-only variants, video and audio: %v", audioOnly, hasVideoAndAudio)
+			sess.rec.recordViolation(ruleMaster, fileName(sess.masterURL),
+				"%d additional audio-only variants, video and audio: %v", audioOnly, hasVideoAndAudio)
 		}
 	}
 }
@@ -245,8 +253,10 @@ func (sess *session) checkImmutable(ctx context.Context) {
 				continue
 			}
 			res, err := sess.client.getMedia(ctx, u)
-			if err != nil || res.status != http.StatusOK {
+			if err != nil {
 				sess.rec.recordViolation(ruleImmutable, uri, "cannot fetch the file again (%v)", err)
+			} else if res.status != http.StatusOK {
+				sess.rec.recordViolation(ruleImmutable, uri, "cannot fetch the file again (status %d)", res.status)
 			}
 		}
 	}

@@ -220,7 +220,8 @@ func (f *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n i
 			f.checker.recordViolation(ruleTime, where, "track %d continues at %d, want %d", c.track, c.dts, expectedDTS)
 		}
 		if c.audioGaps > 0 {
-			f.checker.recordViolation(ruleTime, where, "%d audio frames from %d on hide a gap or an overlap in their durations", c.audioGaps, c.dts)
+			f.checker.recordViolation(ruleTime, where,
+				"%d audio frames from %d on hide a gap or an overlap in their durations", c.audioGaps, c.dts)
 		}
 		f.nextDTS[c.track] = c.dts + c.duration
 		if c.video {
@@ -275,7 +276,8 @@ func (f *fetcher) endSegment(ctx context.Context, s *segment, p *playlist) {
 	}
 	f.stats.Segments++
 	if !bytes.Equal(res.body, f.bytes) {
-		f.checker.recordViolation(ruleSegmentBytes, segmentLabel(s), "its %d bytes differ from the %d bytes of its parts", len(res.body), len(f.bytes))
+		f.checker.recordViolation(ruleSegmentBytes, segmentLabel(s), "its %d bytes differ from the %d bytes of its parts",
+			len(res.body), len(f.bytes))
 	}
 	if f.stats.Segments == 1 {
 		f.checkRanges(ctx, s.uri, res.body)
@@ -325,13 +327,19 @@ func (f *fetcher) checkRanges(ctx context.Context, uri string, whole []byte) {
 		{"bytes=-7", n - 7, n},
 	} {
 		res, err := f.client.get(ctx, u, false, "Range", r.header)
-		if err != nil || res.status != http.StatusPartialContent || !bytes.Equal(res.body, whole[r.from:r.to]) ||
-			res.header.Get("Content-Range") != fmt.Sprintf("bytes %d-%d/%d", r.from, r.to-1, n) {
+		if err != nil {
 			f.checker.recordViolation(ruleRange, uri, "%s did not return bytes %d to %d (%v)", r.header, r.from, r.to, err)
+			continue
+		}
+		hasRange := res.header.Get("Content-Range") == fmt.Sprintf("bytes %d-%d/%d", r.from, r.to-1, n)
+		if res.status != http.StatusPartialContent || !bytes.Equal(res.body, whole[r.from:r.to]) || !hasRange {
+			f.checker.recordViolation(ruleRange, uri, "%s did not return bytes %d to %d (status %d)", r.header, r.from, r.to, res.status)
 		}
 	}
 	res, err := f.client.get(ctx, u, false, "Range", fmt.Sprintf("bytes=%d-", n))
-	if err != nil || res.status != http.StatusRequestedRangeNotSatisfiable {
+	if err != nil {
 		f.checker.recordViolation(ruleRange, uri, "a range past the end is not refused (%v)", err)
+	} else if res.status != http.StatusRequestedRangeNotSatisfiable {
+		f.checker.recordViolation(ruleRange, uri, "a range past the end is not refused (status %d)", res.status)
 	}
 }

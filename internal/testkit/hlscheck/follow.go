@@ -131,7 +131,11 @@ func (sess *session) run(ctx context.Context) error {
 func (sess *session) awaitPlaylist(ctx context.Context, f *follower) {
 	until := time.Now().Add(targetDuration)
 	for time.Now().Before(until) {
-		if res, err := sess.client.get(ctx, f.url, false); err != nil || res.status != http.StatusNotFound {
+		res, err := sess.client.get(ctx, f.url, false)
+		if err != nil {
+			return
+		}
+		if res.status != http.StatusNotFound {
 			return
 		}
 		if retry.Sleep(ctx, 50*time.Millisecond) != nil {

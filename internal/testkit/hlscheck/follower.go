@@ -70,7 +70,14 @@ func newFollower(rec *recorder, opts *Options, c *client, url string) *follower 
 		checker: checker{rec: rec, file: file, rendition: media.RenditionID(file[:max(0, len(file)-len(".m3u8"))])},
 		opts:    opts, client: c, url: url, parts: map[uint64]int{},
 	}
-	f.fetcher = fetcher{checker: &f.checker, client: c, base: url, pauses: opts.AllowStalls, inits: map[string]*initSegment{}, nextDTS: map[uint32]uint64{}}
+	f.fetcher = fetcher{
+		checker: &f.checker,
+		client:  c,
+		base:    url,
+		pauses:  opts.AllowStalls,
+		inits:   map[string]*initSegment{},
+		nextDTS: map[uint32]uint64{},
+	}
 	return f
 }
 
@@ -227,8 +234,11 @@ func (f *follower) checkTimeout(res *response) {
 func (f *follower) load(ctx context.Context, query string, blocking bool) (*playlist, *response, error) {
 	useGzip := f.requestCount%3 != 0
 	res, err := f.client.get(ctx, f.url+query, useGzip)
-	if err != nil || res.status != http.StatusOK {
+	if err != nil {
 		return nil, res, err
+	}
+	if res.status != http.StatusOK {
+		return nil, res, nil
 	}
 	p, err := parsePlaylist(string(res.body))
 	if err != nil {
@@ -269,8 +279,12 @@ func (f *follower) mergeDelta(p *playlist) (*playlist, error) {
 // version.
 func (f *follower) checkDelta(ctx context.Context, query string, p *playlist) {
 	res, err := f.client.get(ctx, f.url+query, true)
-	if err != nil || res.status != http.StatusOK {
+	if err != nil {
 		f.recordViolation(ruleDelta, query, "cannot fetch the full playlist: %v", err)
+		return
+	}
+	if res.status != http.StatusOK {
+		f.recordViolation(ruleDelta, query, "cannot fetch the full playlist: status %d", res.status)
 		return
 	}
 	whole, err := parsePlaylist(string(res.body))
@@ -279,7 +293,9 @@ func (f *follower) checkDelta(ctx context.Context, query string, p *playlist) {
 		return
 	}
 	deltaSegment, deltaPart := p.position()
-	if fullSegment, fullPart := whole.position(); deltaSegment != fullSegment || deltaPart != fullPart || p.last().complete() != whole.last().complete() || p.ended != whole.ended {
+	fullSegment, fullPart := whole.position()
+	samePosition := deltaSegment == fullSegment && deltaPart == fullPart
+	if !samePosition || p.last().complete() != whole.last().complete() || p.ended != whole.ended {
 		return
 	}
 	f.stats.DeltasCompared++

@@ -116,7 +116,10 @@ func parseSeconds(s string) (time.Duration, error) {
 
 func parseInteger(s string) (uint64, error) {
 	n, err := strconv.ParseUint(s, 10, 64)
-	if err != nil || strings.HasPrefix(s, "+") {
+	if err != nil {
+		return 0, fmt.Errorf("%q is not a decimal integer", s)
+	}
+	if strings.HasPrefix(s, "+") {
 		return 0, fmt.Errorf("%q is not a decimal integer", s)
 	}
 	return n, nil

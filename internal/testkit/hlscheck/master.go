@@ -78,11 +78,17 @@ func parseVariant(value string) (*variant, error) {
 		return nil, err
 	}
 	v := &variant{codecs: strings.Split(a["CODECS"], ","), resolution: a["RESOLUTION"], frameRate: a["FRAME-RATE"]}
-	if v.bandwidth, err = parseInteger(a["BANDWIDTH"]); err != nil || v.bandwidth == 0 {
+	if v.bandwidth, err = parseInteger(a["BANDWIDTH"]); err != nil {
+		return nil, fmt.Errorf("BANDWIDTH is %q", a["BANDWIDTH"])
+	}
+	if v.bandwidth == 0 {
 		return nil, fmt.Errorf("BANDWIDTH is %q", a["BANDWIDTH"])
 	}
 	if s, ok := a["AVERAGE-BANDWIDTH"]; ok {
-		if v.average, err = parseInteger(s); err != nil || v.average == 0 || v.average > v.bandwidth {
+		if v.average, err = parseInteger(s); err != nil {
+			return nil, fmt.Errorf("AVERAGE-BANDWIDTH is %q", s)
+		}
+		if v.average == 0 || v.average > v.bandwidth {
 			return nil, fmt.Errorf("AVERAGE-BANDWIDTH is %q", s)
 		}
 	}

@@ -180,8 +180,11 @@ func (pp *playlistParser) header(tag, value string) (err error) {
 			return err
 		}
 		n, err := parseInteger(a["SKIPPED-SEGMENTS"])
-		if err != nil || n == 0 || n > 1<<20 {
+		if err != nil {
 			return fmt.Errorf("skips %d segments (%v)", n, err)
+		}
+		if n == 0 || n > 1<<20 {
+			return fmt.Errorf("skips %d segments", n)
 		}
 		p.skipped = int(n)
 	}
@@ -333,7 +336,10 @@ func (pp *playlistParser) trailer(tag, value string) error {
 		}
 		if v, ok := a["LAST-PART"]; ok {
 			n, err := parseInteger(v)
-			if err != nil || n > 1<<20 {
+			if err != nil {
+				return fmt.Errorf("LAST-PART is %q", v)
+			}
+			if n > 1<<20 {
 				return fmt.Errorf("LAST-PART is %q", v)
 			}
 			rep.part = int(n)

@@ -18,8 +18,11 @@ func (sess *session) probe(ctx context.Context) error {
 		return err
 	}
 	p, err := parsePlaylist(string(res.body))
-	if err != nil || p.ended {
-		return nil // the follower reports parse errors, and ended playlists ignore directives
+	if err != nil {
+		return nil // the follower reports parse errors
+	}
+	if p.ended {
+		return nil // ended playlists ignore directives
 	}
 	futureSegment := p.last().number + 50
 	epoch := p.last().epoch().String()
@@ -88,8 +91,10 @@ func (sess *session) probeRollOver(ctx context.Context, u string, p *playlist) e
 		return nil
 	}
 	q, err := parsePlaylist(string(res.body))
-	if err != nil || res.status != http.StatusOK || !q.hasReached(s.number+1, 0) && !q.ended {
+	if err != nil {
 		sess.rec.recordViolation(ruleBlocking, query, "status %d, without part 0 of the next segment (%v)", res.status, err)
+	} else if res.status != http.StatusOK || !q.hasReached(s.number+1, 0) && !q.ended {
+		sess.rec.recordViolation(ruleBlocking, query, "status %d, without part 0 of the next segment", res.status)
 	}
 	return nil
 }

@@ -12,12 +12,16 @@ func (c *checker) checkUpdate(before, after *playlist) {
 	}
 	if an, ap := before.position(); !after.hasReached(an, ap) {
 		bn, bp := after.position()
-		c.recordViolation(ruleBackwards, "the end", "the playlist ended with segment %d part %d, then with segment %d part %d", an, ap, bn, bp)
+		c.recordViolation(ruleBackwards, "the end",
+			"the playlist ended with segment %d part %d, then with segment %d part %d", an, ap, bn, bp)
 	}
-	if before.targetSeconds != after.targetSeconds && !(c.classic && (before.hasMergedSegments() || after.hasMergedSegments())) || before.partTarget != after.partTarget {
-		c.recordViolation(ruleTarget, "", "the targets went from %d and %v to %d and %v", before.targetSeconds, before.partTarget, after.targetSeconds, after.partTarget)
+	mayChangeTarget := c.classic && (before.hasMergedSegments() || after.hasMergedSegments())
+	if before.targetSeconds != after.targetSeconds && !mayChangeTarget || before.partTarget != after.partTarget {
+		c.recordViolation(ruleTarget, "", "the targets went from %d and %v to %d and %v",
+			before.targetSeconds, before.partTarget, after.targetSeconds, after.partTarget)
 	}
-	if before.partHoldBack != after.partHoldBack || before.holdBack != after.holdBack || before.skipUntil != after.skipUntil || before.canBlock != after.canBlock {
+	holdBackChanged := before.partHoldBack != after.partHoldBack || before.holdBack != after.holdBack
+	if holdBackChanged || before.skipUntil != after.skipUntil || before.canBlock != after.canBlock {
 		c.recordViolation(ruleControl, "", "EXT-X-SERVER-CONTROL changed")
 	}
 	if after.sequence > before.sequence && !after.ended {
@@ -41,7 +45,8 @@ func (c *checker) checkUpdate(before, after *playlist) {
 func (c *checker) checkUnchanged(before, after *segment, b *playlist) {
 	switch {
 	case before.discSeq != after.discSeq || before.discontinuity != after.discontinuity:
-		c.recordViolation(ruleDiscontinue, segmentLabel(before), "its number went from %d to %d, its tag from %v to %v", before.discSeq, after.discSeq, before.discontinuity, after.discontinuity)
+		c.recordViolation(ruleDiscontinue, segmentLabel(before), "its number went from %d to %d, its tag from %v to %v",
+			before.discSeq, after.discSeq, before.discontinuity, after.discontinuity)
 	case before.init != after.init || !before.date.Equal(after.date) || before.gap != after.gap && before.complete():
 		c.recordViolation(ruleChanged, segmentLabel(before), "was %v; now %v", before, after)
 	case before.complete() && (before.uri != after.uri || before.duration != after.duration):

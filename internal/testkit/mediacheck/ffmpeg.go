@@ -21,7 +21,8 @@ type Stream struct {
 
 // FFProbe returns the streams of a playlist or file, and any warnings from ffprobe.
 func FFProbe(ctx context.Context, url string) (streams []Stream, warnings string, err error) {
-	out, warnings, err := run(ctx, "ffprobe", "-v", "warning", "-show_entries", "stream=codec_name,codec_type,width,height,sample_rate", "-of", "json", url)
+	out, warnings, err := run(ctx, "ffprobe", "-v", "warning",
+		"-show_entries", "stream=codec_name,codec_type,width,height,sample_rate", "-of", "json", url)
 	if err != nil {
 		return nil, warnings, err
 	}
@@ -47,7 +48,8 @@ func Decode(ctx context.Context, url string, seconds float64) (d Decoded, warnin
 	// input at once, so two renditions that jump at different moments would make it oscillate.
 	//
 	// The output is comments followed by one line per frame: "0, dts, pts, duration, size, hash".
-	out, warnings, err := run(ctx, "ffmpeg", "-v", "error", "-nostdin", "-threads", "1", "-dts_delta_threshold", "1", "-i", url, "-t", strconv.FormatFloat(seconds, 'f', -1, 64),
+	out, warnings, err := run(ctx, "ffmpeg", "-v", "error", "-nostdin", "-threads", "1", "-dts_delta_threshold", "1",
+		"-i", url, "-t", strconv.FormatFloat(seconds, 'f', -1, 64),
 		"-map", "0:v:0?", "-map", "0:a:0?", "-fps_mode", "passthrough", "-f", "framecrc", "-")
 	if err != nil {
 		return d, warnings, err

@@ -53,7 +53,8 @@ func DecodePulses(ctx context.Context, url string) (Pulses, error) {
 		args = append(args, "-f", "tee", fmt.Sprintf("[f=%s]%s|[f=framecrc]%[2]s.txt", format, path))
 	}
 	// The fine time base keeps apart the frames that pad a cut, which differ by one tick.
-	addOutputs("video", "-map 0:v:0 -s 1x1 -sws_flags area -pix_fmt gray -fps_mode passthrough -enc_time_base 1:90000 -c:v rawvideo", "rawvideo")
+	addOutputs("video",
+		"-map 0:v:0 -s 1x1 -sws_flags area -pix_fmt gray -fps_mode passthrough -enc_time_base 1:90000 -c:v rawvideo", "rawvideo")
 	addOutputs("audio", fmt.Sprintf("-map 0:a:0 -ac 1 -ar %d -c:a pcm_s16le", pulseRate), "s16le")
 	_, warnings, err := run(ctx, "ffmpeg", args...)
 	if err != nil {

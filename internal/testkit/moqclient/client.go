@@ -70,7 +70,8 @@ func (c *Client) Groups(track string) (groups [][][]byte) {
 	defer c.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(c.streams)) {
 		r := bytes.NewBuffer(c.streams[id])
-		if kind, _, subscription, _ := readVarint(r), readVarint(r), readVarint(r), readVarint(r); kind != 0 || c.tracks[subscription] != track {
+		kind, _, subscription, _ := readVarint(r), readVarint(r), readVarint(r), readVarint(r)
+		if kind != 0 || c.tracks[subscription] != track {
 			continue
 		}
 		var frames [][]byte

@@ -157,7 +157,8 @@ func (r *Router) StartMiniUPnPd(tb testing.TB, lines ...string) (stop func()) {
 	if err := os.WriteFile(filepath.Join(dir, "conf"), []byte(config), 0o600); err != nil {
 		tb.Fatal(err)
 	}
-	cmd := exec.Command(testenv.Program(tb, testenv.Path("build/tools/miniupnpd")), "-d", "-f", filepath.Join(dir, "conf"), "-P", filepath.Join(dir, "pid"))
+	program := testenv.Program(tb, testenv.Path("build/tools/miniupnpd"))
+	cmd := exec.Command(program, "-d", "-f", filepath.Join(dir, "conf"), "-P", filepath.Join(dir, "pid"))
 	return r.StartDaemon(tb, cmd)
 }
 
@@ -165,6 +166,9 @@ func (r *Router) StartMiniUPnPd(tb testing.TB, lines ...string) (stop func()) {
 func (r *Router) StartDNSMasq(tb testing.TB, upstream netip.Addr, flags ...string) (stop func()) {
 	tb.Helper()
 	// With --no-daemon, dnsmasq keeps its user, and so is still killed with its parent.
-	args := []string{"--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--cache-size=0", "--interface=lan0", "--server=" + upstream.String()}
+	args := []string{
+		"--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts",
+		"--cache-size=0", "--interface=lan0", "--server=" + upstream.String(),
+	}
 	return r.StartDaemon(tb, exec.Command(testenv.Program(tb, "dnsmasq"), append(args, flags...)...))
 }

@@ -148,7 +148,10 @@ func addRoute(index uint32, to netip.Prefix, controller string) error {
 	if err != nil {
 		return err
 	}
-	rtmsg := []byte{unix.AF_INET, byte(to.Bits()), 0, 0, unix.RT_TABLE_MAIN, unix.RTPROT_BOOT, unix.RT_SCOPE_LINK, unix.RTN_UNICAST, 0, 0, 0, 0}
+	rtmsg := []byte{
+		unix.AF_INET, byte(to.Bits()), 0, 0, unix.RT_TABLE_MAIN, unix.RTPROT_BOOT,
+		unix.RT_SCOPE_LINK, unix.RTN_UNICAST, 0, 0, 0, 0,
+	}
 	_, err = conn.Execute(netlink.Message{
 		Header: netlink.Header{Type: unix.RTM_NEWROUTE, Flags: netlink.Request | netlink.Create | netlink.Acknowledge},
 		Data:   append(rtmsg, encoded...),

@@ -105,7 +105,10 @@ func launch(tb testing.TB, o Options) *Node {
 		// Pages play HLS unless a test turns on another transport.
 		o.Args = append([]string{"--moq.max-connections", "0"}, o.Args...)
 	}
-	args := []string{"serve", "--data", n.Data, "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0", "--cluster.listen", "127.0.0.1:0", "--config", n.configure(o.Lives, o.Replay)}
+	args := []string{
+		"serve", "--data", n.Data, "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0",
+		"--cluster.listen", "127.0.0.1:0", "--config", n.configure(o.Lives, o.Replay),
+	}
 	if o.invitation != "" {
 		args = []string{"relay", o.invitation, "--data", n.Data, "--http", "127.0.0.1:0"}
 	}

@@ -129,8 +129,11 @@ func removeElement(x *exchange) (int, any) {
 func reorder(x *exchange) (int, any) {
 	var body struct{ StartPosition, InsertAfterPosition int }
 	err := json.Unmarshal(x.body, &body)
+	if err != nil {
+		return problem(400, "")
+	}
 	all, from, to := x.playlist.Videos, body.StartPosition-1, body.InsertAfterPosition
-	if err != nil || from < 0 || to < 0 || from >= len(all) || to > len(all) {
+	if from < 0 || to < 0 || from >= len(all) || to > len(all) {
 		return problem(400, "")
 	}
 	if to > from {

@@ -136,7 +136,10 @@ func (s *Server) getSourceOrLive(x *exchange) (int, any) {
 func (x *exchange) file(field, extension string) string {
 	x.rewind()
 	f, header, err := x.FormFile(field)
-	if err != nil || !strings.HasSuffix(header.Filename, extension) {
+	if err != nil {
+		return ""
+	}
+	if !strings.HasSuffix(header.Filename, extension) {
 		return ""
 	}
 	data, _ := io.ReadAll(f)
@@ -178,8 +181,11 @@ func (s *Server) updateVideo(x *exchange) (int, any) {
 	}
 	changed := x.video.Fields
 	err := changed.change(x.body)
+	if err != nil {
+		return problem(400, "")
+	}
 	changesLivePrivacy := x.video.OnAir && changed.Privacy != x.video.Privacy
-	if err != nil || !changed.valid() || changesLivePrivacy {
+	if !changed.valid() || changesLivePrivacy {
 		return problem(400, "")
 	}
 	if !s.hasChannel(changed.ChannelID) {

@@ -112,7 +112,11 @@ func (o *Origin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func servePage(w http.ResponseWriter, r *http.Request, list []Object) {
 	start, _ := strconv.Atoi(r.FormValue("start"))
 	count, err := strconv.Atoi(r.FormValue("count"))
-	if err != nil || start < 0 || count < 0 || count > 100 {
+	if err != nil {
+		w.WriteHeader(http.StatusBadRequest)
+		return
+	}
+	if start < 0 || count < 0 || count > 100 {
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}

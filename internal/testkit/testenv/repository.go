@@ -37,7 +37,11 @@ func Path(name string) string {
 func track(path string) {
 	untracked := []string{filepath.Join(root, ".git"), filepath.Join(root, "build")}
 	_ = filepath.WalkDir(path, func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.IsDir() {
+		if err != nil {
+			_, _ = os.Stat(name)
+			return nil
+		}
+		if !entry.IsDir() {
 			_, _ = os.Stat(name)
 			return nil
 		}

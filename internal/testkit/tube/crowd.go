@@ -41,7 +41,10 @@ func NewCrowd(tb testing.TB, hosts, accountsPerHost int) *Crowd {
 			c.followers = append(c.followers, follower{a, instance})
 			c.delivered[a.Inbox] = map[string]int{}
 			instance.ServeObject(a.ID, a)
-			instance.Handle(strings.TrimPrefix(a.Inbox, instance.URL), func(w http.ResponseWriter, r *http.Request) { c.serveInbox(w, r, a.Inbox) })
+			instance.Handle(
+				strings.TrimPrefix(a.Inbox, instance.URL),
+				func(w http.ResponseWriter, r *http.Request) { c.serveInbox(w, r, a.Inbox) },
+			)
 		}
 	}
 	return c

@@ -89,8 +89,17 @@ func New(tb testing.TB, roots string) *Tube {
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(text)
 	t := &Tube{
-		Instance: actorstest.New(tb), tb: tb, rules: activitypub.Rules{Local: true}, owners: map[string]string{}, actors: map[string]*activitypub.Actor{}, processed: make(chan struct{}),
-		client: fetch.New(fetch.Options{UserAgent: "PeerTube/6.3.3 (a model)", Roots: pool, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}),
+		Instance:  actorstest.New(tb),
+		tb:        tb,
+		rules:     activitypub.Rules{Local: true},
+		owners:    map[string]string{},
+		actors:    map[string]*activitypub.Actor{},
+		processed: make(chan struct{}),
+		client: fetch.New(fetch.Options{
+			UserAgent: "PeerTube/6.3.3 (a model)",
+			Roots:     pool,
+			Private:   []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
+		}),
 	}
 	close(t.processed)
 	tb.Cleanup(t.client.Close)
@@ -111,7 +120,8 @@ func New(tb testing.TB, roots string) *Tube {
 func Roots(tb testing.TB) string {
 	tb.Helper()
 	path := filepath.Join(tb.TempDir(), "roots.pem")
-	if err := os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: actorstest.New(tb).Certificate().Raw}), 0o600); err != nil {
+	certificate := &pem.Block{Type: "CERTIFICATE", Bytes: actorstest.New(tb).Certificate().Raw}
+	if err := os.WriteFile(path, pem.EncodeToMemory(certificate), 0o600); err != nil {
 		tb.Fatal(err)
 	}
 	return path
@@ -217,9 +227,16 @@ func (t *Tube) publish(name string, change func(*activitypub.VideoFacts)) *activ
 	t.tb.Helper()
 	now := time.Now()
 	facts := activitypub.VideoFacts{
-		UUID: uuid.NewString(), Account: t.Account.PreferredUsername, Channel: t.Channel.PreferredUsername, Name: name, Comments: activitypub.CommentsOn,
-		Published: now, Updated: now, Seconds: 60, Pictures: []activitypub.Image{{URL: t.URL + thumbnailPath, Width: 850, Height: 480}},
-		HLS: &activitypub.HLSFacts{Playlist: t.URL + "/film.m3u8"},
+		UUID:      uuid.NewString(),
+		Account:   t.Account.PreferredUsername,
+		Channel:   t.Channel.PreferredUsername,
+		Name:      name,
+		Comments:  activitypub.CommentsOn,
+		Published: now,
+		Updated:   now,
+		Seconds:   60,
+		Pictures:  []activitypub.Image{{URL: t.URL + thumbnailPath, Width: 850, Height: 480}},
+		HLS:       &activitypub.HLSFacts{Playlist: t.URL + "/film.m3u8"},
 	}
 	change(&facts)
 	v, err := t.Video(facts)
@@ -293,8 +310,13 @@ func (t *Tube) verify(r *http.Request) (h ReceivedActivity, _ error) {
 	if err != nil {
 		return h, fmt.Errorf("invalid signature on a request to %s: %w", r.URL.Path, err)
 	}
-	if s, err := httpsig.ParseHeader(r.Header.Get("Signature")); err != nil || s.Algorithm != "rsa-sha256" || !slices.Equal(s.Names, signedHeaders) {
-		return h, fmt.Errorf("the signature's algorithm or headers differ from PeerTube's: %s", r.Header.Get("Signature"))
+	mismatch := fmt.Errorf("the signature's algorithm or headers differ from PeerTube's: %s", r.Header.Get("Signature"))
+	s, err := httpsig.ParseHeader(r.Header.Get("Signature"))
+	if err != nil {
+		return h, mismatch
+	}
+	if s.Algorithm != "rsa-sha256" || !slices.Equal(s.Names, signedHeaders) {
+		return h, mismatch
 	}
 	a, err := activitypub.DecodeActivity(body)
 	if err != nil {
@@ -341,8 +363,11 @@ func (t *Tube) checkActivity(ctx context.Context, a *activitypub.Activity, inbox
 		}
 	case activitypub.TypeAnnounce:
 		sender, err := t.actor(ctx, a.Actor)
-		if err != nil || sender.Type != activitypub.TypeApplication && sender.Type != activitypub.TypeGroup {
+		if err != nil {
 			return nil, fmt.Errorf("only an instance and a channel may share: %s, %w", a.Actor, err)
+		}
+		if sender.Type != activitypub.TypeApplication && sender.Type != activitypub.TypeGroup {
+			return nil, fmt.Errorf("only an instance and a channel may share: %s", a.Actor)
 		}
 		o, err := t.get(ctx, a.Object.ID())
 		if err != nil {
@@ -391,14 +416,21 @@ func (t *Tube) checkVideo(ctx context.Context, v *activitypub.Video) error {
 		return fmt.Errorf("%s: PeerTube finds no channel of an account", v.ID)
 	}
 	for _, ref := range []string{v.Likes, v.Dislikes} {
-		if c, err := t.collection(ctx, ref); err != nil || c.TotalItems == nil {
+		c, err := t.collection(ctx, ref)
+		if err != nil {
 			return fmt.Errorf("%s has no totalItems: %w", ref, err)
+		}
+		if c.TotalItems == nil {
+			return fmt.Errorf("%s has no totalItems", ref)
 		}
 	}
 	for _, p := range v.Icon {
 		got, err := t.client.Do(ctx, fetch.Request{URL: p.URL, Timeout: requestTimeout})
-		if err != nil || p.MediaType != activitypub.MediaJPEG || !bytes.HasPrefix(got.Body, []byte(jpegMagic)) {
+		if err != nil {
 			return fmt.Errorf("%s is not a JPEG: %w", p.URL, err)
+		}
+		if p.MediaType != activitypub.MediaJPEG || !bytes.HasPrefix(got.Body, []byte(jpegMagic)) {
+			return fmt.Errorf("%s is not a JPEG", p.URL)
 		}
 	}
 	t.mu.Lock()
@@ -447,9 +479,10 @@ func (t *Tube) collection(ctx context.Context, id string) (*activitypub.Collecti
 
 // get fetches an object like PeerTube: with a signature, and accepting only ActivityPub types.
 func (t *Tube) get(ctx context.Context, id string) (activitypub.Object, error) {
-	got, err := t.client.Do(ctx, fetch.Request{URL: id, Accept: activitypub.Accept, Timeout: requestTimeout, Sign: func(r *http.Request) error {
+	sign := func(r *http.Request) error {
 		return httpsig.Sign(r, nil, t.Instance.Instance.ID, actorstest.Key(), time.Now())
-	}})
+	}
+	got, err := t.client.Do(ctx, fetch.Request{URL: id, Accept: activitypub.Accept, Timeout: requestTimeout, Sign: sign})
 	if err != nil {
 		return nil, fmt.Errorf("get %s: %w", id, err)
 	}

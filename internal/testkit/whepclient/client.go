@@ -83,7 +83,8 @@ func (c *Client) negotiate(ctx context.Context, url string, o Options) error {
 		if skip {
 			continue
 		}
-		if _, err := c.pc.AddTransceiverFromKind(kind, webrtc.RTPTransceiverInit{Direction: webrtc.RTPTransceiverDirectionRecvonly}); err != nil {
+		receiveOnly := webrtc.RTPTransceiverInit{Direction: webrtc.RTPTransceiverDirectionRecvonly}
+		if _, err := c.pc.AddTransceiverFromKind(kind, receiveOnly); err != nil {
 			return err
 		}
 	}

@@ -52,7 +52,10 @@ func New(ctx context.Context, addr string) (*Client, error) {
 
 func checkLoopback(addr string) error {
 	host, _, err := net.SplitHostPort(addr)
-	if ip := net.ParseIP(host); err != nil || host != "localhost" && (ip == nil || !ip.IsLoopback()) {
+	if err != nil {
+		return fmt.Errorf("%w: %q", ErrNotLoopback, addr)
+	}
+	if ip := net.ParseIP(host); host != "localhost" && (ip == nil || !ip.IsLoopback()) {
 		return fmt.Errorf("%w: %q", ErrNotLoopback, addr)
 	}
 	return nil
@@ -166,7 +169,10 @@ func readHeader(r *bufio.Reader) (responseHeader, error) {
 	if len(line) < len("HTTP/1.1 200\n") || !bytes.HasPrefix(line, []byte("HTTP/1.")) {
 		return h, fmt.Errorf("%w: invalid status line %.40q", ErrMalformedResponse, line)
 	}
-	if h.status, err = strconv.Atoi(string(line[9:12])); err != nil || h.status < 100 {
+	if h.status, err = strconv.Atoi(string(line[9:12])); err != nil {
+		return h, fmt.Errorf("%w: invalid status line %.40q", ErrMalformedResponse, line)
+	}
+	if h.status < 100 {
 		return h, fmt.Errorf("%w: invalid status line %.40q", ErrMalformedResponse, line)
 	}
 	h.closing = line[7] == '0'
@@ -182,7 +188,10 @@ func readHeader(r *bufio.Reader) (responseHeader, error) {
 		value = bytes.TrimSpace(value)
 		switch {
 		case bytes.EqualFold(key, []byte("Content-Length")):
-			if h.length, err = strconv.ParseInt(string(value), 10, 64); err != nil || h.length < 0 {
+			if h.length, err = strconv.ParseInt(string(value), 10, 64); err != nil {
+				return h, fmt.Errorf("%w: invalid Content-Length %.20q", ErrMalformedResponse, value)
+			}
+			if h.length < 0 {
 				return h, fmt.Errorf("%w: invalid Content-Length %.20q", ErrMalformedResponse, value)
 			}
 		case bytes.EqualFold(key, []byte("Transfer-Encoding")):
@@ -219,7 +228,10 @@ func readChunked(r *bufio.Reader, res *Response, sink func([]byte)) error {
 		}
 		size, _, _ := bytes.Cut(bytes.TrimSpace(line), []byte(";"))
 		n, err := strconv.ParseInt(string(size), 16, 64)
-		if err != nil || n < 0 {
+		if err != nil {
+			return fmt.Errorf("%w: invalid chunk size %.20q", ErrMalformedResponse, size)
+		}
+		if n < 0 {
 			return fmt.Errorf("%w: invalid chunk size %.20q", ErrMalformedResponse, size)
 		}
 		if err := copyBody(r, res, sink, n); err != nil {
