@@ -189,3 +189,20 @@ func TestForcedPromotion(t *testing.T) {
 		stop()
 	}
 }
+
+// A failed read must not result in the advice to empty the data directory.
+func TestJoinReportsFailedRead(t *testing.T) {
+	t.Parallel()
+	a, stop := start(t, "first", t.TempDir(), loopback)
+	_, err := a.Token(t.Context(), control.TokenRequest{}) // the node now has credentials
+	must(t, err)
+	stop()
+	a.members = members.New(a.node, a.node) // without a cached list
+	err = a.checkCanJoin(t.Context())
+	if err == nil {
+		t.Fatal("a node that cannot read its members may join")
+	}
+	if !strings.HasPrefix(err.Error(), "list cluster members: ") {
+		t.Errorf("got %q, want the error of the read", err)
+	}
+}

@@ -88,18 +88,19 @@ func (a *Agent) checkCanJoin(ctx context.Context) error {
 	if a.Standalone() {
 		return ErrStandalone
 	}
-	if creds, ok := a.creds.Have(); ok {
-		inCluster := &state.Refusal{
+	creds, ok := a.creds.Have()
+	if !ok {
+		return nil
+	}
+	all, err := a.members.Nodes(ctx)
+	if err != nil {
+		return fmt.Errorf("list cluster members: %w", err)
+	}
+	if len(all) > 1 || creds.Joined {
+		return &state.Refusal{
 			Code: "in_cluster",
 			Text: fmt.Sprintf("this node is already in a cluster (%.8s): remove it from that cluster and empty its data directory first",
 				creds.Cluster),
-		}
-		all, err := a.members.Nodes(ctx)
-		if err != nil {
-			return inCluster
-		}
-		if len(all) > 1 || creds.Joined {
-			return inCluster
 		}
 	}
 	return nil
