@@ -98,15 +98,22 @@ func (a *Audience) Watch(heartbeat Heartbeat, at time.Time) (isNewViewer bool) {
 
 	key := a.key(heartbeat)
 	v := a.viewers.find(key)
-	if !a.limiter.admit(heartbeat.From, v == nil, a.cfg.MaxPerAddress, a.cfg.MaxViewers) || v == nil && a.viewers.len() >= a.cfg.MaxViewers {
+	admitted := a.limiter.admit(heartbeat.From, v == nil, a.cfg.MaxPerAddress, a.cfg.MaxViewers)
+	if !admitted || v == nil && a.viewers.len() >= a.cfg.MaxViewers {
 		a.refused.Inc()
 		return false
 	}
 	if v == nil {
 		a.viewers.add(&viewer{
-			key: key, video: heartbeat.Video, lastHeartbeat: at, position: heartbeat.Position,
-			transport: heartbeat.Transport, freezing: heartbeat.Freezing, counted: heartbeat.Counted || a.counted.has(key),
-			local: heartbeat.From.isLocal() && !heartbeat.Crew, crew: heartbeat.Crew,
+			key:           key,
+			video:         heartbeat.Video,
+			lastHeartbeat: at,
+			position:      heartbeat.Position,
+			transport:     heartbeat.Transport,
+			freezing:      heartbeat.Freezing,
+			local:         heartbeat.From.isLocal() && !heartbeat.Crew,
+			crew:          heartbeat.Crew,
+			counted:       heartbeat.Counted || a.counted.has(key),
 		})
 		return true
 	}
