@@ -101,8 +101,9 @@ func New(o Options) (*API, error) {
 	a.server, err = api.New(api.Options{
 		Catalog: o.Catalog, Auth: o.Auth, Settings: o.Settings, JobStatus: a.jobStatus, SiteConfig: o.SiteConfig,
 		PublicURL: o.PublicURL, Version: o.Version, Errors: errorMap, Log: o.Log,
-		NewState: func(c *api.Call) any { return &call{Call: c, api: a} },
-		Audit:    func(c *api.Call) error { return callOf(c).audit() },
+		CommandSet: func() int { return a.Node.Status().CommandSet },
+		NewState:   func(c *api.Call) any { return &call{Call: c, api: a} },
+		Audit:      func(c *api.Call) error { return callOf(c).audit() },
 	})
 	if err != nil {
 		return nil, err

@@ -281,4 +281,6 @@ type NodeStatus struct {
 	DiskFull bool
 	Error    string // why the node cannot accept writes, or ""
 	Started  time.Time
+	// CommandSet is the newest command set that every node supports, such as state.CommandSet050.
+	CommandSet int
 }

@@ -33,6 +33,9 @@ func (s *Service) Operations() []api.Operation {
 	exportHours := op("exportListenerHours", "GET", "listener-hours.csv", "Export a station's listener hours by month as CSV.")
 	exportHours.Reply, exportHours.ReplyType = api.TypeOf[api.Raw](), spreadsheet.ContentType
 	exportHours.Status, exportHours.Run = http.StatusOK, s.exportListenerHours
+	withdrawMusic := op("publishOnlyShows", "POST", "music-replays/withdraw",
+		"Publish only a station's shows, and make its other replays private. Repeat until none is left.")
+	withdrawMusic.Since = state.CommandSet040 // an older node would publish the music
 	return slices.Concat(
 		[]api.Operation{
 			api.Handle(op("getOnAir", "GET", "on-air", "Get what is on the air on a stream."), s.getOnAir),
@@ -72,8 +75,7 @@ func (s *Service) Operations() []api.Operation {
 				op("countMusicReplays", "GET", "music-replays", "Summarize a station's replays of the time between shows."),
 				s.countMusicReplays,
 			),
-			api.Handle(op("publishOnlyShows", "POST", "music-replays/withdraw",
-				"Publish only a station's shows, and make its other replays private. Repeat until none is left."), s.publishOnlyShows),
+			api.HandleChecked(withdrawMusic, checkConfigure, s.publishOnlyShows),
 		},
 		s.keepingMusicPrivate(api.Setting[stations.Settings, stations.Settings, stations.Settings]{
 			Name: stations.StationSetting, Summary: "name and format as a radio station", Grant: api.NoGrant, Save: s.saveStation,

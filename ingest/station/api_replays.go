@@ -1,7 +1,6 @@
 package station
 
 import (
-	"cmp"
 	"errors"
 	"net/http"
 	"slices"
@@ -33,12 +32,11 @@ func (s *Service) countMusicReplays(c *api.Call, _, _ *api.None) (musicSummary, 
 	return musicSummary{musicReplays: musicReplays{Published: len(published)}, KeptSeconds: int64(kept.Seconds())}, err
 }
 
+func checkConfigure(c *api.Call, _ *api.None) error { return c.CheckConfigure() }
+
 // publishOnlyShows changes the station's setting, and applies it to the earlier replays.
 func (s *Service) publishOnlyShows(c *api.Call, _, _ *api.None) (musicReplays, error) {
 	ctx, id, start := c.Context(), c.Video.LiveID(), time.Now()
-	if err := cmp.Or(c.CheckConfigure(), s.checkUpgraded()); err != nil {
-		return musicReplays{}, err
-	}
 	if err := s.opts.Store.PublishOnlyShows(ctx, id); errors.Is(err, catalog.ErrNotFound) {
 		return musicReplays{}, api.Errorf(http.StatusConflict, "This stream is not a radio station.")
 	} else if err != nil {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 )
@@ -87,6 +88,14 @@ func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request, us
 		defer release()
 	}
 	return op.Run(c)
+}
+
+// checkVersion returns state.ErrNotYet until every node supports the operation (see Operation.Since).
+func (c *Call) checkVersion() error {
+	if c.Op.Since > 0 && c.Server.CommandSet() < c.Op.Since {
+		return state.ErrNotYet
+	}
+	return nil
 }
 
 // Audit sets the target and text of the request's audit log entry. A handler calls it if the

@@ -76,6 +76,10 @@ type Operation struct {
 	Cache string
 	// Grant is set if the operation saves a setting. It points to Setting.Grant or SiteSetting.Grant.
 	Grant *string
+	// Since is the command set that the operation needs, such as state.CommandSet050, or 0 for none.
+	// Until every node supports it, Handle and HandleJSON return state.ErrNotYet instead of calling
+	// the handler. Errors of access and of the request's format come first.
+	Since int
 
 	Query, Body, Reply reflect.Type // nil for none
 	BodyTypes          []string     // accepted content types; set by Handle and HandleJSON
@@ -118,6 +122,12 @@ func TypeOf[T any]() reflect.Type {
 
 // Handle completes o with a typed handler. Q, B and R are the types of the query, body and reply.
 func Handle[Q, B, R any](o Operation, handler func(*Call, *Q, *B) (R, error)) Operation {
+	return HandleChecked(o, nil, handler)
+}
+
+// HandleChecked is like Handle, but first passes the body to check, unless that is nil. An error
+// from check takes precedence over o.Since, so use it for refusals that an upgrade would not end.
+func HandleChecked[Q, B, R any](o Operation, check func(*Call, *B) error, handler func(*Call, *Q, *B) (R, error)) Operation {
 	o.Query, o.Body, o.Reply = TypeOf[Q](), TypeOf[B](), TypeOf[R]()
 	switch o.Body {
 	case nil:
@@ -146,6 +156,14 @@ func Handle[Q, B, R any](o Operation, handler func(*Call, *Q, *B) (R, error)) Op
 			return err
 		}
 		defer done()
+		if check != nil {
+			if err := check(c, &b); err != nil {
+				return err
+			}
+		}
+		if err := c.checkVersion(); err != nil {
+			return err
+		}
 		reply, err := handler(c, &q, &b)
 		if err != nil {
 			return err
@@ -188,6 +206,9 @@ func HandleJSON(o Operation, limit int64, run func(*Call, json.RawMessage) error
 		var compact bytes.Buffer
 		if !utf8.Valid(data) || json.Compact(&compact, bytes.TrimPrefix(data, []byte("\ufeff"))) != nil {
 			return Errorf(http.StatusBadRequest, "The request body is not valid JSON in UTF-8.")
+		}
+		if err := c.checkVersion(); err != nil {
+			return err
 		}
 		if err := run(c, compact.Bytes()); err != nil {
 			return err

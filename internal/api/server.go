@@ -31,6 +31,8 @@ type Options struct {
 	Settings   *streamconfig.Store
 	JobStatus  func(ctx context.Context, stream media.LiveID, name string) []JobStatus
 	SiteConfig *siteconfig.Store
+	// CommandSet returns the cluster's active command set. It is needed for Operation.Since.
+	CommandSet func() int
 	// PublicURL is the instance's URL. If it is "", each request's Host is used.
 	PublicURL string
 	Version   string

@@ -24,6 +24,10 @@ type Setting[In, Stored, Out any] struct {
 	AdminOnly bool   // only administrators may save it
 	// Grant names the kind of package grants that covers the setting, or is NoGrant. A test requires it.
 	Grant string
+	// Since is the command set that PUT needs; see Operation.Since. GET and DELETE always work.
+	Since int
+	// Validate, if set, can reject a request before Since is checked. Most settings validate in Save.
+	Validate func(In) error
 	// Save validates a request and returns the value to store. The old argument is the stored
 	// value, or nil if there is none. To reject the request, Save should return an error from
 	// Invalid, or an error that wraps fetch.ErrForbidden. Save is called again if the setting is
@@ -68,12 +72,13 @@ type settingReply[Out any] struct {
 func (s Setting[In, Stored, Out]) Operations() []Operation {
 	path, id := "/lives/{id}/"+s.Name, strings.ToUpper(s.Name[:1])+s.Name[1:]+"Setting"
 	put := Operation{ID: "put" + id, Method: "PUT", Path: path, Summary: "Set a stream's " + s.Summary + ".", Grant: &s.Grant}
+	put.Since = s.Since
 	if s.AdminOnly {
 		put.Access = Admin
 	}
 	ops := []Operation{
 		Handle(Operation{ID: "get" + id, Method: "GET", Path: path, Summary: "Get a stream's " + s.Summary + "."}, s.get),
-		Handle(put, s.put),
+		HandleChecked(put, s.checkPut, s.put),
 		Handle(Operation{ID: "delete" + id, Method: "DELETE", Path: path, Summary: "Remove a stream's " + s.Summary + "."},
 			func(c *Call, _, _ *None) (None, error) {
 				if err := c.CheckConfigure(); err != nil {
@@ -113,11 +118,18 @@ func (s Setting[In, Stored, Out]) get(c *Call, _, _ *None) (settingReply[Out], e
 	return reply, nil
 }
 
+func (s Setting[In, Stored, Out]) checkPut(c *Call, in *In) error {
+	if err := c.CheckConfigure(); err != nil {
+		return err
+	}
+	if s.Validate == nil {
+		return nil
+	}
+	return s.Validate(*in)
+}
+
 func (s Setting[In, Stored, Out]) put(c *Call, _ *None, in *In) (settingReply[Out], error) {
 	reply := settingReply[Out]{Status: []JobStatus{}}
-	if err := c.CheckConfigure(); err != nil {
-		return reply, err
-	}
 	save := func(old *Stored, byAdmin bool) (*Stored, bool, error) {
 		request := SettingRequest{Video: &c.Video, User: c.Caller(), Admin: auth.CanAdminister(c.Caller())}
 		if old != nil && s.KeepsTarget != nil && s.KeepsTarget(*in, *old) {

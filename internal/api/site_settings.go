@@ -15,6 +15,7 @@ type SiteSetting[In, Stored, Out any] struct {
 	Name    string
 	Summary string // completes "Get the ...", for the OpenAPI document
 	Grant   string // as in Setting
+	Since   int    // as in Setting
 	// Save validates a request and returns the value to store, or an error from Invalid. The old
 	// argument is the stored value, or nil if there is none. Save is called again if the setting is
 	// changed concurrently.
@@ -38,6 +39,7 @@ func (s SiteSetting[In, Stored, Out]) Operations() []Operation {
 	}
 	put := describe("PUT", "Set")
 	put.Grant = &s.Grant
+	put.Since = s.Since
 	return []Operation{
 		Handle(describe("GET", "Get"), s.get),
 		Handle(put, s.put),

@@ -122,6 +122,7 @@ type nodeStatus struct {
 func (n nodeStatus) Status() rest.NodeStatus {
 	s := n.node.Status()
 	out := rest.NodeStatus{Node: s.ID, Leader: s.Leader, Term: s.Term, Applied: s.Applied, DiskFull: s.DiskFull, Started: n.started}
+	out.CommandSet = n.node.Versions().Commands
 	if s.Err != nil {
 		out.Error = s.Err.Error()
 	}

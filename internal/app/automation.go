@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"shoal/cluster/state"
 	"shoal/federation/webhooks"
 	"shoal/internal/admin/alerts"
 	"shoal/internal/admin/heartbeat"
@@ -15,9 +14,8 @@ import (
 // attachAutomation serves control links and API tokens.
 func (n *features) attachAutomation() {
 	n.mount(controllink.NewRoutes(controllink.Options{
-		Upgraded: n.upgradedTo(state.CommandSet050),
-		Talks:    n.programs.Current,
-		Forward:  n.forwardToIngestNode,
+		Talks:   n.programs.Current,
+		Forward: n.forwardToIngestNode,
 	}))
 	n.mount(n.apiTokens)
 	n.serve(task("API tokens", n.apiTokens.Run))

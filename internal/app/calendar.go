@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"time"
 
-	"shoal/cluster/state"
 	"shoal/firmware/board"
 	"shoal/ingest/capture"
 	"shoal/ingest/pull"
@@ -25,7 +24,6 @@ func (n *streams) attachCalendar(ctx context.Context) (err error) {
 		Self:     n.agent.ID(),
 		Leads:    n.cluster.Leads,
 		Quorum:   n.cluster.Quorum,
-		Upgraded: n.upgradedTo(state.CommandSet050),
 		Review:   n.review,
 		Log:      n.log,
 	})

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"shoal/cluster/state"
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
@@ -30,7 +29,7 @@ func (n *streams) attachCaptions() {
 	})
 	n.agent.Handle(livecaptions.ServiceName, n.captions.Serve)
 	n.captions.Mount(n.mux.Handle)
-	n.mount(livecaptions.Routes(n.upgradedTo(state.CommandSet040)))
+	n.mount(livecaptions.Routes())
 }
 
 // captionTimeline implements livecaptions.Options.Timeline.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"shoal/cluster/state"
 	"shoal/internal/event/languages"
 	"shoal/internal/live/delay"
 	"shoal/internal/media"
@@ -35,7 +34,7 @@ func (n *streams) newDelays(ctx context.Context, languageStore *languages.Store)
 
 // attachDelay serves and watches the setting.
 func (n *streams) attachDelay() {
-	n.mount(delay.Routes(n.lives, n.upgradedTo(state.CommandSet040)))
+	n.mount(delay.Routes(n.lives))
 	n.serve(task("safety delays", n.delays.Run))
 }
 

@@ -63,10 +63,10 @@ func newFeatures(o *outputs) *features {
 		MaxBitRate: n.cfg.Ingest.MaxBitRate, Federated: n.cfg.FederationURL() != "", Memory: n.pullMemory,
 		Upgraded: n.upgradedTo(state.CommandSet040),
 		SoundCards: &pull.SoundCards{
-			Self: n.agent.ID(), HasNode: n.capture.HasNode, Listen: n.capture.Listen, Upgraded: n.allNodesKnowSoundCards,
+			Self: n.agent.ID(), HasNode: n.capture.HasNode, Listen: n.capture.Listen, Upgraded: n.upgradedTo(state.CommandSet050),
 		},
 	}, n.jobs, n.limiter(pull.Name), n.converter))
-	n.mount(breaks.Routes(n.lives, n.upgradedTo(state.CommandSet030)))
+	n.mount(breaks.Routes(n.lives))
 	deadAir := n.attachDeadAir(n.station)
 	n.monitor = n.attachStreamMonitor(deadAir)
 	n.attachAlerts(deadAir)

@@ -1,7 +1,6 @@
 package app
 
 import (
-	"shoal/cluster/state"
 	"shoal/internal/event/languages"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
@@ -15,7 +14,6 @@ import (
 func (n *features) attachLanguages() {
 	routes := languages.API{
 		Register: n.languages, Lives: n.lives, Interrupted: n.controller.Interrupted, WHIP: n.webrtc != nil, SoundCards: n.capture,
-		Upgraded: n.upgradedTo(state.CommandSet040),
 	}
 	if n.whep != nil {
 		routes.WHEP = whep.Prefix

@@ -18,7 +18,6 @@ func (n *site) attachStorageSettings() {
 		Store:    n.siteConfig,
 		Catalog:  n.catalog,
 		Replicas: n.replicas,
-		Commands: func() int { return n.cluster.Versions().Commands },
 		Streams:  n.runningStreams,
 		Restart:  n.requestRestart,
 	}

@@ -15,10 +15,6 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// minCommands is the command set of the first release that reads the setting. An older node would
-// neither upload its recordings nor delete those of deleted videos.
-const minCommands = state.CommandSet050
-
 // Service changes the bucket. It is safe for concurrent use.
 type Service struct {
 	Active config.S3 // the bucket with which the node runs
@@ -27,7 +23,6 @@ type Service struct {
 	Store    *siteconfig.Store
 	Catalog  *catalog.Catalog
 	Replicas *replica.Manager
-	Commands func() int // returns the cluster's active command set
 	Streams  func() int // counts the live streams that a restart would interrupt
 	Restart  func()
 }
@@ -70,10 +65,13 @@ func (s *Service) Operations() []api.Operation {
 	op := func(id, method, path, summary string) api.Operation {
 		return api.Operation{ID: id, Method: method, Path: "/storage/bucket" + path, Summary: summary, Access: api.Admin}
 	}
+	put := op("setBucket", "PUT", "", "Test and save the S3 bucket. Each node restarts once it has no live streams.")
+	// An older node would neither upload its recordings nor delete those of deleted videos.
+	put.Since = state.CommandSet050
 	return []api.Operation{
 		api.Handle(op("getBucket", "GET", "", "Get the S3 bucket, without its keys."), s.get),
 		api.Handle(op("testBucket", "POST", "/test", "Test a change of the S3 bucket without saving it."), s.test),
-		api.Handle(op("setBucket", "PUT", "", "Test and save the S3 bucket. Each node restarts once it has no live streams."), s.put),
+		api.HandleChecked(put, s.checkUnlocked, s.put),
 		api.Handle(
 			op("applyBucket", "POST", "/apply", "Restart a node with the saved bucket now, which interrupts its live streams."),
 			s.apply,
@@ -121,13 +119,14 @@ func (s *Service) test(c *api.Call, _ *nodeQuery, next *setting) (testResult, er
 	return s.check(c.Context(), locationOf(current), *next)
 }
 
-func (s *Service) put(c *api.Call, q *nodeQuery, next *setting) (none api.None, err error) {
+func (s *Service) checkUnlocked(*api.Call, *setting) error {
 	if s.LockedBy != "" {
-		return none, api.CodeErrorf(http.StatusConflict, "setting_locked", "The bucket is set by %s. Change it there.", s.LockedBy)
+		return api.CodeErrorf(http.StatusConflict, "setting_locked", "The bucket is set by %s. Change it there.", s.LockedBy)
 	}
-	if s.Commands() < minCommands {
-		return none, state.ErrNotYet
-	}
+	return nil
+}
+
+func (s *Service) put(c *api.Call, q *nodeQuery, next *setting) (none api.None, err error) {
 	before, err := s.wanted(c.Context())
 	if err != nil {
 		return none, err

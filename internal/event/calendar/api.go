@@ -54,10 +54,11 @@ func (s *Service) Operations() []api.Operation {
 			Access:  api.Owner,
 		}
 	}
+	put := op("putStreamCalendar", "PUT", "", "Make a stream go live and end by itself. It rehearses at all other times.")
+	put.Since = state.CommandSet050 // an older node would never end the broadcast
 	return []api.Operation{
 		api.Handle(op("getStreamCalendar", "GET", "", "Get the times at which a stream goes live and ends by itself."), s.get),
-		api.Handle(op("putStreamCalendar", "PUT", "",
-			"Make a stream go live and end by itself. It rehearses at all other times."), withRetries(s.put)),
+		api.HandleChecked(put, s.checkPut, withRetries(s.put)),
 		api.Handle(op("deleteStreamCalendar", "DELETE", "",
 			"Remove a stream's calendar. The stream must not be live, and then waits for Go live."), withRetries(s.remove)),
 		api.Handle(op("extendBroadcast", "POST", "/extend", "Postpone the end of a scheduled broadcast."), withRetries(s.extend)),
@@ -109,12 +110,17 @@ func (s *Service) saveAndReply(c *api.Call, v *view) (calendarReply, error) {
 	return s.get(c, nil, nil)
 }
 
+// checkPut checks the caller's permission, and normalizes the calendar in place.
+func (s *Service) checkPut(c *api.Call, in *StreamCalendar) error {
+	if err := c.CheckConfigure(); err != nil {
+		return err
+	}
+	return in.normalize(s.opts.Clock.Now())
+}
+
 func (s *Service) put(c *api.Call, _ *api.None, in *StreamCalendar) (calendarReply, error) {
 	v, err := s.loadFor(c)
 	if err != nil {
-		return calendarReply{}, err
-	}
-	if err := in.normalize(s.opts.Clock.Now()); err != nil {
 		return calendarReply{}, err
 	}
 	if err := s.checkStream(c, in); err != nil {
@@ -165,8 +171,6 @@ func (s *Service) checkStream(c *api.Call, in *StreamCalendar) error {
 	switch {
 	case err != nil:
 		return err
-	case !s.opts.Upgraded():
-		return state.ErrNotYet // an older node would never end the broadcast
 	case station != nil:
 		return api.Invalid("times", "cannot be set for a radio station, which has its own schedule")
 	case c.Video.State == catalog.LiveEnded:

@@ -31,10 +31,8 @@ type Options struct {
 	Leads func() bool
 	// Quorum reports whether the node can commit changes.
 	Quorum func() bool
-	// Upgraded reports whether every node supports calendars.
-	Upgraded func() bool
-	Review   *grants.Review // may be nil
-	Log      *slog.Logger
+	Review *grants.Review // may be nil
+	Log    *slog.Logger
 }
 
 // Service runs the calendars on one node, and implements offline.Calendar. It is safe for

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/event/program"
@@ -21,9 +22,6 @@ const (
 
 // Options holds the dependencies of Routes. All fields are required.
 type Options struct {
-	// Upgraded reports whether every node supports control links. An older node would not replace
-	// them when a crew member leaves.
-	Upgraded func() bool
 	// Talks returns a stream's current and next talk.
 	Talks func(ctx context.Context, stream int64) (program.Current, error)
 	// Forward passes a request to the stream's ingest node, and reports whether that is another node.
@@ -56,8 +54,9 @@ func (r *Routes) Operations() []api.Operation {
 		}
 	}
 	setting := api.Setting[linkRequest, storedLink, link]{
-		Name: SettingName, Summary: "control link", Grant: Grants.Name, Save: r.saveLink,
-		Show: func(s storedLink) link { return s.link },
+		Name: SettingName, Summary: "control link", Grant: Grants.Name, Save: saveLink,
+		Since: state.CommandSet050, // an older node would not replace the link when a crew member leaves
+		Show:  func(s storedLink) link { return s.link },
 	}
 	return append(setting.Operations(),
 		api.Handle(op("getControlStatus", "GET", "", "Get the status of a control link's stream."), r.status),

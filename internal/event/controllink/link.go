@@ -8,7 +8,6 @@ import (
 	"context"
 	"net/http"
 
-	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
@@ -64,10 +63,7 @@ func (l link) Withdrawals(stored streamconfig.Entry) ([]streamconfig.Withdrawal,
 	return secretlink.Withdrawals(stored, l)
 }
 
-func (r *Routes) saveLink(_ context.Context, request api.SettingRequest, in linkRequest, old *storedLink) (next storedLink, err error) {
-	if !r.opts.Upgraded() {
-		return next, state.ErrNotYet
-	}
+func saveLink(_ context.Context, request api.SettingRequest, in linkRequest, old *storedLink) (next storedLink, err error) {
 	if old != nil && !in.Renew {
 		return *old, nil
 	}

@@ -27,8 +27,6 @@ type API struct {
 	WHEP, Push, Listen string
 	WHIP               bool // the node accepts sources over WebRTC
 	SoundCards         SoundCards
-	// Upgraded reports whether every node supports languages.
-	Upgraded func() bool
 }
 
 // Operations implements api.Routes.

@@ -44,14 +44,12 @@ type languageReply struct {
 func (a API) settingRoutes() api.Routes {
 	return api.Setting[languagesRequest, setting, languagesReply]{
 		Name: SettingName, Summary: "languages, with their interpreters' keys", Grant: Grants.Name, Save: a.save, Show: a.show,
+		Since: state.CommandSet040,
 	}
 }
 
 // save keeps the ID and key of each language that the stream already has.
 func (a API) save(_ context.Context, r api.SettingRequest, in languagesRequest, old *setting) (next setting, err error) {
-	if !a.Upgraded() {
-		return next, state.ErrNotYet
-	}
 	if old == nil {
 		old = &setting{}
 	}

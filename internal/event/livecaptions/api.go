@@ -80,17 +80,15 @@ func (l captionLink) Withdrawals(stored streamconfig.Entry) ([]streamconfig.With
 	return secretlink.Withdrawals(stored, l)
 }
 
-// Routes returns the routes of the caption link. The upgraded function reports whether every node
-// supports it.
-func Routes(upgraded func() bool) api.Routes {
+// Routes returns the routes of the caption link.
+func Routes() api.Routes {
 	return api.Setting[linkRequest, storedLink, captionLink]{
 		Name: SettingName, Summary: "link for posting live captions", Grant: Grants.Name,
-		Show: func(s storedLink) captionLink { return s.captionLink },
+		Since: state.CommandSet040,
+		Show:  func(s storedLink) captionLink { return s.captionLink },
 		Save: func(_ context.Context, r api.SettingRequest, in linkRequest, old *storedLink) (next storedLink, err error) {
 			language, ok := parseLanguage(in.Language)
 			switch {
-			case !upgraded():
-				return next, state.ErrNotYet
 			case !ok:
 				return next, api.Invalid("language", "must be a language code, such as en")
 			case old != nil && !in.Renew:

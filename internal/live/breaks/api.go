@@ -31,17 +31,13 @@ type stored struct {
 	Message string `json:"message"`
 }
 
-// Routes returns the routes that start, change and end a break. The upgraded function reports
-// whether every node supports breaks. A node that runs an older version would keep its encoder on
-// the air.
-func Routes(lives *broadcast.Lives, upgraded func() bool) api.Routes {
+// Routes returns the routes that start, change and end a break.
+func Routes(lives *broadcast.Lives) api.Routes {
 	return api.Setting[notice, stored, notice]{
 		Name: settingName, Summary: "break, which takes the current broadcast off the air until it is removed", Grant: api.NoGrant,
-		Show: func(s stored) notice { return notice{s.Message} },
+		Since: state.CommandSet030, // an older node would keep its encoder on the air
+		Show:  func(s stored) notice { return notice{s.Message} },
 		Save: func(_ context.Context, r api.SettingRequest, in notice, _ *stored) (stored, error) {
-			if !upgraded() {
-				return stored{}, state.ErrNotYet
-			}
 			s, ok := lives.Get(r.Video.LiveID())
 			if !ok || !s.State.IsOpen() {
 				return stored{}, api.CodeErrorf(http.StatusConflict, "live_not_running", "The stream is not live.")

@@ -19,15 +19,12 @@ type setting struct {
 	Seconds int64 `json:"seconds" rule:"required,min=30,max=120" doc:"How far viewers outside the venue are behind the hall."`
 }
 
-// Routes returns the routes of the setting. The upgraded function reports whether every node
-// supports it.
-func Routes(lives *broadcast.Lives, upgraded func() bool) api.Routes {
+// Routes returns the routes of the setting.
+func Routes(lives *broadcast.Lives) api.Routes {
 	return api.Setting[setting, setting, setting]{
 		Name: settingName, Summary: "safety delay, which applies from the next broadcast", Grant: api.NoGrant,
+		Since: state.CommandSet040,
 		Save: func(_ context.Context, r api.SettingRequest, in setting, old *setting) (setting, error) {
-			if !upgraded() {
-				return in, state.ErrNotYet
-			}
 			// Viewers would have to wait for the whole delay.
 			if s, _ := lives.Get(r.Video.LiveID()); s.State.IsOpen() && old == nil {
 				return in, api.CodeErrorf(http.StatusConflict, "delay_while_live",

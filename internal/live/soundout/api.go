@@ -36,25 +36,29 @@ func (svc *Service) Register(supervisor *jobs.Supervisor) api.Routes {
 	})
 	return api.Setting[Setting, storedSetting, Setting]{
 		Name: settingName, Summary: "sound card output", Grant: Grants.Name, AdminOnly: true,
-		Show: func(s storedSetting) Setting { return s.Setting },
+		Since:    state.CommandSet050,
+		Validate: svc.validate,
+		Show:     func(s storedSetting) Setting { return s.Setting },
 		Save: func(_ context.Context, r api.SettingRequest, in Setting, _ *storedSetting) (storedSetting, error) {
-			s, err := svc.complete(in)
-			return storedSetting{Setting: s, AddedBy: r.User.ID}, err
+			return storedSetting{Setting: svc.withDefaults(in), AddedBy: r.User.ID}, nil
 		},
 	}
 }
 
-// complete accepts a card that is not connected, so that the setting can be edited meanwhile.
-func (svc *Service) complete(s Setting) (Setting, error) {
+func (svc *Service) withDefaults(s Setting) Setting {
 	s.Node = cmp.Or(s.Node, svc.Self)
 	s.Buffer = cmp.Or(s.Buffer, defaultBufferMillis)
+	return s
+}
+
+// validate accepts a card that is not connected, so that the setting can be edited meanwhile.
+func (svc *Service) validate(s Setting) error {
+	s = svc.withDefaults(s)
 	switch {
 	case s.Buffer < minBufferMillis:
-		return s, api.Invalid("buffer", "must be at least 500 milliseconds")
+		return api.Invalid("buffer", "must be at least 500 milliseconds")
 	case !svc.Cards.HasNode(s.Node):
-		return s, api.Invalid("node", "must be the ID of a node that carries media")
-	case !svc.Upgraded():
-		return s, state.ErrNotYet
+		return api.Invalid("node", "must be the ID of a node that carries media")
 	}
-	return s, nil
+	return nil
 }

@@ -41,8 +41,6 @@ type Service struct {
 	Sandbox *sandbox.Sandbox
 	// Find returns a stream as viewers receive it, from any node.
 	Find func(context.Context, media.LiveID) (*live.Stream, bool)
-	// Upgraded reports whether every node knows the setting.
-	Upgraded func() bool
 }
 
 func (svc *Service) run(ctx context.Context, job *jobs.Job, s Setting) error {
