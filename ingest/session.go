@@ -36,3 +36,17 @@ type Rejecter interface {
 	// Reject is called just before Close.
 	Reject(vitals.Rejection)
 }
+
+// WatchReporter is a Session that knows whether the latency of its media matters.
+type WatchReporter interface {
+	// IsWatched reports whether anything waits for the next frame. If not, the protocol may save CPU
+	// time by reading frames in batches.
+	IsWatched() bool
+}
+
+// IsWatched returns s.IsWatched() if the session is a WatchReporter. It returns true for any other
+// session, and for nil.
+func IsWatched(s Session) bool {
+	reporter, ok := s.(WatchReporter)
+	return !ok || reporter.IsWatched()
+}

@@ -11,6 +11,7 @@ import (
 	"context"
 
 	"shoal/internal/live"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 )
 
@@ -30,6 +31,14 @@ type Follower interface {
 type Preloader interface {
 	// Preload fetches the media from the stream's latest keyframe on. It waits only briefly.
 	Preload(context.Context, *live.Stream)
+}
+
+// Fetcher is implemented by a Follower that can get parts whose bytes are only on other nodes (see
+// media.Part.Absent).
+type Fetcher interface {
+	// Fetch returns the bytes of a part or segment that the stream's window lists, waiting for them
+	// if necessary.
+	Fetch(context.Context, media.LiveID, m3u8.Name) ([]byte, error)
 }
 
 // Gate decides who may access a video's media. It is called for every request and every pushed
@@ -52,6 +61,12 @@ type SegmentGate interface {
 	// FirstSegment returns the lowest media sequence numbers that a stream may serve from memory
 	// and from its recordings.
 	FirstSegment(id media.LiveID) (buffered, recorded uint64)
+}
+
+// RewindGate is a Gate that can withhold media from rewinding, although live viewers still get it.
+type RewindGate interface {
+	// FirstKept returns the first segment after the last talk that must not be recorded.
+	FirstKept(media.LiveID) uint64
 }
 
 // FirstSegment returns gate.FirstSegment(id) if the gate is a SegmentGate. It returns zeros for any

@@ -19,6 +19,13 @@ type stream struct {
 	closeOnce sync.Once
 }
 
+var (
+	_ carrier.Stream       = (*stream)(nil)
+	_ carrier.Supersedable = (*stream)(nil)
+	_ carrier.Switcher     = (*stream)(nil)
+	_ carrier.RTTReporter  = (*stream)(nil)
+)
+
 func newStream(l *link, s carrier.Stream) *stream {
 	l.openStreams.Add(1)
 	return &stream{Stream: s, link: l}

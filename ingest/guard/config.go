@@ -12,7 +12,7 @@ type Config struct {
 	IdleTimeout time.Duration
 	// Tick is the read batching interval, or 0 for no batching. An accepted encoder's socket is
 	// read at multiples of this interval, so that all of a node's encoders are read in one wake-up.
-	// If the Watcher has a method IsWatched() bool, the interval is five ticks while that returns false.
+	// If the Watcher is an Audience, the interval is five ticks while IsWatched returns false.
 	Tick time.Duration
 }
 

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"shoal/internal/network/netconn"
 )
 
 // Kind is the kind of a media message: its RTMP message type.
@@ -221,7 +223,7 @@ func (c *Conn) closeSocket() (err error) {
 // linger closes the write side, and discards the client's data until the client closes too or a
 // limit is reached.
 func (c *Conn) linger() {
-	halfCloser, ok := c.conn.(interface{ CloseWrite() error })
+	halfCloser, ok := c.conn.(netconn.HalfCloser)
 	if !ok || halfCloser.CloseWrite() != nil || c.conn.SetReadDeadline(time.Now().Add(lingerTimeout)) != nil {
 		return
 	}

@@ -13,8 +13,8 @@ const (
 	quietBytes = 256 << 10
 )
 
-// audience is a Watcher that knows whether the latency of its media matters.
-type audience interface {
+// Audience is a Watcher that knows whether the latency of its media matters.
+type Audience interface {
 	// IsWatched reports whether anything waits for single frames. It is called once per pause.
 	IsWatched() bool
 }
@@ -24,7 +24,7 @@ func (c *Conn) awaitTick() {
 	tick := c.cfg.Tick
 	// At a high bit rate, a long pause could fill the receive window and hold the encoder back.
 	isSlow := c.in.totalBytes-c.bytesAtTick < quietBytes/2
-	if a, ok := c.watcher.(audience); ok && isSlow && !a.IsWatched() {
+	if a, ok := c.watcher.(Audience); ok && isSlow && !a.IsWatched() {
 		tick *= unwatchedTicks
 	}
 	c.bytesAtTick = c.in.totalBytes

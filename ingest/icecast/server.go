@@ -21,6 +21,7 @@ import (
 	"shoal/ingest/limit"
 	"shoal/internal/media"
 	"shoal/internal/media/mpegaudio"
+	"shoal/internal/network/netconn"
 	"shoal/internal/sys/sandbox"
 )
 
@@ -120,7 +121,7 @@ func (s *Server) serveConn(ctx context.Context, conn net.Conn) {
 
 // linger discards what the client is still sending.
 func linger(conn net.Conn) {
-	if tcp, ok := conn.(interface{ CloseWrite() error }); ok && tcp.CloseWrite() == nil {
+	if tcp, ok := conn.(netconn.HalfCloser); ok && tcp.CloseWrite() == nil {
 		_ = conn.SetReadDeadline(time.Now().Add(lingerTimeout))
 		_, _ = io.CopyN(io.Discard, conn, maxLingerBytes)
 	}

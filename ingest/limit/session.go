@@ -112,6 +112,9 @@ type Session struct {
 	closed                     bool
 }
 
+// Session need not be an ingest.WatchReporter: only RTMP asks, and it uses Peer.Authorize.
+var _ ingest.Rejecter = (*Session)(nil)
+
 // Received counts bytes as they arrive, including padding and whatever else never becomes a packet.
 // It returns broadcast.ErrBitRate if their rate exceeds 1.5 times the bit rate cap.
 func (s *Session) Received(bytes int) error {

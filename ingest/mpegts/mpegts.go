@@ -20,11 +20,16 @@ import (
 // clockRate is the timescale of MPEG-TS timestamps.
 const clockRate = 90000
 
-// Sink is the part of ingest.Session that Demux uses. Packets are timed from 0. If the Sink has a
-// method SetOrigin(int64), it first receives the 33-bit timestamp that 0 stands for.
+// Sink is the part of ingest.Session that Demux uses. Packets are timed from 0.
 type Sink interface {
 	Announce(ingest.Announcement)
 	Packet(ingest.Packet) error
+}
+
+// OriginSink is a Sink that needs the stream's own timestamps.
+type OriginSink interface {
+	// SetOrigin is called before the first packet, with the 33-bit timestamp that 0 stands for.
+	SetOrigin(int64)
 }
 
 // Error reports a stream that cannot be ingested, with the reason to show to its owner.
@@ -195,7 +200,7 @@ func (d *demuxer) handlePayload(s *pesStream, pts, dts int64, data []byte) error
 	}
 	if !d.clock.started && (s == d.video.stream || s == d.audio.stream) {
 		d.clock.extend(dts)
-		if sink, ok := d.out.sink.(interface{ SetOrigin(int64) }); ok {
+		if sink, ok := d.out.sink.(OriginSink); ok {
 			sink.SetOrigin(dts)
 		}
 	}

@@ -86,7 +86,7 @@ func (n *Normalizer) alternateSlot(index int) int {
 
 // declare sets the track's codec parameters, unless they are unchanged.
 func (a *alternateTrack) declare(id uint32, c media.Codec) {
-	p, ok := c.(videoParameters)
+	p, ok := c.(codec.Video)
 	if !ok || a.track != nil && sameCodec(c, a.track.Codec) {
 		return
 	}

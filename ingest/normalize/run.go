@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 )
 
 // videoTimescale is the number of ticks per second for video. At this rate, a millisecond and the
@@ -18,18 +19,6 @@ type run struct {
 	audio     media.Codec
 	audioRate uint32 // the audio track's timescale
 }
-
-// Optional interfaces of video and audio codecs.
-type (
-	videoParameters interface {
-		DisplayWidth() int
-		Height() int
-	}
-	audioParameters interface {
-		SampleRate() int
-		Channels() int
-	}
-)
 
 // beginRun opens a run whose time 0 is the given time of the encoder's clock.
 func (n *Normalizer) beginRun(reason string, origin int64) error {
@@ -49,7 +38,7 @@ func (n *Normalizer) beginRun(reason string, origin int64) error {
 			ID: VideoTrack, Codec: c, Timescale: videoTimescale, Language: "und",
 			FrameRate: n.declaredFrameRate(), Bitrate: max(n.announced.VideoBitrate, 0),
 		}
-		if p, ok := c.(videoParameters); ok {
+		if p, ok := c.(codec.Video); ok {
 			t.Width, t.Height = p.DisplayWidth(), p.Height()
 		}
 		b.Tracks = append(b.Tracks, t)
@@ -57,7 +46,7 @@ func (n *Normalizer) beginRun(reason string, origin int64) error {
 	if c := n.run.audio; c != nil {
 		// Default to 48 kHz for codecs that report no sample rate (Opus).
 		t := media.Track{ID: AudioTrack, Codec: c, Timescale: 48000, Language: "und", Bitrate: max(n.announced.AudioBitrate, 0)}
-		if s, ok := c.(audioParameters); ok && s.SampleRate() > 0 {
+		if s, ok := c.(codec.Audio); ok && s.SampleRate() > 0 {
 			t.Timescale, t.Channels = uint32(s.SampleRate()), s.Channels()
 		}
 		n.run.audioRate = t.Timescale

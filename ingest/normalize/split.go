@@ -2,9 +2,9 @@ package normalize
 
 import "shoal/internal/media"
 
-// splitSink is a Sink that can request a new run, for example to continue on another stream. Both
+// SplitSink is a Sink that can request a new run, for example to continue on another stream. Both
 // sides of the boundary are then padded as for a reconnect.
-type splitSink interface {
+type SplitSink interface {
 	// Split is called before each access unit of an open run, and reports whether a new run must
 	// begin there. canStart is true if playback of all tracks can start at that unit.
 	Split(canStart bool) (bool, error)
@@ -12,7 +12,7 @@ type splitSink interface {
 
 // splitIfRequested begins a new run at s if the sink requests it.
 func (n *Normalizer) splitIfRequested(s *sample) error {
-	sink, ok := n.sink.(splitSink)
+	sink, ok := n.sink.(SplitSink)
 	if !ok || !n.run.open {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 )
 
 // Drop is the reason why an access unit was discarded.
@@ -104,7 +105,7 @@ func (n *Normalizer) Notes() []Note {
 		notes = append(notes, Note{code, fmt.Sprintf(format, args...)})
 	}
 	for _, c := range []media.Codec{n.video.codec, n.audio.codec} {
-		if w, ok := c.(interface{ Warning() string }); ok && w.Warning() != "" {
+		if w, ok := c.(codec.Warner); ok && w.Warning() != "" {
 			add("codec", "%s", w.Warning())
 		}
 	}

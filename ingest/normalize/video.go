@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 )
 
 const (
@@ -56,7 +57,7 @@ func codecFrameRate(c media.Codec) float64 {
 	if c == nil {
 		return 0
 	}
-	if r, ok := c.(interface{ FrameRate() float64 }); ok {
+	if r, ok := c.(codec.FrameRater); ok {
 		return r.FrameRate()
 	}
 	if t := c.FrameTicks(videoTimescale); t > 0 {

@@ -36,8 +36,8 @@ type session struct {
 }
 
 var (
-	_ ingest.Rejecter               = session{}
-	_ interface{ IsWatched() bool } = session{} // see package rtmp
+	_ ingest.Rejecter      = session{}
+	_ ingest.WatchReporter = session{}
 )
 
 // Announce passes on the encoder's metadata.
@@ -79,8 +79,10 @@ type tappedSink struct {
 	tap *ladder.Tap
 }
 
-// Without this method, the normalizer would never let the feed go live or start a break.
-var _ interface{ Split(bool) (bool, error) } = tappedSink{}
+var (
+	_ normalize.SplitSink     = tappedSink{} // without it, the feed could not go live or start a break
+	_ normalize.AlternateSink = tappedSink{}
+)
 
 func (s tappedSink) Begin(b media.Begin) error {
 	err := s.Feed.Begin(b)

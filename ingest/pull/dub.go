@@ -40,6 +40,8 @@ type dubber struct {
 	videoTime time.Duration   // of the last frame sent
 }
 
+var _ ingest.Rejecter = (*dubber)(nil)
+
 type cardFrame struct {
 	data []byte
 	time time.Duration

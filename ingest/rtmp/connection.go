@@ -46,6 +46,8 @@ type connection struct {
 	watchDone     chan struct{} // closed when the watch goroutine exits
 }
 
+var _ guard.Audience = (*connection)(nil)
+
 func newConnection(s *Server, conn net.Conn) *connection {
 	c := &connection{server: s, acceptedAt: time.Now()}
 	guardConfig := guard.Config{PublishTimeout: s.cfg.PublishTimeout, IdleTimeout: s.cfg.IdleTimeout, Tick: readIntervalFor(conn)}
@@ -190,10 +192,7 @@ func (c *connection) Received(n int, at time.Time) error {
 }
 
 // IsWatched lets the guard read less often while nothing waits for the session's frames.
-func (c *connection) IsWatched() bool {
-	s, ok := c.session.(interface{ IsWatched() bool })
-	return !ok || s.IsWatched()
-}
+func (c *connection) IsWatched() bool { return ingest.IsWatched(c.session) }
 
 // Dropped implements guard.Watcher.
 func (c *connection) Dropped(reason guard.Drop) { c.drop(string(reason)) }

@@ -8,6 +8,7 @@ import (
 
 	"shoal/ingest"
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 )
 
 const (
@@ -65,10 +66,7 @@ func (l *layer) isPaused() bool { return l.absentFor >= pauseTimeout }
 func (l *layer) mayStartSoon() bool { return l.firstFrameBytes == 0 && !l.isPaused() }
 
 func (l *layer) pixels() int {
-	if c, ok := l.video.codec.(interface {
-		DisplayWidth() int
-		Height() int
-	}); ok {
+	if c, ok := l.video.codec.(codec.Video); ok {
 		return c.DisplayWidth() * c.Height()
 	}
 	return 0

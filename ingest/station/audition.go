@@ -32,6 +32,8 @@ type audition struct {
 	interval   time.Duration
 }
 
+var _ ingest.Rejecter = (*audition)(nil)
+
 func (s *Service) audition(ctx context.Context, st *streamState, name string, r broadcast.Request, open ingest.Open) *audition {
 	ctx = context.WithoutCancel(ctx) // it ends when the source has been answered
 	st.auditioning.Store(name, true)

@@ -40,6 +40,8 @@ type webrtcSession struct {
 	running  sync.WaitGroup
 }
 
+var _ ingest.Rejecter = (*webrtcSession)(nil)
+
 // convertWebRTC wraps the session of a station's WebRTC source, and returns any other as it is.
 func (s *Service) convertWebRTC(ctx context.Context, r broadcast.Request, session ingest.Session) ingest.Session {
 	if r.Protocol != "whip" {

@@ -39,7 +39,6 @@ import (
 	"shoal/internal/storage/retention"
 	"shoal/internal/sys/ffmpeg"
 	"shoal/relay"
-	"shoal/relay/hls"
 	"shoal/relay/lookup"
 	"shoal/relay/peer"
 	"shoal/segmenter/recorder"
@@ -278,9 +277,6 @@ func (n *streams) replaySaved(video string) {
 	n.playLog.ReplaySaved(video)
 	n.captions.ReplaySaved()
 }
-
-// The HLS server detects this interface at run time, so check it at compile time.
-var _ hls.Follower = (*peer.Relay)(nil)
 
 // newRelay returns the relay that pulls streams from other nodes.
 func (n *streams) newRelay() *peer.Relay {

@@ -28,6 +28,9 @@ type transfer struct {
 	failure  *failure
 }
 
+// Without ReadFrom, ServeContent would read the body from position, which has no data.
+var _ io.ReaderFrom = (*transfer)(nil)
+
 // serve sends the file. If it fails before sending anything, it returns the reason. It always
 // releases the block in t.current.
 func (t *transfer) serve(r *http.Request, size int64) *failure {

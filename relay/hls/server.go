@@ -27,6 +27,8 @@ type Fetcher interface {
 	Fetch(context.Context, media.LiveID, m3u8.Name) ([]byte, error)
 }
 
+var _ Fetcher = relay.Fetcher(nil)
+
 // Server serves the streams of a hub over HLS. It is safe for concurrent use.
 type Server struct {
 	cfg     Config

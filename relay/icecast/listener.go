@@ -18,6 +18,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/network/netconn"
 	"shoal/relay"
 )
 
@@ -155,7 +156,7 @@ func responseHead(h http.Header) []byte {
 // turn one vectored write into several.
 func unwrapConn(conn net.Conn) net.Conn {
 	for {
-		wrapper, ok := conn.(interface{ NetConn() net.Conn })
+		wrapper, ok := conn.(netconn.Wrapper)
 		if _, encrypted := conn.(*tls.Conn); !ok || encrypted {
 			return conn
 		}
@@ -168,7 +169,7 @@ func (l *listener) serveConn(conn net.Conn, head []byte) {
 	defer l.close()
 	defer conn.Close()
 	defer context.AfterFunc(l.server.ctx, func() { _ = conn.Close() })()
-	if tcp, ok := conn.(interface{ SetWriteBuffer(int) error }); ok {
+	if tcp, ok := conn.(netconn.WriteBufferSetter); ok {
 		_ = tcp.SetWriteBuffer(socketBufferSize)
 	}
 	var deadlineSetAt time.Time

@@ -17,12 +17,6 @@ import (
 // listener receives at once.
 const fetchTimeout = time.Second
 
-// fetcher is implemented by a stream registry (relay.Lives) that can load earlier segments from
-// another node.
-type fetcher interface {
-	Fetch(context.Context, media.LiveID, m3u8.Name) ([]byte, error)
-}
-
 // audioChunk is a chunk with its codec.
 type audioChunk struct {
 	*media.Chunk
@@ -45,7 +39,7 @@ func (r *windowReader) next(ctx context.Context) (chunks []audioChunk, isLive bo
 	if w == nil {
 		return nil, false
 	}
-	if f, ok := r.source.Lives.(fetcher); ok && r.last == nil {
+	if f, ok := r.source.Lives.(relay.Fetcher); ok && r.last == nil {
 		r.fetchBurst(ctx, f, w)
 		w = cmp.Or(r.window(ctx), w)
 	}
@@ -71,7 +65,7 @@ func (r *windowReader) window(ctx context.Context) *live.Window {
 }
 
 // fetchBurst loads the last burstDuration of segments whose bytes are on another node.
-func (r *windowReader) fetchBurst(ctx context.Context, f fetcher, w *live.Window) {
+func (r *windowReader) fetchBurst(ctx context.Context, f relay.Fetcher, w *live.Window) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	var duration time.Duration

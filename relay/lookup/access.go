@@ -24,6 +24,7 @@ type Gate struct{ *library.Library }
 var (
 	_ relay.WindowGate  = Gate{}
 	_ relay.SegmentGate = Gate{}
+	_ relay.RewindGate  = Gate{}
 	_ hls.PublishedGate = Gate{}
 )
 

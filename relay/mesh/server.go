@@ -204,6 +204,8 @@ func (s *Server) Close() {
 // unwrap them itself.
 type hijacker struct{ http.ResponseWriter }
 
+var _ http.Hijacker = hijacker{}
+
 // Hijack implements http.Hijacker.
 func (h hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return http.NewResponseController(h.ResponseWriter).Hijack()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"shoal/internal/network/netconn"
 	"shoal/relay/mesh/wire"
 )
 
@@ -40,10 +41,10 @@ const closeReplyTimeout = 20 * time.Millisecond
 // reset closes a connection and discards any unsent data in the kernel's buffer.
 func reset(conn net.Conn) {
 	switch c := conn.(type) {
-	case interface{ SetLinger(seconds int) error }:
+	case netconn.LingerSetter:
 		_ = c.SetLinger(0)
 		_ = conn.Close()
-	case interface{ NetConn() net.Conn }:
+	case netconn.Wrapper:
 		reset(c.NetConn())
 	}
 }

@@ -20,8 +20,8 @@ const (
 	minHeadroom = 2
 )
 
-// linkReporter is a Conn with Reno congestion control. Its packet counts are totals.
-type linkReporter interface {
+// LinkReporter is a Conn with Reno congestion control. Its packet counts are totals.
+type LinkReporter interface {
 	LinkStats() (roundTrip time.Duration, sent, lost uint64)
 }
 
@@ -57,7 +57,7 @@ func (s *session) checkLink(ctx context.Context, blocked time.Duration) {
 	if s.link == nil || time.Since(s.link.sampledAt) < linkSampleInterval {
 		return
 	}
-	roundTrip, sent, lost := s.conn.(linkReporter).LinkStats()
+	roundTrip, sent, lost := s.conn.(LinkReporter).LinkStats()
 	if s.link.keepsUp(time.Now(), roundTrip, sent, lost) && blocked <= maxBlocked {
 		return
 	}

@@ -195,7 +195,7 @@ func (s *Server) newSession(conn Conn, viewer relay.Request, transport string, q
 		wake:         make(chan struct{}, 1),
 		choosesStart: query.Has("start"),
 	}
-	if _, ok := conn.(linkReporter); ok && query.Has("advice") {
+	if _, ok := conn.(LinkReporter); ok && query.Has("advice") {
 		sess.link = &linkMonitor{sampledAt: time.Now()}
 	}
 	// Use longInterval only for players that size their buffer from the catalog's jitter field.

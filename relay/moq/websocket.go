@@ -13,6 +13,7 @@ import (
 	"github.com/gorilla/websocket"
 	"golang.org/x/sys/unix"
 
+	"shoal/internal/network/netconn"
 	"shoal/relay/moq/qmux"
 )
 
@@ -60,7 +61,7 @@ func limitBuffer(conn net.Conn) {
 				_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsentBytes)
 			})
 		}
-	case interface{ NetConn() net.Conn }:
+	case netconn.Wrapper:
 		limitBuffer(c.NetConn())
 	}
 }
@@ -70,6 +71,13 @@ type socketConn struct {
 	*qmux.Conn
 	protocol string
 }
+
+var (
+	_ notifier = socketConn{}
+	_ flusher  = socketConn{}
+	_ notifier = (*qmux.Stream)(nil)
+	_ queuer   = (*qmux.Stream)(nil)
+)
 
 func (c socketConn) Protocol() string { return c.protocol }
 
@@ -84,6 +92,8 @@ func (c socketConn) OpenUniStream(ctx context.Context) (SendStream, error) {
 // hijacker hijacks the connection through wrapped ResponseWriters. The WebSocket upgrader cannot
 // unwrap them itself.
 type hijacker struct{ http.ResponseWriter }
+
+var _ http.Hijacker = hijacker{}
 
 func (h hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return http.NewResponseController(h.ResponseWriter).Hijack()

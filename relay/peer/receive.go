@@ -14,6 +14,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/network/carrier"
 )
 
 const (
@@ -235,7 +236,7 @@ func (f *followedStream) receiveFrames(
 // superseded reports whether the network now has a better carrier to the same node. A follower then
 // reconnects, and resumes at the first chunk that it lacks.
 func (c *upstreamConn) superseded() bool {
-	s, ok := c.Conn.(interface{ Superseded() bool })
+	s, ok := c.Conn.(carrier.Supersedable)
 	return ok && s.Superseded()
 }
 

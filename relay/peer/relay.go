@@ -16,6 +16,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/network/uplink"
+	"shoal/relay"
 )
 
 const (
@@ -87,6 +88,12 @@ type Relay struct {
 	stop     context.CancelFunc
 	tasks    sync.WaitGroup
 }
+
+var (
+	_ relay.Follower  = (*Relay)(nil)
+	_ relay.Preloader = (*Relay)(nil)
+	_ relay.Fetcher   = (*Relay)(nil)
+)
 
 // New returns a Relay. The caller must register its Serve method with the network under Service.
 func New(o Options) *Relay {

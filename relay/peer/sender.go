@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/network/carrier"
 	"shoal/internal/network/uplink"
 )
 
@@ -54,7 +55,7 @@ func (snd *sender) readAcks(br *bufio.Reader) {
 		if snd.guest.check(rd.end("count")) != nil {
 			return
 		}
-		if c, ok := snd.conn.(interface{ Switching() bool }); ok && c.Switching() {
+		if c, ok := snd.conn.(carrier.Switcher); ok && c.Switching() {
 			snd.flow.Excuse()
 		}
 		snd.flow.Acknowledged(n)

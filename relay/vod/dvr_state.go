@@ -127,7 +127,7 @@ func (s *Server) serveRewindMaster(ex *exchange, res *resource) error {
 // firstKept returns the first segment after a talk that must not be recorded. The end of that talk is
 // still in memory for live viewers, but is not offered for rewinding.
 func (s *Server) firstKept(id media.LiveID) uint64 {
-	if g, ok := s.gate.(interface{ FirstKept(media.LiveID) uint64 }); ok {
+	if g, ok := s.gate.(relay.RewindGate); ok {
 		return g.FirstKept(id)
 	}
 	return 0

@@ -329,9 +329,14 @@ func (s *Server) serveDownload(ex *exchange, res *resource) error {
 	return nil
 }
 
+// TruncationReporter is a RemoteRecordings that knows which of this node's recordings are incomplete.
+type TruncationReporter interface {
+	Truncated(session string) bool
+}
+
 // isTruncated reports whether this node lacks some or all of a recording that exists elsewhere.
 func (s *Server) isTruncated(session string) bool {
-	t, ok := s.cluster.(interface{ Truncated(session string) bool })
+	t, ok := s.cluster.(TruncationReporter)
 	return ok && t.Truncated(session)
 }
 

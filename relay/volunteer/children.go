@@ -111,6 +111,8 @@ type childGate struct {
 	id string
 }
 
+var _ relay.SegmentGate = childGate{}
+
 func (g childGate) isChildFor(s link.Stream) bool {
 	return slices.ContainsFunc(s.Children, func(p link.Peer) bool { return p.ID == g.id })
 }

@@ -166,6 +166,8 @@ func (r *Relay) Admit(id media.LiveID, _ string) relay.Verdict {
 	return relay.Unknown
 }
 
+var _ relay.SegmentGate = (*Relay)(nil)
+
 // FirstSegment implements relay.SegmentGate.
 func (r *Relay) FirstSegment(id media.LiveID) (buffered, recorded uint64) {
 	s, _ := r.stream(id)

@@ -89,5 +89,7 @@ type sharedStream struct {
 	node *node
 }
 
+var _ carrier.Supersedable = sharedStream{}
+
 // Superseded tells package peer to reopen the stream once there is a connection for media.
 func (s sharedStream) Superseded() bool { return s.node.media.Load() != nil }

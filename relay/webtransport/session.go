@@ -18,6 +18,8 @@ type session struct {
 	expiry   *time.Timer // closes the QUIC connection
 }
 
+var _ moq.LinkReporter = session{}
+
 func (s session) Protocol() string { return s.protocol }
 
 func (s session) LinkStats() (roundTrip time.Duration, sent, lost uint64) {

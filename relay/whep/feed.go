@@ -67,6 +67,8 @@ func newFeed(s *Server, stream *live.Stream) *feed {
 // checks its own viewer's access per frame.
 type feedGate struct{ relay.WindowGate }
 
+var _ relay.WindowGate = feedGate{}
+
 func (feedGate) Admit(media.LiveID, string) relay.Verdict { return relay.Open }
 
 func (f *feed) run() {

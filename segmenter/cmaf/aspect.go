@@ -3,6 +3,8 @@ package cmaf
 import (
 	"encoding/binary"
 	"slices"
+
+	"shoal/internal/media/codec"
 )
 
 // anamorphic is a codec whose pixels may not be square.
@@ -10,6 +12,11 @@ type anamorphic interface {
 	SampleAspectRatio() (width, height int)
 	DisplayWidth() int
 }
+
+var (
+	_ anamorphic = (*codec.H264)(nil)
+	_ anamorphic = (*codec.H265)(nil)
+)
 
 // withAspectRatio rewrites a sequence of MP4 boxes. It adds a pixel aspect ratio (pasp) box to the
 // video track and sets the track's display width (ISO/IEC 14496-12, sections 12.1.4 and 8.3.2).

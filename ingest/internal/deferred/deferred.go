@@ -27,6 +27,8 @@ type Session struct {
 	watcher      sync.WaitGroup
 }
 
+var _ ingest.Rejecter = (*Session)(nil)
+
 // New returns a session that calls open at most once.
 func New(open func() (ingest.Session, error)) *Session {
 	return &Session{open: open, done: make(chan struct{}), closed: make(chan struct{})}

@@ -200,6 +200,8 @@ func (r *hlsReader) readMP4(ctx context.Context) (err error) {
 	return err
 }
 
+var _ mpegts.OriginSink = (*hlsReader)(nil)
+
 // SetOrigin keeps the timestamps of the origin, which align separate audio with the video.
 func (r *hlsReader) SetOrigin(stamp int64) { r.origin = r.shared.unwrap(stamp) }
 

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"shoal/internal/network/httpd"
 	"shoal/internal/sys/effect/watch"
 )
 
@@ -66,6 +67,8 @@ type heldReply struct {
 	proposed *atomic.Bool
 	sync     func()
 }
+
+var _ httpd.ResponseWrapper = (*heldReply)(nil)
 
 func (h *heldReply) await() {
 	if h.proposed.Swap(false) {

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"shoal/internal/network/carrier"
 	"shoal/internal/sys/retry"
 )
 
@@ -102,7 +103,7 @@ func (m *Monitor) testCarrier(ctx context.Context, server string) (int64, error)
 		for range retry.Every(ctx, 100*time.Millisecond) {
 			if m.isOnAir() {
 				stop(errLineInUse)
-			} else if s, ok := c.(interface{ Superseded() bool }); ok && s.Superseded() {
+			} else if s, ok := c.(carrier.Supersedable); ok && s.Superseded() {
 				stop(errSuperseded)
 			}
 		}

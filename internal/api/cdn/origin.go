@@ -5,6 +5,8 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"shoal/internal/network/httpd"
 )
 
 // checkPath answers 204, so that the admin page can test that requests pass through the proxy.
@@ -66,6 +68,8 @@ type cacheLimiter struct {
 	http.ResponseWriter
 	wroteHeader bool
 }
+
+var _ httpd.ResponseWrapper = (*cacheLimiter)(nil)
 
 func (w *cacheLimiter) WriteHeader(status int) {
 	w.wroteHeader = true

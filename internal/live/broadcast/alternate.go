@@ -16,6 +16,15 @@ type AlternateCutter interface {
 	Misaligned(track uint32) bool
 }
 
+// AlternateOutput is an Output that accepts the renditions of an AlternateCutter.
+type AlternateOutput interface {
+	BeginAlternate(*media.Init) error
+	AppendAlternate(media.RenditionID, *media.Chunk) error
+	DropAlternate(media.RenditionID, media.Epoch)
+}
+
+var _ AlternateOutput = output{}
+
 // Alternate accepts a frame of an alternate, an additional video track with a lower quality. All
 // alternates together have their own bit rate budget, which equals the stream's bit rate limit. A
 // track that exceeds the budget is withdrawn, and the session continues.

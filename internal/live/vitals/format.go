@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 )
 
 const (
@@ -91,7 +92,7 @@ func (m *Monitor) observeFormat(u *media.Unit) {
 func (m *Monitor) checkFormat() {
 	f := &m.format
 	unusual, depth := false, 0
-	if c, ok := m.run.video.Codec.(interface{ PixelFormat() (string, int) }); ok {
+	if c, ok := m.run.video.Codec.(codec.PixelFormatter); ok {
 		f.chroma, depth = c.PixelFormat()
 		unusual = f.chroma != "4:2:0" || depth != 8
 	}

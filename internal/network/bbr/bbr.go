@@ -9,6 +9,8 @@ import (
 	"net"
 	"syscall"
 	"time"
+
+	"shoal/internal/network/netconn"
 )
 
 // maxLocalRoundTrip tells a local network from a VPN or a gateway that hides public addresses.
@@ -26,7 +28,7 @@ func control(c net.Conn, f func(fd uintptr)) {
 		if raw, err := c.SyscallConn(); err == nil {
 			_ = raw.Control(f)
 		}
-	case interface{ NetConn() net.Conn }:
+	case netconn.Wrapper:
 		control(c.NetConn(), f)
 	}
 }

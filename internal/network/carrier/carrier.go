@@ -44,6 +44,25 @@ type Stream interface {
 	Reset(quic.StreamErrorCode)
 }
 
+// The optional methods of a connection to another node or a relay.
+type (
+	// Supersedable is a connection that can be reopened on a better carrier.
+	Supersedable interface {
+		// Superseded reports whether a new connection would use a better carrier.
+		Superseded() bool
+	}
+	// Switcher is a connection whose opener may move to another carrier.
+	Switcher interface {
+		// Switching reports whether the opener is probably moving now.
+		Switching() bool
+	}
+	// RTTReporter is a connection that measures its round-trip time.
+	RTTReporter interface {
+		// MinRTT returns the shortest round-trip time, or 0 if it is unknown.
+		MinRTT() time.Duration
+	}
+)
+
 // IsTCP reports whether a connection uses the TCP carrier.
 func IsTCP(c Conn) bool {
 	_, ok := c.(*tcpConn)

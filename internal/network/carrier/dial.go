@@ -12,6 +12,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"shoal/internal/network/netconn"
 	"shoal/internal/sys/retry"
 )
 
@@ -143,6 +144,8 @@ type cappedConn struct {
 	remaining int
 	upgraded  bool
 }
+
+var _ netconn.Wrapper = (*cappedConn)(nil)
 
 func (c *cappedConn) NetConn() net.Conn { return c.Conn }
 

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"shoal/internal/network/listen"
+	"shoal/internal/network/netconn"
 )
 
 // alpnMarker is offered to an HTTPS port but never selected. It lets ServeEarly recognize a node
@@ -26,7 +27,7 @@ func ServeEarly(ctx context.Context, l *listen.TCP, cert *tls.Certificate, h htt
 	server.SetKeepAlivesEnabled(false)
 	defer server.Close()
 	l.Divert(ctx, func(c net.Conn, first []byte) bool {
-		tracked := c.(interface{ AddBusy(int) })
+		tracked := c.(netconn.ActivityTracker)
 		if cert != nil && bytes.Contains(first, []byte(alpnMarker)) {
 			c = tls.Server(c, &tls.Config{Certificates: []tls.Certificate{*cert}})
 		} else if cert != nil || !bytes.HasPrefix(first, []byte("GET "+Path+" ")) {

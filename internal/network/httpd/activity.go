@@ -5,14 +5,13 @@ import (
 	"io"
 	"net"
 	"sync"
+
+	"shoal/internal/network/netconn"
 )
 
 // activity records whether a connection is busy. The connections of listen.TCP implement it, so
 // that the listener can evict idle connections.
-type activity interface {
-	// AddBusy adds to the number of requests in progress. A delta of 0 only records activity.
-	AddBusy(delta int)
-}
+type activity = netconn.ActivityTracker
 
 // untracked is a no-op activity, for connections that do not implement the interface.
 type untracked struct{}
@@ -26,7 +25,7 @@ func activityOf(c net.Conn) activity {
 		switch t := c.(type) {
 		case activity:
 			return t
-		case interface{ NetConn() net.Conn }:
+		case netconn.Wrapper:
 			c = t.NetConn()
 		default:
 			return untracked{}

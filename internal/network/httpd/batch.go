@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"shoal/internal/network/netconn"
 )
 
 const (
@@ -50,6 +52,8 @@ type batchConn struct {
 	timer    *time.Timer
 	err      error // the first failed flush
 }
+
+var _ netconn.Wrapper = (*batchConn)(nil)
 
 // batchKey is the context key of a request's *batchConn.
 type batchKey struct{}

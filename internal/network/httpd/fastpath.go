@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/network/netconn"
 )
 
 const (
@@ -417,6 +419,12 @@ type replayConn struct {
 	unread []byte
 }
 
+var (
+	_ netconn.Wrapper    = (*replayConn)(nil)
+	_ netconn.HalfCloser = (*replayConn)(nil)
+	_ io.ReaderFrom      = (*replayConn)(nil)
+)
+
 func (c *replayConn) Read(p []byte) (int, error) {
 	if len(c.unread) > 0 {
 		n := copy(p, c.unread)
@@ -434,7 +442,7 @@ func (c *replayConn) NetConn() net.Conn { return c.Conn }
 // CloseWrite half-closes the connection. net/http calls it after an error response, so that the
 // client can read the response.
 func (c *replayConn) CloseWrite() error {
-	if halfCloser, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+	if halfCloser, ok := c.Conn.(netconn.HalfCloser); ok {
 		return halfCloser.CloseWrite()
 	}
 	return c.Conn.Close()

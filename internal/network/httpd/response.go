@@ -32,6 +32,25 @@ type response struct {
 	shouldAbort func() bool // see AbortWhen; may be nil
 }
 
+var (
+	_ ResponseWrapper = (*response)(nil)
+	_ errorFlusher    = (*response)(nil)
+	_ http.Flusher    = (*response)(nil)
+	_ http.Hijacker   = (*response)(nil)
+	_ io.ReaderFrom   = (*response)(nil)
+)
+
+// ResponseWrapper is an http.ResponseWriter on top of another one. AbortWhen and
+// http.ResponseController have no effect through a wrapper that lacks Unwrap.
+type ResponseWrapper interface {
+	Unwrap() http.ResponseWriter
+}
+
+// errorFlusher is the method that http.ResponseController prefers to Flush.
+type errorFlusher interface {
+	FlushError() error
+}
+
 // AbortWhen aborts a response as soon as the given function returns true. The handler's goroutine
 // calls the function before each write of up to 256 KiB, so it must be cheap. AbortWhen does
 // nothing for a writer that does not come from a Server.
@@ -55,7 +74,7 @@ func unwrapResponse(w http.ResponseWriter) *response {
 		switch t := w.(type) {
 		case *response:
 			return t
-		case interface{ Unwrap() http.ResponseWriter }:
+		case ResponseWrapper:
 			w = t.Unwrap()
 		default:
 			return nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/network/bbr"
+	"shoal/internal/network/netconn"
 	"shoal/internal/sys/obs"
 )
 
@@ -171,6 +173,15 @@ type conn struct {
 	activeRequests int
 	lastActive     time.Time
 }
+
+var (
+	_ netconn.ActivityTracker   = (*conn)(nil)
+	_ netconn.HalfCloser        = (*conn)(nil)
+	_ netconn.LingerSetter      = (*conn)(nil)
+	_ netconn.WriteBufferSetter = (*conn)(nil)
+	_ io.ReaderFrom             = (*conn)(nil)
+	_ syscall.Conn              = (*conn)(nil)
+)
 
 // AddBusy adds to the number of requests in progress. A connection with no request in progress can
 // be evicted. A delta of 0 only records activity.

@@ -14,6 +14,7 @@ import (
 
 	"shoal/internal/media/amf0"
 	"shoal/internal/network/bbr"
+	"shoal/internal/network/netconn"
 )
 
 // Client is a publishing connection. Send, Close and Abort must be called from one goroutine.
@@ -332,7 +333,7 @@ func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
 		_ = c.conn.SetWriteDeadline(time.Now().Add(closeTimeout))
 		err = errors.Join(c.sendClosing("FCUnpublish", 6, nil, c.target.Key), c.sendClosing("deleteStream", 7, nil, float64(c.stream)))
-		if halfCloser, ok := c.conn.(interface{ CloseWrite() error }); ok && err == nil {
+		if halfCloser, ok := c.conn.(netconn.HalfCloser); ok && err == nil {
 			err = halfCloser.CloseWrite()
 		}
 		_ = c.conn.SetReadDeadline(time.Now().Add(closeTimeout))

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"shoal/internal/network/carrier"
 	"shoal/internal/sys/retry"
 )
 
@@ -70,7 +71,7 @@ func (t *transfer) isHeld(class Class) bool {
 	if class != Replay || !t.scheduler.replaysHeld.Load() {
 		return false
 	}
-	c, ok := t.Conn.(interface{ MinRTT() time.Duration })
+	c, ok := t.Conn.(carrier.RTTReporter)
 	return !ok || c.MinRTT() == 0 || c.MinRTT() >= localRTT
 }
 

@@ -62,6 +62,8 @@ type mediaStream struct {
 	reader  io.Reader // includes what serveRequest has read
 }
 
+var _ carrier.Switcher = mediaStream{}
+
 func (m mediaStream) Read(p []byte) (int, error) { return m.reader.Read(p) }
 
 // Switching tells package peer that the relay is moving to TCP.
