@@ -65,11 +65,22 @@ func newFeed(s *Server, stream *live.Stream) *feed {
 
 // feedGate is the access check for a feed's own subscription, and always admits it. Each session
 // checks its own viewer's access per frame.
-type feedGate struct{ relay.WindowGate }
+type feedGate struct{ source *relay.Source }
 
-var _ relay.WindowGate = feedGate{}
+var (
+	_ relay.WindowGate  = feedGate{}
+	_ relay.SegmentGate = feedGate{}
+)
 
 func (feedGate) Admit(media.LiveID, string) relay.Verdict { return relay.Open }
+
+func (g feedGate) AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool {
+	return g.source.Gate.AdmitEpoch(id, epoch, ended)
+}
+
+func (g feedGate) FirstSegment(id media.LiveID) (buffered, recorded uint64) {
+	return relay.FirstSegment(g.source.Gate, id)
+}
 
 func (f *feed) run() {
 	var listeners sync.WaitGroup
@@ -82,7 +93,7 @@ func (f *feed) run() {
 }
 
 func (f *feed) runInner() error {
-	source := relay.Source{Lives: f.server.opts.Source.Lives, Gate: feedGate{f.server.opts.Source.Gate}}
+	source := relay.Source{Lives: f.server.opts.Source.Lives, Gate: feedGate{source: f.server.opts.Source}}
 	sub, err := source.Subscribe(f.ctx, relay.Request{Stream: f.stream.ID()}, live.ViewerOptions{MaxBytes: maxGOPPackets * maxPayload})
 	if err != nil {
 		return err
