@@ -32,7 +32,10 @@ type audition struct {
 	interval   time.Duration
 }
 
-var _ ingest.Rejecter = (*audition)(nil)
+var (
+	_ ingest.Rejecter      = (*audition)(nil)
+	_ ingest.WatchReporter = (*audition)(nil)
+)
 
 func (s *Service) audition(ctx context.Context, st *streamState, name string, r broadcast.Request, open ingest.Open) *audition {
 	ctx = context.WithoutCancel(ctx) // it ends when the source has been answered

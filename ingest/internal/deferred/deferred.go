@@ -27,7 +27,10 @@ type Session struct {
 	watcher      sync.WaitGroup
 }
 
-var _ ingest.Rejecter = (*Session)(nil)
+var (
+	_ ingest.Rejecter      = (*Session)(nil)
+	_ ingest.WatchReporter = (*Session)(nil)
+)
 
 // New returns a session that calls open at most once.
 func New(open func() (ingest.Session, error)) *Session {
@@ -79,6 +82,9 @@ func (s *Session) Reject(r vitals.Rejection) {
 		rejecter.Reject(r)
 	}
 }
+
+// IsWatched implements ingest.WatchReporter. It is true before the session is open.
+func (s *Session) IsWatched() bool { return ingest.IsWatched(s.session) }
 
 // Close closes the real session, if it is open.
 func (s *Session) Close(reason broadcast.DisconnectReason) {
