@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"shoal/cluster/state"
 	"shoal/internal/catalog/grants"
 	"shoal/internal/sys/retry"
@@ -38,6 +40,8 @@ type Sender struct {
 
 	client *http.Client
 	now    func() time.Time
+	// readFailures limits the warnings about the queue, which is read again after each pollInterval.
+	readFailures rate.Sometimes
 }
 
 // Run delivers events until ctx ends. Each webhook has at most one request in flight, so a slow
@@ -46,6 +50,7 @@ func (s *Sender) Run(ctx context.Context) error {
 	if s.client == nil {
 		s.client, s.now = newClient(), time.Now
 	}
+	s.readFailures.Interval = time.Minute
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	var (
@@ -103,6 +108,9 @@ func (s *Sender) drain(ctx context.Context, webhook string) {
 	for ctx.Err() == nil && s.Cluster.Consistent(ctx) == nil && s.Cluster.Leads() {
 		next, err := query(ctx, s.Store, scanMessage, messageQuery+` WHERE w.id = ?`, webhook)
 		if err != nil {
+			if ctx.Err() == nil {
+				s.readFailures.Do(func() { s.Log.Warn("failed to read webhook queue", "webhook", webhook, "error", err) })
+			}
 			return
 		}
 		if len(next) == 0 || !s.due(next[0]) {
