@@ -29,7 +29,7 @@ func (n *rolloutNode) notifiedAbout(kind int) (videos []string) {
 			Video struct{ UUID string }
 		}
 	}
-	n.expect("200", "GET", "/api/v1/users/me/notifications", "", &list)
+	n.expect("200", "GET", fmt.Sprint("/api/v1/users/me/notifications?typeOneOf=", kind), "", &list)
 	for _, notification := range list.Data {
 		if notification.Type == kind {
 			videos = append(videos, notification.Video.UUID)

@@ -114,10 +114,13 @@ func TestRestoreIgnoresListOfNewCard(t *testing.T) {
 	s.node = apptest.Start(t, cfg)
 	s.adminClient = logInAsRoot(t, s.node)
 	s.await("the recovered recording", func() error {
+		// If the card recovered it before advanceLog, the streams fill the first page of the whole list.
 		var reply []byte
-		err := s.call("GET", "/../users/me/videos", "", &reply)
+		if err := s.call("GET", "/../users/me/videos?isLive=false", "", &reply); err != nil {
+			return err
+		}
 		if !bytes.Contains(reply, []byte("Recovered recording")) {
-			return fmt.Errorf("reply %s, error %v", reply, err)
+			return fmt.Errorf("got %s", reply)
 		}
 		return nil
 	})
