@@ -81,7 +81,7 @@ func TestWritersThroughFaults(t *testing.T) {
 			from, to := round%3 != 1, round%3 != 2
 			c.cut(true, i, from, to)
 			before := done[(i+1)%3].Load() + done[(i+2)%3].Load()
-			waitFor(t, func() bool { return done[(i+1)%3].Load()+done[(i+2)%3].Load() > before+5 })
+			waitFor(t, "the other nodes write", func() bool { return done[(i+1)%3].Load()+done[(i+2)%3].Load() > before+5 })
 			c.cut(false, i, true, true)
 			c.leader()
 		}

@@ -144,7 +144,7 @@ func (c *testCluster) cut(cut bool, i int, from, to bool) {
 func (c *testCluster) leader(except ...int) int {
 	c.t.Helper()
 	at := -1
-	waitFor(c.t, func() bool {
+	waitFor(c.t, "a node leads", func() bool {
 		at = slices.IndexFunc(c.nodes, func(n *Node) bool { return n != nil && !slices.Contains(except, slices.Index(c.nodes, n)) && n.Leads() })
 		return at >= 0
 	})

@@ -151,7 +151,7 @@ func TestStartOnFullDiskWithoutBallast(t *testing.T) {
 				t.Errorf("got %q", v)
 			}
 			freeSpace()
-			waitFor(t, func() bool { return !n.Status().DiskFull })
+			waitFor(t, "the disk has space", func() bool { return !n.Status().DiskFull })
 			set(t, n, "a", "2")
 			closeNode(t, n)
 		}
@@ -197,7 +197,7 @@ func TestElectionOnFullDisk(t *testing.T) {
 		done := make(chan error, 1)
 		big := make([]byte, 2<<20) // more than what was allocated
 		go func() { done <- g.Set([]byte("vote"), big) }()
-		waitFor(t, func() bool { return n.Status().DiskFull && n.logFull.Load() })
+		waitFor(t, "the log is full", func() bool { return n.Status().DiskFull && n.logFull.Load() })
 		freeSpace()
 		if err := <-done; err != nil {
 			t.Error(err)
@@ -208,11 +208,11 @@ func TestElectionOnFullDisk(t *testing.T) {
 }
 
 // waitFor polls until ok returns true.
-func waitFor(t testing.TB, ok func() bool) {
+func waitFor(t testing.TB, what string, ok func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(10 * time.Second); !ok(); {
 		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for a condition")
+			t.Fatalf("timed out waiting until %s", what)
 		}
 		time.Sleep(time.Millisecond)
 	}

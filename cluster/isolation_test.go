@@ -49,14 +49,17 @@ func TestStalledDisk(t *testing.T) {
 			_, err := n.Propose(context.Background(), slow{})
 			unknown <- err
 		}()
-		waitFor(t, func() bool {
+		waitFor(t, "all nodes are severed", func() bool {
 			return c.nodes[0].Status().Severed && c.nodes[1].Status().Severed && c.nodes[2].Status().Severed
 		})
 		for _, n := range c.nodes {
 			checkIsolated(t, n)
 		}
 		close(stalled)
-		waitFor(t, func() bool { s := n.Status(); return !s.Severed && s.Leader != "" })
+		waitFor(t, "the node has a leader again", func() bool {
+			s := n.Status()
+			return !s.Severed && s.Leader != ""
+		})
 		if err := <-unknown; err != nil {
 			t.Errorf("the change that stalled: %v", err)
 		}
@@ -65,11 +68,11 @@ func TestStalledDisk(t *testing.T) {
 		i = c.leader()
 		n = c.nodes[i]
 		done := n.watchdog.watch("log")
-		waitFor(t, func() bool { return n.Status().Severed })
+		waitFor(t, "the node is severed", func() bool { return n.Status().Severed })
 		checkIsolated(t, n)
 		set(t, c.nodes[c.leader(i)], "a", "3")
 		done()
-		waitFor(t, func() bool { return !n.Status().Severed })
+		waitFor(t, "the node is reconnected", func() bool { return !n.Status().Severed })
 		set(t, n, "a", "4")
 		c.awaitConverged()
 	})
@@ -107,7 +110,7 @@ func TestFailedLeaderStepsDown(t *testing.T) {
 				set(t, n, "a", "1")
 				c.awaitConverged()
 				inject(t, n, c.nodes[c.other(i)])
-				waitFor(t, func() bool { return n.Status().Severed && n.Err() != nil })
+				waitFor(t, "the node is severed with an error", func() bool { return n.Status().Severed && n.Err() != nil })
 				checkIsolated(t, n)
 				n.updateIsolation() // a second update changes nothing
 				checkIsolated(t, n)
@@ -142,7 +145,7 @@ func TestLeaderWithFullDisk(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			waitFor(t, c.nodes[0].Leads)
+			waitFor(t, "the first node leads", c.nodes[0].Leads)
 		}
 		lead()
 		n := c.nodes[1]
@@ -151,7 +154,7 @@ func TestLeaderWithFullDisk(t *testing.T) {
 		began := time.Now()
 		set(t, n, "a", "1")
 		t.Logf("next write after %v", time.Since(began))
-		waitFor(t, func() bool { return !c.nodes[0].Leads() })
+		waitFor(t, "the first node steps down", func() bool { return !c.nodes[0].Leads() })
 		if c.leader() == 0 {
 			t.Error("the node with the full disk is still the leader")
 		}
@@ -159,7 +162,7 @@ func TestLeaderWithFullDisk(t *testing.T) {
 			t.Errorf("write on the node with the full disk: %v", err)
 		}
 		freeSpace()
-		waitFor(t, func() bool { return !c.nodes[0].Status().DiskFull })
+		waitFor(t, "the disk has space", func() bool { return !c.nodes[0].Status().DiskFull })
 		set(t, c.nodes[0], "a", "2")
 
 		// Without the free space check, the node fills the disk.
@@ -177,7 +180,7 @@ func TestLeaderWithFullDisk(t *testing.T) {
 		}
 		set(t, n, "a", "3")
 		freeSpace()
-		waitFor(t, func() bool { return !c.nodes[0].Status().DiskFull })
+		waitFor(t, "the disk has space", func() bool { return !c.nodes[0].Status().DiskFull })
 		set(t, c.nodes[0], "a", "4")
 		c.awaitConverged()
 	})

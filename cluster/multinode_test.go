@@ -82,7 +82,7 @@ func TestWithoutQuorum(t *testing.T) {
 		c.stop(c.other(i))
 		c.stop(c.other(i))
 		n := c.nodes[i]
-		waitFor(t, func() bool { return !n.Quorum() })
+		waitFor(t, "the quorum is lost", func() bool { return !n.Quorum() })
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 		defer cancel()
 		if _, err := n.Propose(ctx, put{"a", "2"}); !errors.Is(err, state.ErrUnavailable) {
@@ -116,7 +116,7 @@ func TestLeadershipMoves(t *testing.T) {
 		if err := c.nodes[i].Remove(t.Context(), c.ids[i]); err != nil && !errors.Is(err, state.ErrUnknownOutcome) {
 			t.Fatal(err)
 		}
-		waitFor(t, func() bool { return len(c.nodes[j].Servers()) == 2 })
+		waitFor(t, "two servers remain", func() bool { return len(c.nodes[j].Servers()) == 2 })
 		set(t, c.nodes[j], "a", "1")
 	})
 }
@@ -170,7 +170,7 @@ func TestConsistentEndsOnClose(t *testing.T) {
 		i := c.other(c.leader())
 		n := c.nodes[i]
 		c.cut(true, i, true, true)
-		waitFor(t, func() bool { return n.Leader() == "" })
+		waitFor(t, "the node has no leader", func() bool { return n.Leader() == "" })
 		result := make(chan error, 1)
 		go func() { result <- n.consistent(t.Context()) }() // Consistent would give up on an isolated node
 		synctest.Wait()
@@ -212,7 +212,7 @@ func TestRemovedNode(t *testing.T) {
 		}
 		check := func() {
 			t.Helper()
-			waitFor(t, func() bool { return c.nodes[i].Status().Removed })
+			waitFor(t, "the node is removed", func() bool { return c.nodes[i].Status().Removed })
 			if _, err := c.nodes[i].Propose(t.Context(), put{"a", "1"}); !errors.Is(err, state.ErrUnavailable) || !errors.Is(err, ErrRemoved) {
 				t.Errorf("Propose on a removed node: %v", err)
 			}
@@ -229,7 +229,7 @@ func TestRemovedNode(t *testing.T) {
 		if err := c.nodes[c.leader()].AddNonvoter(t.Context(), c.ids[i]); err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, func() bool { return !c.nodes[i].Status().Removed })
+		waitFor(t, "the node is a member again", func() bool { return !c.nodes[i].Status().Removed })
 		c.awaitConverged()
 	})
 }

@@ -74,7 +74,10 @@ func TestRestore(t *testing.T) {
 	for range 100 {
 		set(t, n, "c", "new")
 	}
-	waitFor(t, func() bool { first, err := n.store.FirstIndex(); return err == nil && first > index+1 })
+	waitFor(t, "the log is compacted", func() bool {
+		first, err := n.store.FirstIndex()
+		return err == nil && first > index+1
+	})
 	second := t.TempDir()
 	secondID, _, err := Identity(second)
 	if err != nil {
@@ -98,7 +101,7 @@ func TestRestore(t *testing.T) {
 	n, link = open(data, id, true)
 	defer link.close()
 	defer closeNode(t, n)
-	waitFor(t, func() bool { return get(t, n, "b") == "by the second" })
+	waitFor(t, "the write is applied", func() bool { return get(t, n, "b") == "by the second" })
 }
 
 // TestRestoreRefuses covers invalid copies and folders that already hold a node.

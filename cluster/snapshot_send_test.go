@@ -35,7 +35,10 @@ func TestWipedNodeReceivesSnapshot(t *testing.T) {
 		for k := range 100 {
 			set(t, n, fmt.Sprint("key", k%7), fmt.Sprint(k))
 		}
-		waitFor(t, func() bool { first, err := n.store.FirstIndex(); return err == nil && first > 20 })
+		waitFor(t, "the log is compacted", func() bool {
+			first, err := n.store.FirstIndex()
+			return err == nil && first > 20
+		})
 		if err := os.RemoveAll(filepath.Join(c.data[i], dirName)); err != nil {
 			t.Fatal(err)
 		}

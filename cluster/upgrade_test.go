@@ -165,9 +165,9 @@ func TestUpgradeInEveryOrder(t *testing.T) {
 					}
 					r.checkHealthy(1)
 				}
-				waitFor(t, func() bool { return r.raise() == nil })
+				waitFor(t, "the command set is raised", func() bool { return r.raise() == nil })
 				for i, n := range r.nodes {
-					waitFor(t, func() bool { return n.Versions().Commands == 2 })
+					waitFor(t, "the new command set is active", func() bool { return n.Versions().Commands == 2 })
 					if _, err := n.Propose(t.Context(), label{fmt.Sprint(i)}); err != nil {
 						t.Errorf("node %d: %v", i, err)
 					}
@@ -212,7 +212,7 @@ func TestOldBinaryAfterUpgrade(t *testing.T) {
 					t.Fatal(err)
 				}
 				if seen {
-					waitFor(t, func() bool { return r.nodes[i].Versions().Commands == 2 })
+					waitFor(t, "the new command set is active", func() bool { return r.nodes[i].Versions().Commands == 2 })
 					r.stop(i)
 				}
 				r.versions[i] = 1
@@ -227,7 +227,10 @@ func TestOldBinaryAfterUpgrade(t *testing.T) {
 						t.Fatal(err)
 					}
 					r.nodes[i] = n
-					waitFor(t, func() bool { s := n.Status(); return s.Err != nil && s.Severed })
+					waitFor(t, "the node is severed with an error", func() bool {
+						s := n.Status()
+						return s.Err != nil && s.Severed
+					})
 					if err := n.Err(); !errors.Is(err, state.ErrUnknownKind) || !strings.Contains(err.Error(), "Install Shoal v2.0") {
 						t.Errorf("error = %v, want ErrUnknownKind", err)
 					}

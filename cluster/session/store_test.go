@@ -130,7 +130,7 @@ func TestReservationIsExtendedAndReleased(t *testing.T) {
 	}
 	far := media.Position{Segment: firstSegment + reservationSize - reservationMargin, Discontinuity: true, DiscontinuitySequence: 1}
 	s.Reached(live, far)
-	waitFor(t, func() bool { return st.Index() > before })
+	waitFor(t, "the index grows", func() bool { return st.Index() > before })
 	if _, at := mustClaim(t, standaloneStore(st), live); at.Segment != far.Segment+reservationSize || at.DiscontinuitySequence != 1+reservationSize {
 		t.Errorf("position after a crash = %+v", at)
 	}
@@ -149,11 +149,11 @@ func TestReservationIsExtendedAndReleased(t *testing.T) {
 }
 
 // waitFor polls until ok returns true.
-func waitFor(t *testing.T, ok func() bool) {
+func waitFor(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(10 * time.Second); !ok(); {
 		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for a condition")
+			t.Fatalf("timed out waiting until %s", what)
 		}
 		time.Sleep(time.Millisecond)
 	}
